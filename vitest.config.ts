@@ -7,15 +7,17 @@ import { secondTries } from './test/support/second-tries.ts';
 // not block a change. Retried tests are listed at the end of the run. Local runs and mutants never retry.
 const retry = process.env['CI'] === 'true' ? 1 : 0;
 
-// Tests wait for events or states, and timeouts only end hangs. Each timeout is therefore far above what a busy machine
-// needs, since a timeout caused by load says nothing about the code.
+// Tests wait for events or states, and timeouts only catch hangs. Each timeout is therefore far above what a busy
+// machine needs, since a timeout caused by load says nothing about the code.
 const patience = { testTimeout: 60_000, hookTimeout: 60_000, expect: { poll: { timeout: 30_000 } } };
 const longPatience = { ...patience, testTimeout: 120_000, hookTimeout: 120_000 };
 
-// Gateways that tests start as processes read the same modules each time: half of their start is compiling them.
+// Gateways that tests start as processes load the same modules each time, and compiling them takes half of their
+// startup time.
 process.env['NODE_COMPILE_CACHE'] ??= path.join(import.meta.dirname, 'node_modules', '.cache', 'compile');
 
-// Node reads the modules itself, as it does for users, and keeps what it compiled: half the time of Vite's runner.
+// Node loads the modules itself, as it does for users, and caches the compiled code. This takes half the time of Vite's
+// runner.
 const shared = { experimental: { viteModuleRunner: false, nodeLoader: false }, retry };
 
 // A test file that takes more than about five seconds is named `*.slow.test.ts`: `npm test` leaves it to
@@ -44,7 +46,8 @@ const slowIsolated = isolatedOf(slowOnes);
 
 const bundled = 'test/support/command.ts';
 
-// More workers than there are cores: what they do most is wait. Projects with other numbers of workers run apart.
+// There are more workers than cores, because they mostly wait. Projects with a different number of workers run
+// separately.
 const slowOptions = { ...shared, ...longPatience, globalSetup: [bundled], maxWorkers: 4, sequence: { groupOrder: 1 } };
 
 export default defineConfig({

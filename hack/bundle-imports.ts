@@ -5,9 +5,9 @@ import { isBuiltin } from 'node:module';
 import type { Plugin } from 'esbuild';
 
 /**
- * An `import` of a module of Node reads all its exports, also those that Node loads on demand: `node:http` then loads the
- * whole of `fetch` for its WebSocket class, and `node:tls` copies the root certificates. Here each name is read only if
- * the program uses it.
+ * An `import` of a Node built-in reads all its exports, including those that Node loads on demand: `node:http` then
+ * loads the whole of `fetch` for its WebSocket class, and `node:tls` copies the root certificates. This plugin reads an
+ * export only if the program uses it.
  */
 export const usedBuiltins: Plugin = {
   name: 'used-builtins',
@@ -30,7 +30,10 @@ export const usedBuiltins: Plugin = {
   },
 };
 
-/** esbuild keeps all of `{ z }`, with the messages of every language. Of `* as z` it keeps what is used. */
+/**
+ * With `{ z }`, esbuild keeps all of zod, including the messages of every language. With `* as z`, it keeps only what
+ * is used.
+ */
 export const usedZod: Plugin = {
   name: 'used-zod',
   setup(bundler) {

@@ -1,11 +1,12 @@
-// `npm run build [-- FOLDER]`: plain .js, because Node strips no types under node_modules. `cli.js` and the chunks beside
-// it hold our sources and every dependency. `easegress.js` is what the launcher and the image start: any Node can read it, so an old one
-// says what it lacks instead of failing at an import. `packages.json` names the packages whose code the bundle
-// holds, by their places in the lockfile, and `LICENSES.txt` has their licenses, which ask to go where the code goes.
+// `npm run build [-- FOLDER]`: builds plain .js, because Node does not strip types under node_modules. `cli.js` and the
+// chunks beside it contain our sources and every dependency. The launcher and the image start `easegress.js`: any Node
+// can parse it, so an old version reports what it lacks instead of failing at an import. `packages.json` lists the
+// bundled packages by their lockfile paths. `LICENSES.txt` contains their licenses, which must be distributed with the
+// code.
 //
-// In chunks, so that a process loads only the half that it runs and fastify only when its pages are asked for; without
-// white space, because V8 keeps the text. Together 96 → 78 MB of an idle proxy with `--threads 0`. Names stay: a stack
-// trace in a log can be read.
+// The bundle is split into chunks, so that a process loads only the half that it runs, and loads fastify only when its
+// pages are requested. Whitespace is removed, because V8 keeps the source text in memory. Together these reduce an idle
+// proxy with `--threads 0` from 96 to 78 MB. Names are not minified, so stack traces in logs stay readable.
 
 import { chmodSync, copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -55,12 +56,12 @@ async function writeBundle(dist: string): Promise<void> {
   writeFileSync(path.join(dist, 'LICENSES.txt'), places.map(licenseOf).join('\n'));
   writeFileSync(path.join(dist, 'easegress.js'), entry);
   chmodSync(path.join(dist, 'easegress.js'), 0o755);
-  // What people import who write filters: `easegress/filter`. The file with its types only declares.
+  // `easegress/filter`, which authors of filters import. The file with its types contains only declarations.
   writeFileSync(path.join(dist, 'filter.js'), filterModuleText);
   copyFileSync(path.join(root, 'proxy/filters/custom/public-types.ts'), path.join(dist, 'filter.d.ts'));
 }
 
-/** Returns the places of the packages that the program and the console's page hold. */
+/** Returns the lockfile paths of the packages that are bundled into the program and the console's page. */
 async function bundle(output: Pick<BuildOptions, 'outdir' | 'write'>): Promise<string[]> {
   const page = await buildPage();
   const define = {
@@ -87,19 +88,19 @@ async function functionWorker(): Promise<string> {
   return outputFiles.map(({ text }) => text).join('');
 }
 
-/** Where the lockfile has the packages whose code reaches users: `node_modules/zod`. */
+/** The lockfile paths of the packages whose code ships to users, such as `node_modules/zod`. */
 export function bundledPlaces(): Promise<string[]> {
   return bundle({ outdir: 'dist', write: false });
 }
 
-/** A module of which nothing is used leaves nothing in the bundle. */
+/** An entirely unused module adds nothing to the bundle. */
 function placesOf(metafiles: readonly Metafile[]): string[] {
   const files = metafiles
     .flatMap(({ outputs }) => Object.values(outputs))
     .flatMap(({ inputs }) =>
       Object.entries(inputs).flatMap(([file, { bytesInOutput }]) => (bytesInOutput > 0 ? [file] : [])),
     );
-  // A tree may have its packages elsewhere, by a link.
+  // The packages of a working tree may be elsewhere, behind a symlink.
   const places = files.map((file) => {
     const place = file.slice(Math.max(0, file.indexOf('node_modules/')));
     return /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(place)?.[0];

@@ -21,7 +21,7 @@ describe.each(pages)('%s', (page) => {
   // Shell blocks create their own files, and other tests run them.
   const text = readFileSync(path.join(root, page), 'utf8').replaceAll(/^```sh[^]*?^```$/gm, '');
 
-  it('names only files and folders that are there', () => {
+  it('mentions only files and folders that exist', () => {
     const named = [...text.matchAll(place)].map((match) => match[1] ?? '');
     expect(named.filter((name) => !existsSync(path.join(root, name)))).toEqual([]);
   });
@@ -36,7 +36,7 @@ describe.each(pages)('%s', (page) => {
   });
 });
 
-/** As GitHub makes them from headings. */
+/** The anchors that GitHub derives from headings. */
 function anchors(file: string): string[] {
   return [...readFileSync(file, 'utf8').matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
     heading
@@ -55,13 +55,13 @@ describe('the README', () => {
   });
 });
 
-describe('metrics that pages and alerts name', () => {
+describe('metrics that pages and alerts mention', () => {
   const monitoring = readdirSync(path.join(root, 'config/monitoring')).map((name) => `config/monitoring/${name}`);
   const named = [...pages, ...monitoring].flatMap((page) =>
     [...readFileSync(path.join(root, page), 'utf8').matchAll(/easegress_[a-z_]+/g)].map(([name]) => name),
   );
 
-  it('are those that processes have', () => {
+  it('exist in the code', () => {
     const code = ['operator', 'proxy']
       .flatMap((folder) =>
         readdirSync(path.join(root, folder), { recursive: true, encoding: 'utf8' }).map((file) =>
@@ -89,7 +89,7 @@ describe('the shell blocks of a page', () => {
     expect(blocks.filter(({ flags, text }) => flags.length === 0 && /^(kubectl|helm) /m.test(text))).toEqual([]);
   });
 
-  it('are found with their flags, and other languages are not', () => {
+  it('are found with their flags, while blocks in other languages are ignored', () => {
     const text = 'a\n```sh serve\nx\n```\n```yaml\ny\n```\n```sh\nz\n1\n```\n';
     expect(shellBlocks(text)).toEqual([
       { line: 2, flags: ['serve'], text: 'x' },

@@ -1,6 +1,7 @@
-// `npm run mutants`: proves that the tests which matter can fail. Each mutant is one committed one-line change and the
-// test file that must turn red under it. There are about 200, for what must never break: failing closed, framing,
-// identity, routing, and losing nothing. Works on copies of the tree, four at a time; the tree itself is not touched.
+// `npm run mutants`: proves that the important tests can fail. Each mutant is a committed one-line change, with the
+// test file that must fail under it. There are about 200, for what must never break: failing closed, framing, identity,
+// routing, and losing nothing. The script works on copies of the tree, four at a time, and leaves the tree itself
+// untouched.
 //
 //   npm run mutants [-- PART OF A NAME OR FILE] [--after-tests]
 //
@@ -86,13 +87,13 @@ function whereMoved({ file, find, replace, test }: Mutant): string | null {
   return find === replace ? 'it changes nothing' : null;
 }
 
-/** A test that is red anyway would catch every mutant. */
+/** A test that already fails would catch every mutant. */
 async function demandGreen(tests: readonly string[]): Promise<void> {
   const { passed, output } = await runTests(trees[0] ?? '', tests, allLimitMs);
   if (!passed) throw new Error(`the tests of the mutants fail even without a mutant:\n${output}`);
 }
 
-/** Returns those that no test has caught. */
+/** Returns the mutants that no test caught. */
 async function work(tree: string, queue: Mutant[]): Promise<Mutant[]> {
   const left: Mutant[] = [];
   for (let mutant = queue.shift(); mutant !== undefined; mutant = queue.shift()) {
@@ -129,7 +130,10 @@ function copyTree(): string {
   return tree;
 }
 
-/** Passed when every test file passes. A mutant that hangs its test is caught: the time-out is the failure. */
+/**
+ * The run passes if every test file passes. A mutant that hangs its test is caught, because the timeout counts as a
+ * failure.
+ */
 function runTests(tree: string, tests: readonly string[], limitMs: number): Promise<Run> {
   const vitest = path.join(root, 'node_modules', 'vitest', 'vitest.mjs');
   const child = spawn(process.execPath, [vitest, 'run', '--bail', '1', ...tests], {

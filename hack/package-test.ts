@@ -1,6 +1,7 @@
-// `npm run test:package`: what a user with Node 20 installs. The packed tarball into an empty folder and as a global command,
-// and the committed state of this clone as a git address with scripts off. `-- --all` adds the other installations from git,
-// each of which builds the project once more. Each installed `easegress` serves a manifest and is asked.
+// `npm run test:package`: tests what a user with Node 20 installs. It installs the packed tarball into an empty folder
+// and as a global command, and the committed state of this clone from a git URL with scripts disabled. `-- --all` adds
+// the other installations from git, each of which builds the project again. Each installed `easegress` serves a
+// manifest and must answer a request.
 
 import { execFile, spawn } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,7 +19,7 @@ const run = promisify(execFile);
 try {
   await run('npm', ['pack', '--silent', '--pack-destination', work], { cwd: root });
   const tarball = path.join(work, readdirSync(work).find((name) => name.endsWith('.tgz')) ?? '');
-  // The project as git has it. npm 12 asks for leave to take a package from there.
+  // The committed state of the project. npm 12 needs explicit permission to install a package from git.
   const git = [`git+file://${root}`, '--allow-git=all'];
   const ownPath = process.env['PATH'];
   await useOldNode(work);
@@ -66,7 +67,10 @@ async function installGlobally(name: string, what: readonly string[]): Promise<s
   return path.join(prefix, 'bin', 'easegress');
 }
 
-/** Filters of one's own, in a folder that only has the package: the types are right, the test passes, an edit is taken up. */
+/**
+ * Tries a custom filter in a folder that only has the package: the types check, the test passes, and an edit is picked
+ * up.
+ */
 async function ownFilter(folder: string): Promise<void> {
   await run('npx', ['--no', 'easegress', 'new', 'filter', 'hello'], { cwd: folder });
   const cwd = path.join(folder, 'hello');
@@ -158,7 +162,7 @@ filters:
   try {
     const body = await firstAnswer(port);
     if (body !== 'hello') throw new Error(`the answer was ${body}`);
-    // Of both halves and of the process, which come from packages that the bundle holds.
+    // Checks the metrics of both halves and of the process, which come from bundled packages.
     const figures = await (await fetch(`http://127.0.0.1:${adminPort}/metrics`)).text();
     for (const name of ['easegress_', 'process_cpu_seconds_total ', 'nodejs_eventloop_lag_seconds '])
       if (!figures.includes(`\n${name}`)) throw new Error(`/metrics has no ${name}: ${figures.slice(0, 200)}`);

@@ -92,7 +92,7 @@ function runBlock(text: string, cwd: string): Promise<void> {
   });
 }
 
-/** Starts a block that serves and waits until it says so (its last line tells how to end it). */
+/** Starts a server block and waits until it reports that it is ready (its last line explains how to stop it). */
 async function startServer(text: string, cwd: string): Promise<ChildProcess> {
   const child = spawn('bash', ['-c', text], { cwd, stdio: ['ignore', 'pipe', 'inherit'], detached: true });
   let output = '';

@@ -14,13 +14,13 @@ import { start, StartFault } from './start.ts';
 
 export const sampleFile = join(import.meta.dirname, '..', 'config', 'registry-sample', 'orders.yaml');
 
-/** As the sample names them. */
+/** The ports that the sample uses. */
 export const samplePorts = { etcd: 12_379, consul: 18_500 } as const;
 
 interface Ports {
   readonly etcd: number;
   readonly consul: number;
-  /** Of the servers that etcd and Consul list. */
+  /** The ports of the servers that etcd and Consul list. */
   readonly servers: readonly [number, number];
 }
 

@@ -72,11 +72,11 @@ describe('what npm start prints', () => {
     ['and 80 more', true],
     ['Pipeline default/a (a.yaml:3): accepted with warnings, spec.x: there is no field `x`; live', false],
     ['a.yaml:2: the text is not YAML (InvalidYaml)', false],
-  ])('knows whether "%s" can be left out at the start', (line, expected) => {
+  ])('decides whether "%s" can be omitted at startup', (line, expected) => {
     expect(isRoutine(line)).toBe(expected);
   });
 
-  it('proposes three requests that get an answer, the last to the last proxy', () => {
+  it('suggests three requests that get a response, and sends the last one to the last proxy', () => {
     const paths = [
       path({ path: '/post', methods: ['POST'], pipeline: 'pipeline/a' }),
       path({ path: '/closed', pipeline: null }),

@@ -22,7 +22,7 @@ export function routeLines(units: readonly AnyUnit[], offsets: readonly number[]
   ]);
 }
 
-/** Three requests that should get an answer; the last goes to the last proxy. */
+/** Three requests that should get a response. The last one goes to the last proxy. */
 export function exampleRequests(units: readonly AnyUnit[], offsets: readonly number[]): string[] {
   const plain = routesOf(units).filter(
     ({ host, path }) =>
@@ -52,7 +52,7 @@ export function exampleRequests(units: readonly AnyUnit[], offsets: readonly num
   });
 }
 
-/** Whether a line of the operator only says that an object is live or on its way, or counts further lines. */
+/** Whether a line from the operator only reports that an object is live or pending, or counts further lines. */
 export function isRoutine(line: string): boolean {
   return /^\w+ \S+(?: \(.*?:\d+\))?: (?:live|pending|deploying)\b|^and \d+ more$/.test(line);
 }

@@ -1,6 +1,6 @@
-// `npm start`: the whole path on one machine. Echo upstreams, an operator over config/samples (or the folder that is
-// named), and two proxies as processes of their own, connected by the real push stream. Proxy n listens on the
-// objects' ports + 10,000·(n−1). Ctrl-C ends all of it and leaves nothing behind.
+// `npm start`: runs the whole system on one machine. It starts echo upstreams, an operator that reads config/samples
+// (or the given folder), and two proxies as separate processes, connected by the real push stream. Proxy n listens on
+// the objects' ports + 10,000·(n−1). Ctrl-C stops everything and leaves nothing behind.
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -29,7 +29,7 @@ const settleMs = 1_500;
 export interface StartOptions {
   readonly files: string;
   readonly echoPorts: readonly number[];
-  /** Of the services that recipes call. Default: none. */
+  /** The port of the services that recipes call. Default: none. */
   readonly servicesPort?: number;
   readonly print: (text: string) => void;
 }
@@ -167,7 +167,7 @@ function endNow(child: ChildProcess): void {
   if (child.exitCode === null && child.signalCode === null) child.kill('SIGKILL');
 }
 
-/** Until the proxy serves what the operator sent. */
+/** Waits until the proxy serves what the operator sent. */
 async function ready(child: Child, signal: AbortSignal): Promise<void> {
   let over = false;
   void child.ended.then(() => (over = true));

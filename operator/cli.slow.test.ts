@@ -80,7 +80,7 @@ describe('the command line', () => {
     expect([help.code, flags.code, version.code]).toEqual([0, 0, 0]);
   });
 
-  it('names the port that is taken, and the file that is open to others', async () => {
+  it('names a port that is in use, and a file that others can access', async () => {
     const dir = await mkdtemp(join(tmpdir(), 'easegress-cli-'));
     const taken = createServer().listen(0, '127.0.0.1');
     await once(taken, 'listening');

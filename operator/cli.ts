@@ -1,8 +1,8 @@
-// The command `easegress`, and the only file that knows both halves: it reads the command line, starts one of them, or
-// both in one process without a network between (`easegress run`).
+// The `easegress` command, and the only file that knows both the operator and the proxy. It parses the command line and
+// starts one of them, or both in one process with no network between them (`easegress run`).
 //
-// What it needs is loaded after the check of Node's version, and the file keeps to syntax that an old Node can read:
-// someone with the wrong Node gets one line and no stack of syntax errors.
+// Dependencies are loaded after the Node version check, and this file uses only syntax that old Node versions can
+// parse. A user with the wrong version gets a one-line message instead of syntax errors.
 
 import { buffer } from 'node:stream/consumers';
 import { isMainThread, workerData } from 'node:worker_threads';
@@ -96,7 +96,7 @@ if (isMainThread) {
     process.exitCode = code;
   });
 } else {
-  // In the bundle this is also what data threads are started from.
+  // In the bundle, this file is also the entry point of data threads.
   void runDataThread();
 }
 
@@ -185,7 +185,7 @@ async function showTop(argv: readonly string[]): Promise<number> {
   return topCommand(argv, terminal, ttyScreen(process.stdin, process.stdout, process.env['TERM']));
 }
 
-/** The objects are compiled by one half and the question is answered by the other. */
+/** The operator's code compiles the objects, and the proxy's code routes the request. */
 async function explainRequest(argv: readonly string[]): Promise<number> {
   const { explainCommand } = await import('#operator/commands/explain/explain.ts');
   return explainCommand(argv, terminal, await loadRouter());
@@ -232,14 +232,17 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   return 0;
 }
 
-/** A flag that would have no effect is refused, as an unknown one is; in the environment it may be another command's. */
+/**
+ * A flag without effect is rejected like an unknown flag. An environment variable is not, because it may be meant for
+ * another command.
+ */
 async function remoteFlag(argv: readonly string[]): Promise<string | undefined> {
   const { flagOf } = await import('#proxy/process/flags.ts');
   const flags = remoteSettings.map(flagOf);
   return argv.find((argument) => flags.includes(argument.split('=')[0] ?? ''));
 }
 
-/** `-f PATH`, `--files PATH` and `--files=PATH`; everything else is the proxy's. */
+/** Extracts `-f PATH`, `--files PATH` and `--files=PATH`. All other arguments belong to the proxy. */
 function takeFiles(argv: readonly string[]): { files: string; rest: string[]; more: boolean } {
   const rest: string[] = [];
   const named: string[] = [];
@@ -288,7 +291,9 @@ async function showHelp(argv: readonly string[]): Promise<number> {
   return 0;
 }
 
-/** An error that the user can fix is one line. Any other is an internal error and shows its stack. */
+/**
+ * An error that the user can fix is printed as one line. Any other is an internal error and is printed with its stack.
+ */
 async function faultOf(command: string, error: unknown): Promise<number> {
   const { SettingsError } = await import('#proxy/process/flags.ts');
   if (error instanceof SettingsError) return complain(`easegress ${command}: ${error.message}`, 2);

@@ -76,8 +76,8 @@ async function page(port: number, path: string): Promise<string> {
   return (await fetch(`http://127.0.0.1:${port}/${path}`)).text();
 }
 
-describe('an operator over files', () => {
-  it('does not start without its folder, because proxies would drop what they have', async () => {
+describe('an operator that reads files', () => {
+  it('does not start without its folder, because proxies would drop their configuration', async () => {
     const flags = ['--files', join(dir, 'missing'), '--state-dir', join(dir, 'state'), '--listen', '127.0.0.1:0'];
     const started = startOperator(readOperatorSettings(flags, {}), { loadRouter, log: silent, print: () => {} });
     await expect(started).rejects.toThrow('missing (ENOENT); create the folder or correct --files');
@@ -97,7 +97,7 @@ describe('an operator over files', () => {
     expect(sink.applied[1]?.upserts.map((unit) => unit.kind)).toEqual(['rule']);
   });
 
-  it('shows what is wrong with a file, which status tells', async () => {
+  it('reports an error in a file through the status command', async () => {
     await writeFile(join(dir, 'broken.yaml'), 'kind: [');
     await using running = await operator();
     const said: string[] = [];
@@ -112,7 +112,7 @@ describe('an operator over files', () => {
     expect(code).toBe(1);
   });
 
-  it('shows units, objects, sessions and status, without secrets, and counts', async () => {
+  it('shows units, objects, sessions and status without secrets, and has metrics', async () => {
     await using running = await operator();
     const pages = await Promise.all(
       ['units', 'objects', 'sessions', 'status', 'units?name=pipeline/default/hello'].map((name) =>
@@ -131,7 +131,7 @@ describe('an operator over files', () => {
     expect(await page(running.adminPort, 'readyz')).toBe('ok\n');
   });
 
-  it('is not ready before what exists was published', async () => {
+  it('is not ready until the existing objects are published', async () => {
     const port = await reservePort();
     const flags = ['--files', dir, '--state-dir', join(dir, 'state'), '--listen', '127.0.0.1:0'];
     const settings = readOperatorSettings([...flags, '--admin', `127.0.0.1:${port}`], {});
@@ -155,7 +155,7 @@ describe('an operator over files', () => {
     expect((await fetch(`http://127.0.0.1:${port}/readyz`)).status).toBe(200);
   });
 
-  it('judges certificates in the time of the API server, whatever its own clock says', async () => {
+  it("checks certificates against the API server's clock, not its own", async () => {
     const { certificate, key } = testAuthority('tests').server('a.test');
     const fields = { port: 8443, https: true, certBase64: base64(certificate), keyBase64: base64(key) };
     await writeFile(join(dir, 'tls.yaml'), JSON.stringify({ kind: 'HTTPServer', name: 'tls', ...fields }));
@@ -185,7 +185,7 @@ describe('an operator over files', () => {
     expect(found).toContain('CertificateExpired');
   });
 
-  it('goes on when it is told to open its log anew, and ends with 0', async () => {
+  it('keeps running when it is signalled to reopen its log, and exits with 0', async () => {
     const flags = ['--files', dir, '--state-dir', join(dir, 'state'), '--listen', '127.0.0.1:0'];
     const child = spawn(
       process.execPath,

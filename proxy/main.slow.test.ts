@@ -39,7 +39,7 @@ function units(port = 0): ReturnType<typeof wire>[] {
   ];
 }
 
-/** An operator that a test speaks for. */
+/** A fake operator that the test controls. */
 class TestSource implements UnitSource {
   sink: UnitSink | null = null;
 
@@ -67,7 +67,7 @@ async function page(port: number, name: string): Promise<{ status: number; text:
 }
 
 describe('a proxy', () => {
-  it('is ready once an operator has told it something, and shows what it has', async () => {
+  it('is ready once an operator has sent it units, and shows what it has', async () => {
     const source = new TestSource();
     const { admin, runtime } = await start(source);
     expect(await page(admin.port, '/readyz')).toEqual({ status: 503, text: 'waiting for an operator\n' });
@@ -84,9 +84,9 @@ describe('a proxy', () => {
     expect(JSON.parse((await page(admin.debugPort, '/debug/threads')).text)).toMatchObject({ serving: 1 });
   });
 
-  it('is alive while it takes up what its folder holds, which may last on a busy machine', async () => {
+  it('is alive while it loads its state folder, which may take long on a busy machine', async () => {
     const journal = path.join(dir, 'units.journal');
-    // Whoever reads it waits for somebody who writes.
+    // Reading a named pipe blocks until there is a writer.
     execFileSync(makePipe, [journal]);
     const port = await reservePort();
     const started = start(new TestSource(), ['--state-dir', dir, '--admin', `127.0.0.1:${port}`]);
@@ -122,7 +122,7 @@ describe('a proxy', () => {
     ]);
   });
 
-  it('has help and type for every metric, a unit in the name of every one that has one', async () => {
+  it('has help and type for every metric, and a unit in the name where one applies', async () => {
     const { admin } = await start(new TestSource());
     const { text } = await page(admin.port, '/metrics');
     const own = text.split('\n').filter((line) => line.startsWith('# TYPE easegress_'));
@@ -136,7 +136,7 @@ describe('a proxy', () => {
     expect(new Set(own).size).toBe(own.length);
   });
 
-  it('says clearly what is missing', async () => {
+  it('names the missing flags', async () => {
     const settings = readProxySettings(['--admin', '127.0.0.1:0', '--threads', '0'], {});
     await expect(startProxy(settings, { log: logTo(() => undefined) })).rejects.toThrow(
       'one of --operator and --units is needed',
@@ -144,8 +144,8 @@ describe('a proxy', () => {
   });
 });
 
-describe('a proxy that is asked to end', () => {
-  /** Starts a process over a file of units and waits until it serves. */
+describe('a proxy that is asked to shut down', () => {
+  /** Starts a process with a file of units and waits until it serves. */
   async function spawnProxy(flags: string[]): Promise<{ child: ChildProcess; port: number; log: string[] }> {
     const probe = createServer().listen({ host: '127.0.0.1', port: 0 });
     await once(probe, 'listening');
@@ -173,7 +173,7 @@ describe('a proxy that is asked to end', () => {
     return { child, port, log };
   }
 
-  it('ends with 0, after requests under way have their answer', async () => {
+  it('exits with 0 after requests in flight have been answered', async () => {
     const { child, port } = await spawnProxy(['--grace', '0s', '--deadline', '10s']);
     const socket = connect({ host: '127.0.0.1', port });
     let text = '';
@@ -190,7 +190,7 @@ describe('a proxy that is asked to end', () => {
     expect(await exit).toEqual([0, null]);
   });
 
-  it('still accepts during the grace period, and ends at once at a second signal', async () => {
+  it('still accepts during the grace period, and exits at once on a second signal', async () => {
     const { child, port, log } = await spawnProxy(['--grace', '1h', '--deadline', '2h']);
     child.kill('SIGTERM');
     while (!log.some((line) => line.includes('proxy is shutting down')))
@@ -200,7 +200,7 @@ describe('a proxy that is asked to end', () => {
     expect(await once(child, 'exit')).toEqual([1, null]);
   });
 
-  it('opens its access log anew by SIGUSR1 and by SIGHUP, in every thread', async () => {
+  it('reopens its access log on SIGUSR1 and SIGHUP, in every thread', async () => {
     const access = path.join(dir, 'access.log');
     const { child, port, log } = await spawnProxy(['--access-log', access, '--threads', '2']);
     for (const signal of ['SIGUSR1', 'SIGHUP'] as const) {
@@ -210,7 +210,7 @@ describe('a proxy that is asked to end', () => {
       const opened = log.length + 1;
       child.kill(signal);
       while (log.length < opened) await once(child.stderr as NodeJS.ReadableStream, 'data');
-      // Both threads have some of so many connections.
+      // With this many connections, both threads get some.
       await Promise.all(Array.from({ length: 20 }, () => page(port, `/after-${signal}`)));
       for (let lines = ''; lines.split(`/after-${signal}`).length !== 21;) {
         lines = await readFile(access, 'utf8').catch(() => '');

@@ -14,7 +14,7 @@ export function startProxy(settings: ProxySettings, options: Partial<ProxyOption
   return startProxyWith(settings, { features, ...options });
 }
 
-/** `easegress proxy`: from start to signal to a clean end. */
+/** `easegress proxy`: starts the proxy, waits for a signal, and shuts down cleanly. */
 export async function runProxy(settings: ProxySettings, options: Partial<ProxyOptions> = {}): Promise<void> {
   using shutdown = onShutdown(() => process.exit(1));
   const log = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });

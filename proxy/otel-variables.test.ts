@@ -15,7 +15,7 @@ const vendor = {
 };
 const traces = { ...vendor, OTEL_TRACES_EXPORTER: 'otlp' };
 
-it('exports spans and log records as the variables of a vendor say', () => {
+it('exports spans and log records as configured by the variables of a vendor', () => {
   const { tracing, logs, unused } = read({
     ...traces,
     OTEL_LOGS_EXPORTER: 'otlp',
@@ -49,14 +49,14 @@ it.each([
   expect(read({ ...traces, ...env }).tracing.collectors).toMatchObject([{ url, protocol }]);
 });
 
-it('exports nothing unless it is asked to, and names the variables without effect', () => {
+it('exports nothing unless enabled, and names the variables that have no effect', () => {
   const { tracing, logs, unused } = read({ ...vendor, OTEL_RESOURCE_ATTRIBUTES: 'broken' });
   expect([tracing.collectors, logs]).toEqual([undefined, null]);
   expect(unused).toEqual([...Object.keys(vendor), 'OTEL_RESOURCE_ATTRIBUTES']);
   expect(read({ ...traces, OTEL_SDK_DISABLED: 'true' }).tracing.collectors).toBeUndefined();
 });
 
-it('lets flags win, and sends the headers to no other collector', () => {
+it('gives flags precedence, and sends the headers to no other collector', () => {
   const flags = ['--tracing-endpoint=http://own.test', '--tracing-service-name=own'];
   const { tracing } = read({ ...traces, OTEL_SERVICE_NAME: 'edge' }, ...flags);
   expect(tracing.collectors?.[0]?.headers).toEqual({});

@@ -18,7 +18,7 @@ export interface OtelVariables {
   readonly resource: Readonly<Record<string, string>>;
   /** Names of variables that are set but have no effect. */
   readonly unused: readonly string[];
-  /** Why an export that was asked for is off. */
+  /** Why a requested export is disabled. */
   readonly mistakes: readonly string[];
 }
 

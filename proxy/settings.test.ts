@@ -6,7 +6,7 @@ function read(line: string, env: Record<string, string> = {}): ReturnType<typeof
   return readProxySettings(line === '' ? [] : line.split(' '), env);
 }
 
-describe('settings of the proxy', () => {
+describe('the proxy configuration', () => {
   it('has a default for everything', () => {
     expect(read('')).toMatchObject({ stateDir: '', portOffset: 0, grace: 5000, operator: [], debugPort: null });
   });
@@ -28,7 +28,7 @@ describe('settings of the proxy', () => {
     expect(read('')).toMatchObject({ memoryBudget: 0, upstreamIdle: 300_000, withdrawnIdle: 30_000 });
   });
 
-  it('refuses the API server of the cluster as an upstream, beside what is stated', () => {
+  it('refuses the API server of the cluster as an upstream, in addition to the stated networks', () => {
     const env = { KUBERNETES_SERVICE_HOST: '10.96.0.1' };
     expect(read('--refuse-upstreams 10.0.0.0/24', env).refuseUpstreams).toEqual(['10.0.0.0/24', '10.96.0.1']);
     expect(read('', env).refuseUpstreams).toEqual(['10.96.0.1']);
@@ -50,7 +50,7 @@ describe('settings of the proxy', () => {
     expect(read('--admin :80').admin).toEqual({ host: '', port: 80 });
   });
 
-  it('reads the environment, and a flag wins', () => {
+  it('reads the environment, and gives flags precedence', () => {
     const env = { EASEGRESS_PORT_OFFSET: '10000', EASEGRESS_THREADS: '3', OTHER: 'x' };
     expect(read('--threads 1', env)).toMatchObject({ portOffset: 10_000, threads: 1 });
   });
@@ -89,7 +89,7 @@ describe('settings of the proxy', () => {
     });
   }
 
-  it('names the variable that is wrong, unless a flag counts before it', () => {
+  it('names the invalid variable, unless a flag overrides it', () => {
     const env = { EASEGRESS_THREADS: 'two', EASEGRESS_LOG_LEVEL: 'loud' };
     expect(() => readProxySettings(['--log-level', 'noisy'], env)).toThrow(
       /^EASEGRESS_THREADS: "two" is invalid.*\n--log-level: "noisy" is invalid/,

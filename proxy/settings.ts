@@ -154,7 +154,7 @@ export function readProxySettings(
   };
   const { defaults, ...otel } = readOtelVariables(env, readSettings(proxySettingsSchema, argv, env));
   const stated = readSettings(proxySettingsSchema, argv, { ...usual, ...defaults, ...env });
-  // Where others than the owner of the process write pipelines, its tokens and keys are not for them to serve.
+  // If people other than the process owner write pipelines, they must not be able to serve its tokens and keys.
   const isShared = stated.restrictUpstreams || env['KUBERNETES_SERVICE_HOST'] !== undefined;
   const settings = { ...stated, otel, isShared, fileRoots: stated.fileRoots ?? (isShared ? [] : null) };
   // Kubernetes gives every Pod the API server's address here. No tenant may use it as an upstream.
@@ -177,7 +177,7 @@ interface CpuFigures {
   readonly usable: number;
   /** The machine's CPU count. */
   readonly all: number;
-  /** Whole CPUs; undefined = it has a limit, or is in no Pod. */
+  /** Whole CPUs; undefined = the container has a limit, or is not in a Pod. */
   readonly request: string | undefined;
 }
 
@@ -187,6 +187,6 @@ interface CpuFigures {
  */
 function usualCacheSize(request: string | undefined): number {
   const quarter = Math.ceil(Number(request) / 4 / 1024 / 1024);
-  // A LimitRange can add a limit that the chart does not know of.
+  // A LimitRange can add a limit that the chart does not know about.
   return quarter > 0 && quarter < Math.min(256, memoryLimit() / 8 / 1024 / 1024) ? quarter : 0;
 }

@@ -1,4 +1,4 @@
-// The flags of a proxy that say how all routes are traced. They are a part of settings.ts.
+// The proxy flags that configure tracing for all routes. They are part of settings.ts.
 
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
@@ -91,7 +91,9 @@ function collectorOf({ tracingEndpoint, tracingProtocol, tracingHeaders, tracing
   };
 }
 
-/** The form of OTEL_EXPORTER_OTLP_HEADERS, which vendors print for their users: values may be percent-encoded. */
+/**
+ * Parses the format of OTEL_EXPORTER_OTLP_HEADERS, which vendors give to their users. Values may be percent-encoded.
+ */
 export function pairsOf(text: string, flag: string): [name: string, value: string][] {
   const entries = text.split(',').filter((entry) => entry.trim() !== '');
   return entries.map((entry, index) => {

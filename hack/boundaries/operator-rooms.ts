@@ -63,7 +63,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
   },
-  // The status of the Gateway API's kinds, from the facts of compile.
+  // Builds the status of Gateway API kinds from the facts that compile provides.
   'operator/status/gateway': {
     rooms: [
       'operator/compile/gateway-facts.ts',
@@ -166,7 +166,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
     ],
     packages: ['fastify', 'zod'],
   },
-  // Figures of the traffic, merged over all proxies.
+  // Traffic statistics, merged across all proxies.
   'operator/figures': { rooms: ['operator/compile/result.ts', 'operator/publish', ...contract] },
   // What `easegress top` shows, and the status of objects in Easegress's format.
   'operator/top': {
@@ -259,7 +259,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
     ],
     packages: ['zod'],
   },
-  // The filter that it writes imports the package.
+  // The generated filter imports the package.
   'operator/commands/new/filter.ts': { rooms: ['operator/commands/new/project.ts'], packages: ['easegress'] },
   // The API server verifies the identity of proxies and replicas.
   'operator/publish/identity': {
@@ -280,7 +280,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   },
   'operator/console/page-build.ts': { rooms: [], packages: ['esbuild'] },
   'operator/console/page-files.ts': { rooms: ['operator/console/page-build.ts'] },
-  // Opens what the operator consists of, one file for each part.
+  // Starts the components of the operator, with one file per component.
   'operator/startup': { rooms: ['operator', 'proxy/process', 'proxy/primitives'] },
   'operator/startup/mesh-accounts.ts': { rooms: ['operator', ...contract] },
   'operator/startup/open-mesh-identity.ts': { rooms: ['operator', 'proxy/process', ...contract] },
@@ -305,7 +305,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
   },
-  // The server of the web console. It reads what the other parts know, and changes nothing.
+  // The server of the web console. It reads the state of the other components and changes nothing.
   'operator/console': { rooms: ['operator', 'proxy/process', ...contract], packages: ['zod', 'lru-cache'] },
   // The instances that sidecars outside Kubernetes announce.
   'operator/sidecars': {
@@ -331,7 +331,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
   },
-  // Objects that changed are compiled; the result goes to publish and status.
+  // Compiles changed objects and passes the result to publish and status.
   'operator/loop': { rooms: ['operator', 'proxy/process', ...contract] },
   'operator/main.ts': { rooms: ['operator', 'proxy/process', ...contract] },
   // Flags and environment variables of the operator, and the options that each part derives from them.

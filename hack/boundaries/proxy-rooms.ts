@@ -15,7 +15,7 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   'proxy/passwords': { rooms: [] },
   'proxy/passwords/password-hash.ts': { rooms: ['proxy/passwords'], packages: ['bcryptjs'] },
   'proxy/jwt': { rooms: [] },
-  // Sessions, subscriptions and retained messages of MQTT. It knows no packets.
+  // MQTT sessions, subscriptions and retained messages. It does not deal with packets.
   'proxy/mqtt/store': { rooms: ['proxy/primitives'] },
   // The store that several proxies share.
   'proxy/mqtt/redis': {
@@ -28,7 +28,7 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   'proxy/mqtt': { rooms: ['proxy/jwt', 'proxy/primitives'], packages: ['mqtt-packet'] },
   'proxy/mqtt/packet-pipelines.ts': { rooms: ['proxy/exchange', 'proxy/mqtt', 'proxy/pipeline', 'proxy/primitives'] },
   'proxy/mqtt/packet-request.ts': { rooms: ['proxy/exchange', 'proxy/mqtt', 'proxy/pipeline'] },
-  // WebAssembly modules that others have written.
+  // Third-party WebAssembly modules.
   'proxy/wasm': { rooms: [] },
   // Keys and values that all threads and proxies share for a filter.
   'proxy/shared-data': { rooms: contract, packages: ['zod'] },
@@ -75,7 +75,7 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
     ],
     packages: ['lru-cache'],
   },
-  // Texts with variables of a request, such as `$uri`.
+  // Strings that contain request variables, such as `$uri`.
   'proxy/variables': { rooms: ['proxy/exchange', 'proxy/pipeline/filter.ts', 'proxy/primitives'] },
   // A filter may import its own folder, the shared matcher and contract types.
   'proxy/filters': {
@@ -170,7 +170,7 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   // Sends spans and log records to collectors.
   'proxy/otlp': { rooms: ['proxy/process/http2-client.ts', 'proxy/upstream/outbound.ts', ...contract] },
   'proxy/otlp/partial-success.ts': { rooms: contract, packages: ['@opentelemetry/otlp-transformer'] },
-  // Rates, percentiles and history of the traffic, for the question `traffic`.
+  // Rates, percentiles and history of the traffic, for the `traffic` query.
   'proxy/figures': {
     rooms: ['proxy/exchange', 'proxy/pipeline', 'proxy/process', 'proxy/records/record.ts', ...contract],
   },
@@ -223,7 +223,7 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
   },
-  // The main thread of a proxy: takes changes, plans them, and has the data threads carry them out.
+  // The main thread of a proxy: receives changes, plans them, and has the data threads apply them.
   'proxy/runtime': {
     rooms: [
       'proxy/cache/manager.ts',
@@ -261,7 +261,7 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   },
   // A proxy beside one instance of a service in the mesh.
   'proxy/sidecar': { rooms: ['proxy'], packages: ['zod'] },
-  // The certificate with which a proxy is a member of the mesh.
+  // The certificate that identifies a proxy as a member of the mesh.
   'proxy/identity': { rooms: ['proxy/process', 'proxy/sources', ...contract], packages: ['zod'] },
   'proxy/sources': { rooms: ['proxy/process', ...contract], packages: ['zod'] },
   'proxy/process': { rooms: ['proxy/primitives', 'package.json'], packages: ['fastify', 'pino', 'prom-client', 'zod'] },

@@ -1,4 +1,4 @@
-// A row of the import rules, and the rooms that many rows name.
+// The type of a row in the import rules, and the rooms that many rows share.
 
 export interface Room {
   /** Other rooms whose files this room may import. */

@@ -1,5 +1,5 @@
 // Import rules, one row per room. A file's room is its longest path prefix that has a row. Unlisted imports are
-// refused. `node:` packages are allowed unless a row sets `nodeFree`. Tests may import anything.
+// refused. `node:` packages are allowed unless a row sets `pure`. Tests may import anything.
 
 import { operatorRooms } from './operator-rooms.ts';
 import { proxyRooms } from './proxy-rooms.ts';
@@ -15,7 +15,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   'vitest.config.ts': { rooms: ['test/support'], packages: ['vitest'] },
 };
 
-/** Identifiers that a pure room may not use, with what each would bring in. */
+/** Identifiers that a pure room may not use, each with the impurity that it would introduce. */
 export const impure: readonly (readonly [pattern: RegExp, why: string])[] = [
   [/\bDate\b/, 'a clock'],
   [/\bperformance\b/, 'a clock'],

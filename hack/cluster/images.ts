@@ -1,5 +1,5 @@
-// Images for the node, made and imported without a registry, a builder or a daemon. Those that manifests of users name
-// lie in its store under their names: the product's as the chart says it, and in place of nginx a server that echoes.
+// Builds and imports the images for the node without a registry, a builder or a daemon. Images that users' manifests
+// refer to are stored under those names: the product under the name in the chart, and an echo server in place of nginx.
 
 import { execFile } from 'node:child_process';
 import { chmod, copyFile, mkdir, mkdtemp, rm } from 'node:fs/promises';
@@ -12,13 +12,13 @@ const run = promisify(execFile);
 const root = join(import.meta.dirname, '..', '..');
 const imageFolder = join(root, 'hack', 'image');
 
-/** As the container runtime spells `easegress:VERSION`, which is what the chart names. */
+/** The chart's `easegress:VERSION`, as the container runtime spells it. */
 export const productImage = `docker.io/library/easegress:${build}`;
 export const echoImage = 'easegress.test/echo:1';
 const nginxImage = 'docker.io/library/nginx:1.29';
 
 export interface ImageContent {
-  /** Path in the image → file here. */
+  /** Path in the image → local file. */
   readonly files: Readonly<Record<string, string>>;
   readonly entry: readonly string[];
   readonly env?: readonly string[];
@@ -39,7 +39,7 @@ export async function makeImage(archive: string, tag: string, { files, entry, en
   }
 }
 
-/** Archives in `dir` of all that is imported: the product as this tree is now. */
+/** Writes archives of all images to import into `dir`. The product is built from the current working tree. */
 export async function makeOwnImages(dir: string): Promise<string[]> {
   const [product, echo, nginx] = [join(dir, 'easegress.tar'), join(dir, 'echo.tar'), join(dir, 'nginx.tar')];
   const dist = join(dir, 'dist');
@@ -51,13 +51,13 @@ export async function makeOwnImages(dir: string): Promise<string[]> {
   return [product, echo, nginx];
 }
 
-/** Where the program built from `folder` lies; it is built once. */
+/** Builds the program in `folder` once, and returns its path. */
 export async function buildGoProgram(folder: string): Promise<string> {
   const { stdout } = await run(join(import.meta.dirname, 'go-program.sh'), [folder]);
   return stdout.trim();
 }
 
-/** Into the image store of the node; Pods take them from there with `imagePullPolicy: Never` or `IfNotPresent`. */
+/** Imports into the node's image store, where Pods with `imagePullPolicy: Never` or `IfNotPresent` find the images. */
 export async function importImages(archives: readonly string[]): Promise<void> {
   for (const archive of archives) await run('ctr', ['--namespace', 'k8s.io', 'images', 'import', archive]);
 }

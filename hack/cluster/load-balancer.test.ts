@@ -10,7 +10,7 @@ const service = (name: string, type: string, ...ingress: object[]): object => ({
   status: { loadBalancer: { ingress } },
 });
 
-it('gives each Service of type LoadBalancer one address, and those that have one none', async () => {
+it('assigns one address to each Service of type LoadBalancer, and skips those that already have one', async () => {
   const given: string[] = [];
   const done = Promise.withResolvers<void>();
   const watch: ScriptStep = (response) => {
@@ -18,7 +18,7 @@ it('gives each Service of type LoadBalancer one address, and those that have one
       { type: 'ADDED', object: service('web', 'LoadBalancer') },
       { type: 'ADDED', object: service('inside', 'ClusterIP') },
       { type: 'ADDED', object: service('old', 'LoadBalancer', { ip: '192.0.2.1' }) },
-      // Of before it was given one.
+      // A stale event from before the address was assigned.
       { type: 'MODIFIED', object: service('web', 'LoadBalancer') },
       { type: 'DELETED', object: service('gone', 'LoadBalancer') },
       { type: 'ADDED', object: service('api', 'LoadBalancer') },

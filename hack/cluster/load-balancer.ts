@@ -1,6 +1,6 @@
-// What a cloud does for Services of type LoadBalancer: gives each an address of its own, of those that this machine has
-// in the namespaces of a node. kube-proxy serves them from then on. Watches and nothing else; a Service that has an
-// address keeps it, and what is gone is not given again in one run.
+// Stands in for a cloud's load balancer: assigns each Service of type LoadBalancer its own address, from those that
+// this machine has in the node's namespaces. kube-proxy then serves them. It relies on a watch alone. A Service that
+// has an address keeps it, and the address of a deleted Service is not reused within a run.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
@@ -12,7 +12,7 @@ interface Service {
   readonly status?: { readonly loadBalancer?: { readonly ingress?: readonly unknown[] } };
 }
 
-/** With the addresses that hack/cluster/namespaces.sh made. */
+/** Uses the addresses that hack/cluster/namespaces.sh created. */
 export async function startBalancer(kubeconfig: string): Promise<AsyncDisposable> {
   const client = await clientFor(kubeconfig);
   const end = new AbortController();
@@ -26,10 +26,10 @@ export async function startBalancer(kubeconfig: string): Promise<AsyncDisposable
   };
 }
 
-/** Until `signal`. Addresses are `network` with a last number of 1 to 254. */
+/** Runs until `signal` is aborted. An address is `network` followed by a number from 1 to 254. */
 export async function balanceServices(client: ApiClient, network: string, signal: AbortSignal): Promise<void> {
   let next = 1;
-  // What a watch tells may be older than what was given.
+  // A watch event may predate the assignment.
   const given = new Map<string, string>();
   const take = (service: Service): Promise<void> => {
     const { spec, status } = service;
@@ -41,13 +41,13 @@ export async function balanceServices(client: ApiClient, network: string, signal
     return give(client, service, address);
   };
   while (!signal.aborted) {
-    // An API server that is away is a matter of tests.
+    // Tests stop the API server on purpose.
     await watch(client, take, signal).catch(() => undefined);
     await sleep(100, undefined, { signal }).catch(() => undefined);
   }
 }
 
-/** All Services first, as added; then each that changes. Ends with the watch, or when one could not be given its own. */
+/** Passes every existing Service as added, then each change. Ends when the watch ends or an assignment fails. */
 async function watch(client: ApiClient, take: (service: Service) => Promise<void>, signal: AbortSignal): Promise<void> {
   let rest = '';
   let work = Promise.resolve();

@@ -1,8 +1,9 @@
-// A whole Kubernetes of one node, out of real programs, in the namespaces that hack/cluster/namespaces.sh made: API
-// server, controllers, scheduler, containerd, kubelet, kube-proxy and DNS. Ready after some eight seconds; ends with the
-// process that started it. Called by hack/cluster/start.ts for people and by test/cluster/global-setup.ts.
+// A complete single-node Kubernetes cluster of real programs, in the namespaces that hack/cluster/namespaces.sh
+// created: API server, controllers, scheduler, containerd, kubelet, kube-proxy and DNS. It is ready after about eight
+// seconds and ends with the process that started it. Called by hack/cluster/start.ts for manual use and by
+// test/cluster/global-setup.ts.
 //
-// What each unusual setting is for stands beside it; most are because the node is no machine of its own.
+// Each unusual setting has its reason beside it. Most are needed because the node is not a separate machine.
 
 import { randomBytes } from 'node:crypto';
 import { access, mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
@@ -14,15 +15,15 @@ import { Program } from '#test/support/program.ts';
 import { importImages, makeImage } from './images.ts';
 
 export interface Node extends AsyncDisposable {
-  /** With every right. */
+  /** Has all permissions. */
   readonly kubeconfig: string;
-  /** Of the programs of the cluster, `kubectl` and `helm` among them. */
+  /** The folder with the cluster's programs, including `kubectl` and `helm`. */
   readonly bin: string;
-  /** Where their logs are. */
+  /** The folder with the programs' logs. */
   readonly dir: string;
   /** One line for each write to the API server, as JSON. */
   readonly auditLog: string;
-  /** Ends a program as a crash does; what it was to come back with is kept. */
+  /** Kills a program as if it had crashed. The state that it needs to restart is kept. */
   stop(name: NodeProgram): Promise<void>;
   /** Starting the API server also restarts the programs that watch it. */
   start(name: NodeProgram): Promise<void>;
@@ -58,7 +59,7 @@ export async function startNode(env: NodeJS.ProcessEnv = process.env): Promise<N
 
 interface Place {
   readonly address: string;
-  /** The control group that holds those of all Pods. */
+  /** The parent cgroup of all Pods. */
   readonly groups: string;
 }
 
@@ -75,7 +76,7 @@ async function startIn(run: AsyncDisposableStack, place: Place): Promise<Node> {
     run.use(new Program(program, join(bin, program), flags, dir));
   const known = ['--kubeconfig', '--authentication-kubeconfig', '--authorization-kubeconfig'];
   const asAdmin = [...known.map((flag) => `${flag}=${kubeconfig}`), '--bind-address=127.0.0.1', '--leader-elect=false'];
-  // More than 20 requests a second, which is what makes rollouts of many Pods slow.
+  // The default of 20 requests per second slows down rollouts of many Pods.
   const quick = ['--kube-api-qps=200', '--kube-api-burst=400'];
   const startClients = (): Program[] => [
     start('kube-controller-manager', [
@@ -119,7 +120,7 @@ async function startIn(run: AsyncDisposableStack, place: Place): Promise<Node> {
   };
 }
 
-/** Together with the image that each Pod's sandbox is made of. */
+/** Also provides the sandbox image for Pods. */
 async function startContainerd(run: AsyncDisposableStack, dir: string): Promise<void> {
   const networks = join(dir, 'cni');
   await mkdir(networks);
@@ -151,7 +152,7 @@ const podNetwork = {
       bridge: 'pods0',
       isGateway: true,
       ipMasq: true,
-      // A Pod may reach itself by its Service.
+      // Lets a Pod reach itself through its Service.
       hairpinMode: true,
       ipam: { type: 'host-local', ranges: [[{ subnet: '10.244.0.0/24' }]], routes: [{ dst: '0.0.0.0/0' }] },
     },
@@ -217,11 +218,11 @@ function kubeletConfig(dir: string, { address, groups }: Place): object {
   return {
     apiVersion: 'kubelet.config.k8s.io/v1beta1',
     kind: 'KubeletConfiguration',
-    // Only this namespace reaches it.
+    // The kubelet is only reachable from this namespace.
     authentication: { anonymous: { enabled: true }, webhook: { enabled: false } },
     authorization: { mode: 'AlwaysAllow' },
     containerRuntimeEndpoint: 'unix:///run/containerd/containerd.sock',
-    // The groups of the machine are not the node's to arrange.
+    // The node must not manage the host's cgroups.
     cgroupDriver: 'cgroupfs',
     cgroupsPerQOS: false,
     cgroupRoot: `/${groups}`,
@@ -258,10 +259,10 @@ function kubeProxyConfig(kubeconfig: string): object {
     clientConnection: { kubeconfig },
     clusterCIDR: '10.244.0.0/16',
     hostnameOverride: name,
-    // Of the machine, and cannot be set from a namespace.
+    // These are host settings, which cannot be changed from a namespace.
     conntrack: { maxPerCore: 0, min: 0 },
     bindAddress: '0.0.0.0',
-    // Rules follow a change at once rather than within a second.
+    // Updates the rules immediately after a change, rather than within a second.
     iptables: { minSyncPeriod: '100ms' },
   };
 }

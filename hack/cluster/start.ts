@@ -1,5 +1,5 @@
-// `hack/cluster/cluster.sh`: starts a node that has our images and gives addresses to Services, runs a command with
-// KUBECONFIG and the cluster's programs in its PATH, and ends the node with it.
+// `hack/cluster/cluster.sh`: starts a node that has our images and assigns addresses to Services. It then runs a
+// command with KUBECONFIG set and the cluster's programs in PATH, and stops the node when the command exits.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-// The rows about the access log on the page of limits.
+// The rows of the limits page for the access log.
 
 import { accessLogLimits } from '#proxy/contract/access-log.ts';
 

@@ -3,7 +3,7 @@
 
 interface Alert {
   readonly alert: string;
-  /** Every metric has braces, into which the chart's copy gets its namespace. */
+  /** Every metric has braces, where the chart's copy inserts its namespace. */
   readonly expr: string;
   readonly for: string;
   readonly severity: 'warning' | 'critical';

@@ -1,4 +1,4 @@
-// Numbers, sizes and times as the page of limits writes them.
+// Formats numbers, sizes and durations for the limits page.
 
 export function count(value: number): string {
   return value.toLocaleString('en-US');

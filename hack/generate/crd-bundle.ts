@@ -1,12 +1,12 @@
-// The version of the CRDs. The chart compares it with that of installed CRDs, and refuses to work with older ones. It is
-// not the version of the package, because CRDs also change between two of those.
+// The version of the CRDs. The chart compares it with the version of the installed CRDs, and refuses to work with older
+// ones. It differs from the package version, because CRDs also change between package versions.
 
 import { createHash } from 'node:crypto';
 import { load } from 'js-yaml';
 
 export interface CrdBundle {
   readonly version: string;
-  /** Of the specs of all CRDs at this version. */
+  /** The digest of the specs of all CRDs at this version. */
   readonly digest: string;
 }
 

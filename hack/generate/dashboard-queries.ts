@@ -37,7 +37,7 @@ export function quantile(share: number, family: string, by?: string): string {
   return `histogram_quantile(${share}, ${buckets})`;
 }
 
-/** A status class has no series before its first response, so the share falls back to zero. */
+/** A status class has no series before its first response, so the ratio falls back to zero. */
 export function failingShare(family: string, by = ''): string {
   const all = rate(`${family}_requests_total`, by);
   return `(${rate(`${family}_requests_total`, by, 'code_class="5xx"')} or 0 * ${all}) / (${all} > 0)`;

@@ -56,7 +56,7 @@ export const mqttPanels: Lines = [
 
 const pair = 'source_namespace, source_service, destination_namespace, destination_service';
 const pairName = '{{source_namespace}}/{{source_service}} → {{destination_namespace}}/{{destination_service}}';
-/** The caller counts a call once, whatever its retries. */
+/** The caller counts a call once, regardless of retries. */
 const outgoing = 'direction="outgoing"';
 const calls = (...more: readonly string[]): string => rate('easegress_mesh_requests_total', pair, outgoing, ...more);
 const durations = rate('easegress_mesh_request_duration_seconds_bucket', `${pair}, le`, outgoing);

@@ -8,7 +8,7 @@ import { dashboardJson, type Dashboard } from './grafana.ts';
 const traffic: Dashboard = {
   uid: 'easegress-traffic',
   title: 'Easegress: traffic',
-  // Lists of 10,000 names would be of no use, so these are boxes.
+  // A list of 10,000 names would be useless, so these are text boxes.
   variables: [...targets, { name: 'route' }, { name: 'upstream' }],
   collapsed: { MQTT: mqttPanels, Mesh: meshCallPanels },
   sections: {

@@ -1,4 +1,4 @@
-// The rows of the figures of `top` and the console on the page of limits.
+// The rows of the limits page for the statistics of `top` and the console.
 
 import { fleetAnswerMs, maxPerProxy, maxShared } from '#operator/publish/ask-fleet.ts';
 import { keptMs, maxKept } from '#operator/publish/departures.ts';

@@ -1,4 +1,4 @@
-// The rows of functions on the page of limits.
+// The rows of the limits page for functions.
 
 import { usualMaxWorkers } from '#proxy/contract/function-unit.ts';
 import { mostAsyncBytes } from '#proxy/filters/function/async-queue.ts';

@@ -17,7 +17,10 @@ export interface Panel {
 
 export interface Variable {
   readonly name: string;
-  /** The series whose label of that name has the values. Without it, the variable is a box for a regular expression. */
+  /**
+   * The series whose label of this name supplies the values. Without it, the variable is a text box for a regular
+   * expression.
+   */
   readonly of?: string;
 }
 
@@ -27,7 +30,7 @@ export interface Dashboard {
   readonly variables: readonly Variable[];
   /** Heading → lines of panels. The panels of a line share its width. */
   readonly sections: Readonly<Record<string, readonly (readonly Panel[])[]>>;
-  /** Sections for features that not everybody uses. They come last, and ask for nothing until they are opened. */
+  /** Sections for features that not everybody uses. They come last, and run no queries until they are expanded. */
   readonly collapsed: Dashboard['sections'];
 }
 
@@ -36,7 +39,7 @@ const gridWidth = 24;
 const plainLink = { icon: 'external link', tooltip: '', asDropdown: false, targetBlank: false };
 const reduceOptions = { calcs: ['lastNotNull'], fields: '', values: false };
 const legend = { showLegend: true, displayMode: 'list', placement: 'bottom', calcs: [] };
-/** By the type of a panel, with every field that Grafana's schema requires. */
+/** Key: the panel type. Each entry has every field that Grafana's schema requires. */
 const panelOptions = {
   stat: {
     reduceOptions,

@@ -1,4 +1,4 @@
-// The page of limits. All figures are read from the code that enforces them, so that the page is always right.
+// Generates the limits page. All numbers are read from the code that enforces them, so the page is always correct.
 
 import { maxSharedBudgets } from '#proxy/contract/budget-use.ts';
 import { maxStates } from '#proxy/contract/live-state.ts';

@@ -1,4 +1,4 @@
-// The rows of MQTT sessions on the page of limits.
+// The rows of the limits page for MQTT sessions.
 
 import { DEFAULT_STORE_LIMITS as limits } from '#proxy/mqtt/store/store.ts';
 import { MAX_TOPIC_LEVELS } from '#proxy/primitives/mqtt-topics.ts';

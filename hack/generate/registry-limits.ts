@@ -1,4 +1,4 @@
-// The rows of service registries on the page of limits.
+// The rows of the limits page for service registries.
 
 import { mostRegistries } from '#operator/compile/registries/admitted.ts';
 import { mostInstances, mostTags } from '#operator/registries/instances.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { rolesTemplate } from './roles.ts';
 
-/** Of one of the templates. */
+/** Returns the text of one named template. */
 function template(name: string): string {
   const text = rolesTemplate();
   const start = text.indexOf(`{{- define "easegress.${name}" -}}`);
@@ -9,7 +9,7 @@ function template(name: string): string {
 }
 
 describe('the template of roles', () => {
-  it('names objects of the release where the table does', () => {
+  it('restricts rules to objects of the release where the table does', () => {
     const fullname = '{{ include "easegress.fullname" . }}';
     const names = ['ca', 'tickets', 'default-certificate'].map((name) => `'${fullname}-${name}'`);
     expect(template('access.own')).toContain(`resourceNames: [${names.join(', ')}]`);
@@ -17,13 +17,13 @@ describe('the template of roles', () => {
     expect(template('access.watched')).not.toContain('resourceNames');
   });
 
-  it('grants what a feature needs only with it', () => {
+  it('grants the permissions of a feature only if it is enabled', () => {
     const [before = '', within = ''] = template('access.cluster').split('{{- if include "easegress.webhook" . }}');
     expect(before).not.toContain('validatingwebhookconfigurations');
     expect(within).toContain('validatingwebhookconfigurations');
   });
 
-  it('says of each rule what breaks without it', () => {
+  it('states for each rule what breaks without it', () => {
     const text = rolesTemplate();
     expect(text.match(/^# Without this rule, /gm)?.length).toBe(text.match(/^ {2}verbs: /gm)?.length);
   });

@@ -1,4 +1,4 @@
-// The rows of sidecars on the page of limits.
+// The rows of the limits page for sidecars.
 
 import { signingBounds } from '#operator/publish/mesh-identity/signing-door.ts';
 import { sidecarShares } from '#operator/publish/sidecar-sessions.ts';

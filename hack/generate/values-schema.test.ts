@@ -13,22 +13,22 @@ function at(...keys: string[]): Json {
 }
 
 describe('the schema of values', () => {
-  it('takes no value that values.yaml does not have', () => {
+  it('rejects values that are not in values.yaml', () => {
     expect(schema['additionalProperties']).toBe(false);
     expect(at('properties', 'proxy')['additionalProperties']).toBe(false);
     expect(at('properties', 'proxy', 'properties', 'ports', 'items')['additionalProperties']).toBe(false);
   });
 
-  it('takes the switch of a chart that has this one as a dependency', () => {
+  it('accepts the `enabled` switch of a parent chart', () => {
     expect(at('properties', 'enabled')).toMatchObject({ type: 'boolean' });
   });
 
-  it('leaves to Kubernetes what is its own to judge', () => {
+  it('leaves the validation of Kubernetes fields to Kubernetes', () => {
     expect(at('properties', 'proxy', 'properties', 'resources')).toMatchObject({ type: ['object', 'null'] });
     expect(at('properties', 'commonLabels')).toMatchObject({ type: ['object', 'null'] });
   });
 
-  it('says what the comment above a value says', () => {
+  it('uses the comment above a value as its description', () => {
     expect(at('properties', 'proxy', 'properties', 'kind')).toEqual({
       description: 'Deployment or DaemonSet. Default: DaemonSet with hostPort or hostNetwork, else Deployment.',
       enum: ['', 'Deployment', 'DaemonSet'],
@@ -39,7 +39,7 @@ describe('the schema of values', () => {
     );
   });
 
-  it('says of each value what it is for', () => {
+  it('has a description for every value', () => {
     const undocumented = (node: Json, path: string): string[] => {
       const { properties } = node as { properties?: Record<string, Json> };
       if (properties === undefined) return node['description'] === undefined ? [path] : [];
@@ -48,7 +48,7 @@ describe('the schema of values', () => {
     expect(undocumented(schema, '')).toEqual([]);
   });
 
-  it('knows the fields of a port that the operator reads, and those of Service and Pod', () => {
+  it('has the port fields that the operator reads, and those for the Service and the Pod', () => {
     const { properties, required } = at('properties', 'proxy', 'properties', 'ports', 'items');
     expect(Object.keys(properties as Json)).toEqual(
       expect.arrayContaining(['port', 'bindPort', 'https', 'tls', 'limits', 'nodePort', 'hostPort', 'expose']),
@@ -56,7 +56,7 @@ describe('the schema of values', () => {
     expect(required).toEqual(['name', 'port']);
   });
 
-  it('does not hide that values.yaml has lost a key', () => {
+  it('throws if a key is missing from values.yaml', () => {
     expect(() => valuesSchema(values.replace('className: easegress', ''))).toThrow('values.yaml has no className');
   });
 });

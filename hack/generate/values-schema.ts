@@ -50,7 +50,7 @@ const countOrPercent: Json = {
   ],
 };
 
-/** By path, `*` = operator and proxy. */
+/** Key: the path, where `*` stands for both operator and proxy. */
 const rules: Readonly<Record<string, Json>> = {
   nameOverride: text('^[-a-z0-9]{0,40}$'),
   fullnameOverride: text(`^$|^[a-z]([-a-z0-9]{0,51}[a-z0-9])?$`),

@@ -1,4 +1,4 @@
-// The rows of WasmHost on the page of limits.
+// The rows of the limits page for WasmHost.
 
 import { dataLimits } from '#proxy/contract/shared-data.ts';
 import { wasmHostSchema } from '#proxy/filters/wasm-host/schema.ts';

@@ -115,7 +115,7 @@ describe('the boundaries', () => {
 });
 
 describe('import cycles', () => {
-  it('are refused, also those of types alone', () => {
+  it('are refused, including type-only cycles', () => {
     const texts = new Map([
       ['proxy/a/x.ts', "import type { Y } from './y.ts';\n"],
       ['proxy/a/y.ts', "import { x } from '#proxy/a/x.ts';\n"],
@@ -126,7 +126,7 @@ describe('import cycles', () => {
 });
 
 describe('the lockfile', () => {
-  it('refuses an install script and a native package only where they reach users', () => {
+  it('refuses install scripts and native packages only if they ship to users', () => {
     const lock = {
       packages: {
         '': {},
@@ -143,7 +143,7 @@ describe('the lockfile', () => {
     ]);
   });
 
-  it('refuses one that lacks a package which another names', () => {
+  it('is refused if it lacks a package that another package depends on', () => {
     const lock = {
       packages: {
         '': { dependencies: { a: '1' }, devDependencies: { d: '1' } },

@@ -22,8 +22,8 @@ interface Bill {
 const bill = (libraries: readonly string[] = []): Bill =>
   softwareBill(lockfile, { bundled, nodeVersion: '26.1.0', libraries }) as Bill;
 
-describe('the bill of an image', () => {
-  it('names each package of the bundle once, Node and the libraries, and nothing that only development needs', () => {
+describe('the bill of materials of an image', () => {
+  it('lists Node, the libraries and each bundled package once, and no development dependencies', () => {
     expect(bill(['libc6 2.36-9']).packages.map(({ name, versionInfo }) => `${name} ${versionInfo}`)).toEqual([
       'easegress 1.2.3',
       'node 26.1.0',
@@ -33,7 +33,7 @@ describe('the bill of an image', () => {
     ]);
   });
 
-  it('says of each that the product contains it, by an identifier that SPDX allows', () => {
+  it('marks each package as contained in the product, with a valid SPDX identifier', () => {
     const { packages, relationships } = bill(['libstdc++6 12.2']);
     const parts = packages.slice(1).map(({ SPDXID }) => SPDXID);
     const contained = relationships.filter(({ relationshipType }) => relationshipType === 'CONTAINS');
@@ -50,7 +50,7 @@ describe('the bill of an image', () => {
     expect(() => softwareBill(lockfile, parts)).toThrow('the bundle contains node_modules/gone');
   });
 
-  it('is the same for the same parts, and another for others', () => {
+  it('is identical for the same inputs, and differs for different inputs', () => {
     expect(bill(['a 1'])).toEqual(bill(['a 1']));
     expect(bill(['a 1'])).not.toEqual(bill(['a 2']));
   });

@@ -44,7 +44,7 @@ export interface ImageParts {
   readonly libraries: readonly string[];
 }
 
-/** The document. */
+/** Returns the SPDX document. */
 export function softwareBill(lockfile: Lockfile, { bundled, nodeVersion, libraries }: ImageParts): object {
   const { name, version } = lockfile;
   const product = spdxPackage(own, `pkg:npm/${name}@${version}`, { license: 'Apache-2.0' });
@@ -115,7 +115,7 @@ function checksum(integrity: string): { algorithm: string; checksumValue: string
   return { algorithm: algorithm.toUpperCase(), checksumValue: Buffer.from(value, 'base64').toString('hex') };
 }
 
-/** SPDX takes letters, digits, dots and hyphens in an identifier. */
+/** SPDX allows letters, digits, dots and hyphens in an identifier. */
 function plain(text: string): string {
   return text.replaceAll(/[^A-Za-z0-9.-]/g, '-').replace(/^-/, '');
 }

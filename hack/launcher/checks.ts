@@ -71,7 +71,7 @@ export async function checkProcess(bin: string, work: string): Promise<void> {
     const closed = once(child, 'close', { signal: AbortSignal.timeout(120_000) });
     try {
       await whenListening(port);
-      // It reopens the log, and ends neither process.
+      // The signal reopens the log and must not end either process.
       child.kill('SIGUSR1');
       await whenListening(port);
     } finally {

@@ -1,4 +1,4 @@
-// Easegress's admin API: its routes over the control plane of a folder.
+// Easegress's admin API, served on top of the control plane for a folder of manifests.
 
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';

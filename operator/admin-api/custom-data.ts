@@ -1,5 +1,5 @@
 // Easegress's custom data, stored where filters read it: one key per kind in the ConfigMap `custom-data`. A kind with
-// passwords is in the Secret of that name instead. The key `_kinds` of the ConfigMap has the definitions of the kinds.
+// passwords is stored in the Secret of the same name instead. The ConfigMap's `_kinds` key holds the kind definitions.
 
 import { z } from 'zod';
 import { isMapping } from '#proxy/primitives/mapping.ts';
@@ -93,7 +93,7 @@ export class CustomData {
     return this.kit.store.get(keyOf({ kind, namespace: 'default', name }));
   }
 
-  /** As the manifest has them. Treating unreadable ones as empty would lose them with the next write. */
+  /** The entries as written in the manifest. Treating unreadable entries as empty would lose them on the next write. */
   private stated(kind: Holder, field: 'data' | 'stringData'): Texts {
     const { success, data } = texts.safeParse(this.holder(kind)?.spec[field]);
     if (success) return data ?? {};

@@ -23,7 +23,7 @@ let folder: ManifestFolder;
 beforeEach(async () => {
   dir = await mkdtemp(join(tmpdir(), 'easegress-folder-'));
   await mkdir((files = join(dir, 'enabled')));
-  // This store has already noticed every removal.
+  // This store acts as if it had already noticed every removal.
   const store = { get: () => undefined } as unknown as Store;
   folder = new ManifestFolder({ files, store, isServed: () => true, kinds });
 });
@@ -34,21 +34,21 @@ async function written(file: string, text: string): Promise<RawObject[]> {
   return objectsIn(text, file);
 }
 
-it('keeps the objects of other programs in a list, and then changes no file', async () => {
+it('changes no file if a list also holds objects of other programs', async () => {
   const list = `kind: List\nitems: [${pipeline('a')}, { apiVersion: apps/v1, kind: Deployment }]\n`;
   const objects = [...(await written('b.yaml', pipeline('b'))), ...(await written('list.yaml', list))];
   await expect(folder.remove(objects)).rejects.toThrow('list.yaml defines the object in a list');
   expect(await readdir(files)).toEqual(['b.yaml', 'list.yaml']);
 });
 
-it('removes many objects of a file at once, also a whole list', async () => {
+it('removes many objects from a file at once, including a whole list', async () => {
   const many = Array.from({ length: 50 }, (_, index) => pipeline(`p${index}`));
   const parts = [pipeline('kept'), `[${pipeline('a')}, ${pipeline('b')}]`, ...many];
   await folder.remove((await written('all.yaml', parts.join('\n---\n'))).slice(1));
   expect(await readFile(join(files, 'all.yaml'), 'utf8')).toBe(`${pipeline('kept')}\n`);
 });
 
-it('removes a link with its last object, and not the file outside of the folder', async () => {
+it('removes a symlink with its last object, but not its target outside the folder', async () => {
   await writeFile(join(dir, 'shop.yaml'), pipeline('shop'));
   await symlink('../shop.yaml', join(files, 'shop.yaml'));
   await folder.remove(objectsIn(pipeline('shop'), 'shop.yaml'));
@@ -70,7 +70,7 @@ function customData(kind: string, fields: string): { data: CustomData; saved: Ra
 it.each([
   ['a value that is no text', 'data: { users: "ada: {}", limit: 5 }'],
   ['definitions that cannot be read', 'data: { _kinds: "[{ name: users }, { nam: typo }]" }'],
-])('does not write over custom data with %s', async (_what, fields) => {
+])('does not overwrite custom data with %s', async (_what, fields) => {
   const { data, saved } = customData('ConfigMap', fields);
   await expect(data.putKind({ name: 'new' })).rejects.toThrow('correct its manifest');
   expect(saved).toEqual([]);

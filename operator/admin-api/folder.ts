@@ -18,7 +18,7 @@ export interface FolderKit {
   /** The folder or file with manifests. */
   readonly files: string;
   readonly store: Store;
-  /** Whether all proxies have what the store holds. */
+  /** Whether all proxies serve the current contents of the store. */
   readonly isServed: () => boolean;
 }
 
@@ -68,7 +68,7 @@ export class ManifestFolder {
     }
     for (const { place, file, left } of edits) {
       if (left.trim() !== '' || root.file !== null) await writeText(file, left);
-      // Of a link, only the link is removed.
+      // For a symbolic link, only the link itself is removed.
       else await rm(path.join(root.folder, place)).catch(unwritable(file));
     }
     const hasLeft = (object: RawObject): boolean => placeOf(store.get(keyOf(object))) !== placeOf(object);
@@ -115,7 +115,7 @@ export class ManifestFolder {
   }
 }
 
-/** The file of an object, relative to the folder. Empty for objects that the operator has made. */
+/** The file of an object, relative to the folder. Empty for objects that the operator generated. */
 export function placeOf(object: RawObject | undefined): string {
   return object?.location.replace(/:\d+$/, '') ?? '';
 }
@@ -148,7 +148,7 @@ async function readText(file: string): Promise<string> {
   throw new ApiError(409, `cannot read ${path.basename(file)}: ${decoded.message}`);
 }
 
-/** Replaces the file in one step. A new file is private, because objects can hold keys. */
+/** Replaces the file atomically. A new file is private, because objects can hold keys. */
 async function writeText(file: string, text: string): Promise<void> {
   if (Buffer.byteLength(text) > maxFileBytes) {
     throw new ApiError(413, `${path.basename(file)} would exceed ${maxFileBytes / 2 ** 20} MiB; split it`);

@@ -1,5 +1,5 @@
-// How the admin API shows objects, and how it takes them back. Secrets are shown as `<redacted>`. An object that comes back
-// with that text keeps the stored secret, so that scripts can read, change and write it.
+// How the admin API presents objects and reads them back. Secrets are shown as `<redacted>`. An object that is sent
+// back with that text keeps the stored secret, so that scripts can read, modify and write it.
 
 import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
 import { redactedText } from '#proxy/primitives/redact.ts';
@@ -13,7 +13,7 @@ export function isOwnKind(kind: string, kinds: Kinds): boolean {
   return kinds.get(kind)?.group === ownGroup;
 }
 
-/** Our kinds have Easegress's form, and the others that of Kubernetes. */
+/** Our kinds use Easegress's format; all others use the Kubernetes format. */
 export function shownForm(object: RawObject, createdAt: string, kinds: Kinds): Mapping {
   const shown = redacted(object, kinds);
   if (!isOwnKind(object.kind, kinds)) return manifestOf(shown, kinds);
@@ -36,7 +36,7 @@ export function storedForm(object: RawObject, kinds: Kinds): Mapping {
   return { name, kind, ...withoutEmpty({ namespace: namespace === 'default' ? '' : namespace, labels }), ...spec };
 }
 
-/** `sent`, with the secrets of `known` in the places where it has what was shown instead of them. */
+/** Returns `sent` with each redacted value replaced by the corresponding secret from `known`. */
 export function withStoredSecrets(sent: RawObject, known: RawObject, kinds: Kinds): RawObject {
   const shown = redacted(known, kinds);
   return {
@@ -47,7 +47,7 @@ export function withStoredSecrets(sent: RawObject, known: RawObject, kinds: Kind
   };
 }
 
-/** The path of the first value that only has the placeholder of a secret. */
+/** The path of the first value that is still a secret's placeholder. */
 export function placeholderIn(value: unknown, path = ''): string | null {
   if (typeof value === 'string') return value.includes(redactedText) ? path : null;
   if (typeof value !== 'object' || value === null) return null;
@@ -62,7 +62,7 @@ export function placeholderIn(value: unknown, path = ''): string | null {
 }
 
 function redacted(object: RawObject, kinds: Kinds): RawObject {
-  // The redacted copy has the fields of the object.
+  // The redacted copy has the same fields as the object.
   return redactedObject(object, kinds) as RawObject;
 }
 
@@ -98,7 +98,7 @@ function restored(sent: unknown, shown: unknown, stored: unknown): unknown {
   return sameValue(sent, shown) ? stored : sent;
 }
 
-/** Items with a name are found by it. Others only keep their secrets while the list has the same length. */
+/** Named items are matched by name. Unnamed items keep their secrets only if the length of the list is unchanged. */
 function counterpart(
   item: unknown,
   index: number,

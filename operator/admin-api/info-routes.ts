@@ -69,7 +69,7 @@ export function infoRoutes({ kinds, proxies, metrics }: InfoKit): Route[] {
 
 function memberOf({ proxy, build: version }: SessionRow): unknown {
   const lastHeartbeatTime = new Date().toISOString().replace(/\.\d+/, '');
-  // The proxy of `easegress run` is in this process, and states no version.
+  // The proxy of `easegress run` is in this process and reports no version.
   return {
     options: { Name: proxy, ClusterRole: 'secondary', Labels: { version: version || build } },
     lastHeartbeatTime,

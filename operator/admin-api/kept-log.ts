@@ -1,4 +1,4 @@
-// Keeps the newest lines of the process log for the routes below /logs. They have a level of their own.
+// Keeps the newest lines of the process log for the routes under /logs, which have their own log level.
 
 import { EventEmitter } from 'node:events';
 import { PassThrough } from 'node:stream';
@@ -8,7 +8,7 @@ import { isTrue } from './objects.ts';
 import { ApiError, route, type Call, type Route } from './route.ts';
 
 export interface KeptLog {
-  /** Writes to the log that was given, too. */
+  /** Also writes to the wrapped log. */
   readonly log: Log;
   readonly routes: readonly Route[];
 }
@@ -52,7 +52,7 @@ function tailOf(lines: readonly string[], { tail = '500' }: Call['query']): stri
   return lines.slice(tail === '-1' ? 0 : Math.max(0, lines.length - Number(tail))).join('');
 }
 
-/** Ends when the client leaves, or when it is more than `maxLines` behind. */
+/** Ends when the client disconnects or falls more than `maxLines` behind. */
 function follow(tail: string, followers: EventEmitter, signal: AbortSignal): AsyncIterable<string> {
   const stream = new PassThrough({ objectMode: true, highWaterMark: maxLines });
   const stop = (): void => {

@@ -39,7 +39,7 @@ export function withDocument(
   return text.includes('\r\n') ? edited.join('').replaceAll('\n', '\r\n') : edited.join('');
 }
 
-/** `hasMore`: it is a list that may have entries which are not read here, such as a Deployment. */
+/** `hasMore`: the document is a list that may contain entries that are not read here, such as a Deployment. */
 function contentsOf(part: string, kinds: Kinds): { keys: string[]; hasMore: boolean } {
   const values = readYaml(part).documents.map(({ value }) => value);
   const read = values.map((value) => readDocument(value, '', kinds));

@@ -9,7 +9,7 @@ import { ApiError, route, type Answer, type Call, type Route } from './route.ts'
 
 export interface ObjectRouteKit extends ObjectKit {
   readonly statuses: StatusTable;
-  /** Figures in Easegress's format, by its key for a member's status. */
+  /** Stats in Easegress's format, under the keys that Easegress uses for a member's status. */
   readonly statusOf: (objects: readonly ObjectKey[]) => Promise<Readonly<Record<string, unknown>>>;
 }
 

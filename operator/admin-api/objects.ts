@@ -67,7 +67,7 @@ export function documentIn(body: string): { readonly value: unknown; readonly te
   }
   const own = documentTexts(body).find((part) => readYaml(part).documents.length > 0) ?? '';
   const text = own.replace(/^---[ \t]*\n/, '');
-  // Markers and directives cannot stand inside another file, and JSON is stored as YAML.
+  // Markers and directives cannot be embedded in another file, and JSON is stored as YAML.
   return { value: first.value, text: /^(?:---|\.\.\.|%)|^\s*\{/m.test(text) ? writeYaml(first.value) : text };
 }
 
@@ -148,7 +148,7 @@ export function kindNamed(typed: string, kinds: Kinds): string {
   );
 }
 
-/** As Go reads a boolean. */
+/** Parses a boolean as Go does. */
 export function isTrue(text = ''): boolean {
   return /^(?:1|t|true)$/i.test(text.trim());
 }

@@ -3,9 +3,9 @@
 export interface Call {
   readonly params: Readonly<Record<string, string | undefined>>;
   readonly query: Readonly<Record<string, string | undefined>>;
-  /** Decoded, whatever its encoding and Content-Type were. */
+  /** The decoded body, regardless of its encoding and Content-Type. */
   readonly body: string;
-  /** Aborts when the client has left. */
+  /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
 }
 
@@ -20,14 +20,14 @@ export type Answer =
 
 export interface Route {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
-  /** Below /apis/v2, with parameters as in `/objects/{name}`. */
+  /** Relative to /apis/v2, with parameters as in `/objects/{name}`. */
   readonly path: string;
   /** It changes no file, so it does not wait for other writes. */
   readonly isConcurrent?: true;
   readonly handle: (call: Call) => Answer | Promise<Answer>;
 }
 
-/** A mistake of the client, or a state that it has to resolve. */
+/** A client error, or a state that the client has to resolve. */
 export class ApiError extends Error {
   readonly status: number;
 

@@ -1,4 +1,4 @@
-// The HTTP server of Easegress's admin API. Unless it has a guard, it only takes local requests, and none from web pages.
+// The HTTP server of Easegress's admin API. Without a guard it accepts only local requests, and none from web pages.
 // Writes run one at a time, so that each sees the result of the previous one.
 
 import type { AddressInfo } from 'node:net';
@@ -11,7 +11,7 @@ import type { Log } from '#proxy/process/log.ts';
 import { Newcomers } from '#proxy/process/newcomers.ts';
 import { ApiError, route, type Answer, type Call, type Route } from './route.ts';
 
-/** Runs before the body is read. Rejects with an ApiError, or resolves with whether the caller has proven a right. */
+/** Runs before the body is read. Rejects with an ApiError, or resolves with whether the caller was authorized. */
 export type Guard = (request: Pick<Call, 'params' | 'query'> & { readonly authorization: string }) => Promise<boolean>;
 
 export interface ApiServerOptions {
@@ -26,12 +26,12 @@ export interface ApiServerOptions {
 
 export interface ApiServer extends AsyncDisposable {
   readonly port: number;
-  /** Status → responses. */
+  /** Response counts by status. */
   readonly responses: ReadonlyMap<number, number>;
 }
 
 const prefixes = ['/apis/v1', '/apis/v2'];
-/** Connections that no guard has vouched for, and all of them. */
+/** Limits on connections that no guard has verified, and on all connections. */
 const maxConnections = { unverified: 256, all: 1_024 };
 /** Milliseconds. */
 const timeouts = { headersTimeout: 5_000, requestTimeout: 30_000, connectionsCheckingInterval: 1_000 };
@@ -50,7 +50,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   server.server.maxConnections = maxConnections.all;
   const newcomers = new Newcomers(server.server, maxConnections.unverified);
   const responses = new Map<number, number>();
-  // Scripts send YAML under any type, often curl's default for forms.
+  // Scripts send YAML with any content type, often curl's default for forms.
   server.removeAllContentTypeParsers();
   server.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, body, done) => done(null, body));
   server.addHook('onRequest', async (request, reply) => {
@@ -116,7 +116,7 @@ function callOf(request: FastifyRequest, reply: FastifyReply): Call {
 
 function targetOf(request: FastifyRequest): Pick<Call, 'params' | 'query'> {
   return {
-    // The router only yields texts.
+    // The router only yields strings.
     params: request.params as Call['params'],
     query: Object.fromEntries(new URL(request.url, 'http://localhost').searchParams),
   };

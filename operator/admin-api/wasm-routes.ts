@@ -1,4 +1,4 @@
-// The routes for WebAssembly filters. Their shared data is in the proxies, so the operator asks all of them.
+// The routes for WebAssembly filters. Their shared data lives in the proxies, so the operator queries all of them.
 
 import { z } from 'zod';
 import type { AnswerRow } from '#operator/publish/sessions.ts';

@@ -15,7 +15,7 @@ import { webhookPatch } from './webhook-patch.ts';
 
 export interface CaBundleOptions {
   readonly client: ApiClient;
-  /** Default: the validating one. */
+  /** Default: the validating configuration. */
   readonly configuration?: keyof typeof configurations;
   /** Name of the webhook configuration. */
   readonly name: string;

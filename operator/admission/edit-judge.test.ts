@@ -26,7 +26,7 @@ describe('an edit in a folder', () => {
     ['of an object that was as wrong before', server(', ipFliter: {}'), server(', ipFliter: {}, keepAlive: false')],
     ['that gives the object to another class', server(), server(', className: other, keepAlive: x')],
     ['that takes the object over from another class', server(', className: other'), server(', ipFliter: {}')],
-  ])('%s is taken', (_, known, edited) => {
+  ])('%s is accepted', (_, known, edited) => {
     expect(codes(known, edited)).toEqual([]);
   });
 
@@ -54,7 +54,7 @@ describe('an edit in a folder', () => {
     expect(codes({ ...known, refusedEdit: editJudge(optionsOf())(known, edited) }, edited)).toEqual(told);
   });
 
-  it('is not said to close what goes on serving', () => {
+  it('is not reported as closing routes that are still served', () => {
     const rules = Array.from({ length: mostRules + 1 }, () => ({ paths: [{ backend: 'a' }] }));
     const [finding] = editJudge(optionsOf())(server(), { ...server(), spec: { port: 80, rules } });
     expect(finding?.message).toBe(

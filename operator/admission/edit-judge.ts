@@ -1,8 +1,9 @@
-// Whether an edit in a folder makes an object invalid. Then it is refused as a whole and the version before it goes on
-// serving, as admission has it in a cluster: a slip in one field takes nothing down. Refused are errors and misspelt
-// fields that the object did not have before; names that lead nowhere are none, for what they name may come later.
+// Decides whether an edit in a folder makes an object invalid. If so, the whole edit is refused and the previous
+// version keeps serving, as with admission in a cluster: a mistake in one field takes nothing down. An edit is refused
+// for errors and misspelt fields that the object did not have before. Unresolved references do not count, because their
+// targets may be created later.
 //
-// An object that comes to another class, or from one, is judged as a new one.
+// An object that changes its class is validated as a new object.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
@@ -34,7 +35,7 @@ function classOf(object: RawObject, { kinds }: CompilerOptions): string {
   return hasClass(kind) ? classNameOf(object.spec) : (kind?.shared?.classOf(object) ?? '');
 }
 
-/** Errors and misspelt fields, without references that lead nowhere. */
+/** Errors and misspelt fields, excluding unresolved references. */
 export function errorsOf(
   { refusedEdit: _ofAnother, ...object }: RawObject,
   compiling: CompilerOptions,
@@ -44,7 +45,7 @@ export function errorsOf(
   return sortFindings(object, compiling).own.filter(isSlip);
 }
 
-/** Whether the flow fits the filters is known once they are compiled. */
+/** Whether the flow matches the filters is only known after they are compiled. */
 const judgedTogether: ReadonlySet<string> = new Set(['Pipeline', 'GlobalFilter']);
 
 function isSlip(one: Diagnostic): boolean {

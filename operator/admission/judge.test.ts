@@ -56,8 +56,8 @@ function ask(request: Partial<AdmissionRequest>, kit = kitOf(known)): Verdict {
 const server = (spec: Spec, more: Spec = {}): Spec => objectOf('HTTPServer', { port: 80, ...spec }, more);
 const misspelt = server({ ruels: [] });
 
-describe('an object of ours', () => {
-  it('is denied with all that is wrong in it, each naming object, field, value and what would be right', () => {
+describe('an object of one of our kinds', () => {
+  it('is denied with all its errors, each naming the object, field, value and remedy', () => {
     const { errors } = ask({
       object: server({ port: 70_000, ruels: [], accesLogFormat: '', keepAliveTimeout: 'long' }),
     });
@@ -97,12 +97,12 @@ describe('an object of ours', () => {
     ],
     ['beside its spec', { ...server({}), ipFilter: {} }, 'put `ipFilter` below `spec`'],
     ['beside its spec, that protects nothing', { ...server({}), rules: [] }, 'put `rules` below `spec`'],
-  ])('is denied for a field that is misspelt %s', (_, object, remedy) => {
+  ])('is denied for a misspelt field %s', (_, object, remedy) => {
     const { errors } = ask({ object });
     expect(errors.map(({ message }) => message).join('\n')).toContain(remedy);
   });
 
-  it('is admitted with warnings about what is legal and suspicious', () => {
+  it('is admitted with warnings about valid but suspicious settings', () => {
     const proxy = { name: 'p', kind: 'Proxy', pools: [{ service: { name: 'shop', port: 80 } }] };
     const filters = [proxy, { name: 'r', filterRef: { name: 'limit' } }];
     expect(ask({ object: objectOf('Pipeline', { filters }) })).toEqual({
@@ -114,7 +114,7 @@ describe('an object of ours', () => {
     });
   });
 
-  it('is told once of each Pipeline that is not there yet', () => {
+  it('gets one warning for each Pipeline that does not exist yet', () => {
     const rules = [{ paths: ['hello', 'helo', 'helo'].map((backend, index) => ({ path: `/${index}`, backend })) }];
     const pipeline = { ...known[0], namespace: 'team' } as RawObject;
     expect(ask({ object: server({ globalFilter: 'g', rules }) }, kitOf([pipeline])).warnings).toEqual([
@@ -123,12 +123,12 @@ describe('an object of ours', () => {
     ]);
   });
 
-  it('is judged under the name that the API server is still to make', () => {
+  it('is validated under its `generateName` if it has no name yet', () => {
     const object = { ...misspelt, metadata: { generateName: 'web-' } };
     expect(ask({ object, name: '' }).errors[0]?.message).toContain('HTTPServer team/web-: ');
   });
 
-  it('is somebody else’s when it names another class', () => {
+  it('is ignored if it names another class', () => {
     expect(ask({ object: server({ className: 'other', ruels: [] }) })).toEqual({ errors: [], warnings: [] });
   });
 });
@@ -136,19 +136,19 @@ describe('an object of ours', () => {
 describe('an update', () => {
   const object = misspelt;
 
-  it('is not judged when only metadata or status changed', () => {
+  it('is not validated if only metadata or status changed', () => {
     const labelled = { ...object, metadata: { name: 'web', labels: { a: 'b' } }, status: { conditions: [] } };
     expect(ask({ object: labelled, oldObject: object })).toEqual({ errors: [], warnings: [] });
   });
 
-  it('is admitted with the errors that the object had before, which are told', () => {
+  it('is admitted with warnings about errors that the object already had', () => {
     const edited = server({ ruels: [], maxConnections: 5 });
     const { errors, warnings } = ask({ object: edited, oldObject: object });
     expect(errors).toEqual([]);
     expect(warnings[0]).toContain('there is no field `ruels` here');
   });
 
-  it('is denied for the error that is new, and for it alone', () => {
+  it('is denied only for the new error', () => {
     const { errors } = ask({ object: server({ ruels: [], hotss: [] }), oldObject: object });
     expect(errors.map(({ field }) => field)).toEqual(['spec.hotss']);
   });
@@ -164,12 +164,12 @@ describe('an update', () => {
     ],
     ['10,001 blocked addresses', { rules: [{ paths: [path] }], ipFilter: { blockIPs } }, 'spec.ipFilter.blockIPs'],
     ['a misspelt protection', { rules: [{ paths: [path] }], ipFliter: {} }, 'spec.ipFliter'],
-  ])('is denied where it would close what is served: %s', (_, spec, field) => {
+  ])('is denied if it would close a route that is being served: %s', (_, spec, field) => {
     const { errors } = ask({ object: server(spec), oldObject: server({ rules: [{ paths: [path] }] }) });
     expect(errors.map((error) => error.field)).toEqual([field]);
   });
 
-  it('knows an error again whose place has moved, and counts how many there are', () => {
+  it('recognizes an existing error that has moved, and counts its occurrences', () => {
     const wrong = { paths: [{ pathRegexp: '(', backend: 'x' }] };
     const oldObject = server({ rules: [wrong] });
     const moved = server({ rules: [{ paths: [] }, wrong] });
@@ -178,7 +178,7 @@ describe('an update', () => {
   });
 });
 
-describe('nothing is judged', () => {
+describe('validation', () => {
   it.each<[string, Partial<AdmissionRequest>]>([
     ['on DELETE', { operation: 'DELETE', object: null, oldObject: misspelt }],
     ['of a subresource', { object: misspelt, subResource: 'status' }],
@@ -188,7 +188,7 @@ describe('nothing is judged', () => {
       'without an object',
       { object: null, kind: { group: 'easegress.megaease.com', version: 'v1alpha1', kind: 'Filter' } },
     ],
-  ])('%s', (_, request) => {
+  ])('skips the review %s', (_, request) => {
     expect(ask(request)).toEqual({ errors: [], warnings: [] });
   });
 });
@@ -198,7 +198,7 @@ describe('an Ingress', () => {
   const spec = { ingressClassName: 'ours', rules: [{ host: 'a.test', http: { paths: [path] } }] };
   const annotations = { 'higress.io/rewrite-target': '/' };
 
-  it('of ours is admitted, with warnings about annotations of others and Services that are not there', () => {
+  it('is admitted in our class, with warnings about foreign annotations and missing Services', () => {
     const { errors, warnings } = ask({ object: objectOf('Ingress', spec, { annotations }) });
     expect(errors).toEqual([]);
     expect(warnings).toEqual([
@@ -207,7 +207,7 @@ describe('an Ingress', () => {
     ]);
   });
 
-  it('is judged again when its annotations change, since they say what is served', () => {
+  it('is validated again when its annotations change, because they affect what is served', () => {
     const oldObject = objectOf('Ingress', spec);
     const object = objectOf('Ingress', spec, { annotations });
     expect(ask({ object, oldObject }).warnings).toHaveLength(2);
@@ -219,12 +219,12 @@ describe('an Ingress', () => {
     ['of a class that is not there', { ...spec, ingressClassName: 'gone' }, {}],
     ['of no class', { rules: spec.rules }, {}],
     ['of another class by annotation', { rules: spec.rules }, { 'kubernetes.io/ingress.class': 'nginx' }],
-  ])('%s is none of our business', (_, theirs, more) => {
+  ])('%s is ignored', (_, theirs, more) => {
     const object = objectOf('Ingress', theirs, { annotations: { ...annotations, ...more } });
     expect(ask({ object })).toEqual({ errors: [], warnings: [] });
   });
 
-  it('of the class of ingress-nginx gets warnings about its faults only, and is never denied', () => {
+  it('is never denied in the class of ingress-nginx, and only gets warnings about its faults', () => {
     const ingress = { ...ingressOfFiles, nginx: { ...ingressOfFiles.nginx, className: 'theirs' } };
     const keys = {
       'nginx.ingress.kubernetes.io/enable-owasp-core-rules': 'true',
@@ -241,7 +241,7 @@ describe('an Ingress', () => {
     });
   });
 
-  it('is ours by the old annotation as well', () => {
+  it('can also select our class with the legacy annotation', () => {
     const legacy = { 'kubernetes.io/ingress.class': 'easegress' };
     expect(ask({ object: objectOf('Ingress', { rules: spec.rules }, { annotations: legacy }) }).warnings).toHaveLength(
       1,
@@ -249,10 +249,10 @@ describe('an Ingress', () => {
   });
 });
 
-describe('an object that is too much', () => {
+describe('an oversized object', () => {
   const wide = Object.fromEntries(Array.from({ length: 120_000 }, (_, i) => [`k${i}`, 1]));
 
-  it('is denied by one sentence, and an Ingress, or one that was already too much, only warned of', () => {
+  it('is denied with one message, but only gets a warning if it is an Ingress or was already oversized', () => {
     const message = 'HTTPServer team/web: the object has more than 100000 values; split it into several objects';
     expect(ask({ object: server(wide) })).toEqual({
       errors: [{ field: '', message, reason: 'InvalidField' }],
@@ -266,11 +266,11 @@ describe('an object that is too much', () => {
     expect(ask({ object: ingress })).toMatchObject({ errors: [], warnings: [expect.stringContaining('more than')] });
   });
 
-  it('may be mended step by step', () => {
+  it('can be fixed step by step', () => {
     expect(ask({ object: misspelt, oldObject: server(wide) })).toEqual({ errors: [], warnings: [] });
   });
 
-  it('of another gateway is not even looked through', () => {
+  it('is not even traversed if it belongs to another gateway', () => {
     const looked: string[] = [];
     const rules = new Proxy([], { get: (_, key) => looked.push(String(key)), ownKeys: () => [] });
     const theirs = objectOf('Ingress', { ingressClassName: 'theirs', rules });
@@ -279,7 +279,7 @@ describe('an object that is too much', () => {
   });
 });
 
-it('hosts of other namespaces are told, to whom names may be told', () => {
+it('warns about hosts of other namespaces only if the caller may see names', () => {
   const old = rawObject('HTTPServer', 'old', { port: 80, rules: [{ host: 'x.test' }] }, { namespace: 'other' });
   const kit = kitOf([old], { portMode: 'files', tenancy: 'strict' });
   const object = server({ rules: [{ host: 'b.test' }, { host: 'x.test' }] });
@@ -306,7 +306,7 @@ describe('an object that depends on others', () => {
     ['no ServiceMesh in namespace team has the service stock', meshed],
     ['stock is not in the mesh', objectOf('ServiceMesh', { services: [{ name: 'orders', calls: ['stock'] }] })],
     ['ServiceRegistry team/consul does not exist yet', proxy({ serviceRegistry: 'consul', serviceName: 'a' })],
-  ])('is admitted, and only warned while they are missing: %s', (text, object) => {
+  ])('is admitted, with only a warning while they are missing: %s', (text, object) => {
     expect(ask({ object }, kitOf(stored))).toEqual({ errors: [], warnings: [] });
     expect(ask({ object }, kitOf([]))).toEqual({ errors: [], warnings: [expect.stringContaining(text)] });
   });
@@ -316,13 +316,13 @@ describe('an object that depends on others', () => {
     expect(ask({ object }).errors.map(({ reason }) => reason)).toEqual(['UnknownFlowFilter']);
   });
 
-  it('is still told of missing objects when it names too many to compile them', () => {
+  it('still gets warnings about missing objects if it names too many to compile', () => {
     const paths = Array.from({ length: 600 }, (_, index) => ({ path: `/${index}`, backend: `p${index}` }));
     const { errors, warnings } = ask({ object: server({ rules: [{ paths }] }) });
     expect([errors, warnings[0]]).toEqual([[], expect.stringContaining('Pipeline team/p0 does not exist yet')]);
   });
 
-  it('is not told that a granted Secret is missing, because the operator has not fetched it yet', () => {
+  it('gets no warning about a granted Secret that the operator has not fetched yet', () => {
     const from = [{ group: 'easegress.megaease.com', kind: 'HTTPServer', namespace: 'team' }];
     const grant = rawObject(
       'ReferenceGrant',
@@ -347,7 +347,7 @@ describe('a function', () => {
     objectOf('FunctionSpec', { runtime: 'inline', source: { inline: code }, ...more });
   const good = 'export default () => new Response()';
 
-  it('with a syntax error is denied with line and column, also as an update', () => {
+  it('is denied for a syntax error, with line and column, on updates too', () => {
     const object = inline('export default () => {\n  return 1 +;\n}');
     const cause = {
       field: 'spec.source.inline',
@@ -371,12 +371,12 @@ describe('a function', () => {
     expect(verdict).toEqual({ errors: [], warnings: [expect.stringContaining('`functions.namespaces`')] });
   });
 
-  it('of another class is not judged', () => {
+  it('is not validated if it has another class', () => {
     expect(ask({ object: inline('(', { className: 'other' }) })).toEqual({ errors: [], warnings: [] });
   });
 });
 
-describe('a protection without effect', () => {
+describe('an ineffective protection', () => {
   const stored = kitOf(
     objectsFromYaml(`
 { kind: Filter, metadata: { name: key, namespace: team }, spec: { kind: Validator, headers: { A: { values: [a] } } } }
@@ -399,7 +399,7 @@ describe('a protection without effect', () => {
     expect(ask({ object }, stored)).toEqual({ errors: [], warnings: [expect.stringContaining(text)] });
   });
 
-  it('tells an untrusted caller nothing about stored objects', () => {
+  it('reveals nothing about stored objects to an untrusted caller', () => {
     expect(ask({ object: guarded }, { ...stored, tellsNames: false })).toEqual({ errors: [], warnings: [] });
   });
 

@@ -32,7 +32,7 @@ export interface JudgeKit {
   /** Looks up an object by its key. */
   readonly find: (key: string) => RawObject | undefined;
   readonly compiler: CompilerOptions;
-  /** The compiler that has the stored objects. */
+  /** The compiler that holds the stored objects. */
   readonly compiled: Pick<Compiler, 'lostHosts' | 'preview'>;
   /** Whether to report unresolved references. An untrusted caller could use them to learn which objects exist. */
   readonly tellsNames: boolean;
@@ -121,9 +121,9 @@ function readObject({ name, namespace }: AdmissionRequest, object: Mapping, kind
 }
 
 interface Findings extends SortedFindings {
-  /** They are also in `own`. */
+  /** These findings are also in `own`. */
   readonly strays: readonly Diagnostic[];
-  /** Those that deny the object. */
+  /** The findings that deny the object. */
   readonly errors?: readonly Diagnostic[];
 }
 
@@ -156,7 +156,10 @@ function denies({ severity, code }: Diagnostic): boolean {
   return (severity === 'error' && !notYet.has(code)) || isIgnoredField(code);
 }
 
-/** About 150 Pipelines. An object that needs more only gets its own findings, its lost hosts and its missing references. */
+/**
+ * Enough for about 150 Pipelines. An object that needs more only gets its own findings, its lost hosts and its missing
+ * references.
+ */
 const maxPreviewSteps = 500;
 
 function warningsOf(
@@ -168,7 +171,7 @@ function warningsOf(
   const texts = (all: readonly Diagnostic[]): string[] =>
     newFindings(all, errors).flatMap((one) => (one.severity === 'info' ? [] : [warningOf(one)]));
   if (object === null || !tellsNames) return texts(own);
-  // The operator only knows the Secrets and ConfigMaps that are in use. Other absent objects have a gentler message.
+  // The operator only knows the Secrets and ConfigMaps that are in use. Other missing objects get a milder message.
   const isKnown = ({ message }: Diagnostic): boolean => !/^(?:Secret|ConfigMap) \S+ does not exist/.test(message);
   const stored = compiled.preview(object, maxPreviewSteps)?.filter(isKnown) ?? null;
   const absent = [...dependent].flatMap(([one, input]) => (input === objectInput.name ? [one] : []));

@@ -10,7 +10,7 @@ import { optionsOf } from '#test/support/extensions.ts';
 
 const examples = globSync('operator/compile/testdata/*/objects.yaml');
 
-it.each(examples)('no own error in %s is cured by other objects', (file) => {
+it.each(examples)('other objects do not fix any error that is local to an object in %s', (file) => {
   const all = objectsFromYaml(readFileSync(file, 'utf8'));
   const { diagnostics } = compile(all);
   for (const object of all.filter(({ kind }) => kinds.get(kind)?.group === ownGroup)) {

@@ -1,9 +1,10 @@
-// Tells the mistakes of an object from findings that depend on other objects, by watching what compile looks up.
+// Separates an object's own mistakes from findings that depend on other objects, by observing what compile looks up.
 //
-// The object is compiled alone, so every lookup of another object fails. A finding depends on others if its field supplied
-// the name for such a lookup. Equal words can be a coincidence, such as a filter that is named after its Service. So a
-// second compile puts unique words into those fields, and shows which of them reach a lookup. Some objects have
-// fixed names, which no field supplies: a finding also depends on others if it quotes an object that was not found.
+// The object is compiled alone, so every lookup of another object fails. A finding depends on other objects if its
+// field supplied the name for such a lookup. Equal words can be a coincidence, such as a filter that is named after its
+// Service. A second compile therefore puts unique words into those fields, to see which of them reach a lookup. Some
+// objects have fixed names that no field supplies, so a finding also counts as dependent if it quotes an object that
+// was not found.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { isMapping } from '#proxy/primitives/mapping.ts';
@@ -16,9 +17,9 @@ import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
 
 export interface SortedFindings {
-  /** They stay, whatever other objects exist. */
+  /** Findings that hold regardless of which other objects exist. */
   readonly own: readonly Diagnostic[];
-  /** Each with the name of the compiler's input in which the lookup failed. */
+  /** Maps each dependent finding to the name of the compiler input in which the lookup failed. */
   readonly dependent: ReadonlyMap<Diagnostic, string>;
 }
 
@@ -41,7 +42,7 @@ export function sortFindings(
   const marked = (text: string, path: FieldPath): string =>
     text.replace(words, (word) => {
       if (!missed.has(word)) return word;
-      // An error about a whole block is only about those names in it that it quotes.
+      // An error on a whole block concerns only the names that it quotes.
       const suspects = path.flatMap((_, index) =>
         (byPath.get(formatPath(path.slice(0, index + 1))) ?? []).filter(
           ({ severity, message }) => index === path.length - 1 || (severity === 'error' && message.includes(word)),
@@ -56,7 +57,7 @@ export function sortFindings(
   const annotations = mapTexts(object.annotations, ['metadata', 'annotations'], marked);
   const dependent = new Map<Diagnostic, string>();
   const probed = probes.size === 0 ? alone : compileAlone({ ...object, spec, annotations }, options, context);
-  // If a probe makes the object invalid, nothing is known. Then the findings must not deny it.
+  // If a probe makes the object invalid, the result is inconclusive, so the findings must not deny the object.
   const codes = new Set(found.map(({ code }) => code));
   const isSpoilt = probed.found.some(({ severity, code }) => severity === 'error' && !codes.has(code));
   for (const [probe, suspects] of probes) {

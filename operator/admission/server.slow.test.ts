@@ -1,4 +1,4 @@
-// The webhook over real sockets: what a stranger may send, and what it holds.
+// Tests the webhook over real sockets: what an unverified client may send, and which resources it can hold.
 
 import { once } from 'node:events';
 import { Agent, request, type RequestOptions } from 'node:https';
@@ -94,7 +94,7 @@ function review(spec: unknown, changes: Record<string, unknown> = {}): string {
 }
 
 describe('the webhook', () => {
-  it('answers a review with its uid, and refuses what is wrong', async () => {
+  it('answers a review with its uid, and denies an invalid object', async () => {
     await using webhook = await start();
     const good = await send(webhook, review({ port: 80 }));
     expect(good).toMatchObject({ status: 200, body: { response: { uid: 'uid-1', allowed: true } } });
@@ -122,7 +122,7 @@ describe('the webhook', () => {
     ['an operation that there is not', review({}, { operation: 'WRITE' })],
     ['an object that is none', review({}, { object: 'x' })],
     ['no uid', review({}, { uid: '' })],
-  ])('answers 400 to %s, and goes on', async (_, body) => {
+  ])('responds with 400 to %s, and keeps serving', async (_, body) => {
     await using webhook = await start();
     expect((await send(webhook, body)).status).toBe(400);
     expect(webhook.counts).toMatchObject({ malformed: 1, failed: 0 });
@@ -132,7 +132,7 @@ describe('the webhook', () => {
   it.each<[string, string]>([
     ['a list', `${'['.repeat(200_000)}${']'.repeat(200_000)}`],
     ['a mapping', `${'{"a":'.repeat(200_000)}0${'}'.repeat(200_000)}`],
-  ])('denies an object that nests %s without end, in plain words and without a line in the log', async (_, deep) => {
+  ])('denies an object with excessively nested %s, with a clear message and no log line', async (_, deep) => {
     const logged: unknown[] = [];
     await using webhook = await start({ log: logTo((level) => level === 'info' || logged.push(level)) });
     const body = review({ port: 80, rules: ['deep'] }).replace('"deep"', deep);
@@ -154,7 +154,7 @@ describe('the webhook', () => {
     expect(logged).toEqual([]);
   });
 
-  it('tells which names there are to the API server only', async () => {
+  it('reveals which names exist only to the API server', async () => {
     await using webhook = await start();
     const body = review({ port: 80, rules: [{ paths: [{ path: '/', backend: 'guessed' }] }] });
     const warnings = [expect.stringContaining('Pipeline team/guessed does not exist yet')];
@@ -166,7 +166,7 @@ describe('the webhook', () => {
     }
   });
 
-  it('leaves the API server its place, whatever strangers ask and send', async () => {
+  it('keeps serving the API server, whatever unverified clients send', async () => {
     const clock = new FakeClock();
     await using webhook = await start({
       clock,
@@ -198,13 +198,13 @@ describe('the webhook', () => {
     expect((await send(webhook, review({ port: 80 }), { path })).status).toBe(200);
   });
 
-  /** Judging takes `ms`, of a clock that nobody waits for. */
+  /** Each validation takes `ms` on a fake clock, so the test does not wait. */
   function slowly(clock: FakeClock, msOf: (namespace: string) => number): Partial<WebhookOptions> {
     const errors = [{ field: '', message: 'judged', reason: 'InvalidField' }] as const;
     return { clock, judge: ({ namespace }) => (clock.advance(msOf(namespace)), { errors, warnings: [] }) };
   }
 
-  it('lets through unjudged what comes of a namespace whose objects take too long, and judges those of others', async () => {
+  it('admits objects unchecked from a namespace that takes too long to validate, and still validates other namespaces', async () => {
     await using webhook = await start(slowly(new FakeClock(), (namespace) => (namespace === 'slow' ? 600 : 0)));
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     const ask = async (namespace: string) => (await send(webhook, review({}, { namespace }), { agent })).body.response;
@@ -217,7 +217,7 @@ describe('the webhook', () => {
     agent.destroy();
   });
 
-  it('takes half a core at most, among however many namespaces it is spread', async () => {
+  it('uses at most half a core, however many namespaces the load is spread over', async () => {
     const clock = new FakeClock();
     await using webhook = await start(slowly(clock, () => 200));
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
@@ -234,14 +234,14 @@ describe('the webhook', () => {
       allowed: true,
       warnings: [expect.stringContaining('of all namespaces has taken too long')],
     });
-    // Merely to read such a one would take its time.
+    // Even parsing a review of this size would take too long.
     expect((await ask({ long: 'x'.repeat(100_000) })).status).toBe(503);
     clock.advance(2_000);
     expect((await ask()).body.response).toMatchObject({ allowed: false });
     agent.destroy();
   });
 
-  it('takes objects as large as the API server does, and no larger reviews than it says', async () => {
+  it('accepts objects as large as the API server does, and rejects reviews above its limit', async () => {
     await using webhook = await start();
     const large = { port: 80, rules: [{ host: 'a'.repeat(3 * 1024 * 1024), paths: [] }] };
     expect((await send(webhook, review(large))).body.response).toMatchObject({ uid: 'uid-1', allowed: false });
@@ -253,7 +253,7 @@ describe('the webhook', () => {
     longer.destroy();
   });
 
-  it('turns away what would be too much at a time, and not for ever', async () => {
+  it('sheds requests while too many body bytes are in flight, and then recovers', async () => {
     await using webhook = await start({ bounds: { ...webhookBounds, bodies: 2000 } });
     const slow = open(webhook, { headers: { 'content-length': 1500 } });
     slow.on('error', () => undefined);
@@ -266,7 +266,7 @@ describe('the webhook', () => {
     await expect.poll(async () => (await send(webhook, body, { headers })).status).toBe(200);
   });
 
-  it('answers 500 for a fault of its own, says nothing about it, and goes on', async () => {
+  it('responds with 500 to an internal error, reveals no details, and keeps serving', async () => {
     let faults = 1;
     const logged: unknown[] = [];
     await using webhook = await start({
@@ -283,7 +283,7 @@ describe('the webhook', () => {
     expect(webhook.counts).toMatchObject({ failed: 1, allowed: 1 });
   });
 
-  it('takes up another certificate without a restart, when it is told and daily', async () => {
+  it('reloads its certificate without a restart, on request and daily', async () => {
     const clock = new FakeClock();
     await using webhook = await start({ clock });
     const first = (await send(webhook, review({}))).serial;
@@ -295,7 +295,7 @@ describe('the webhook', () => {
     expect((await send(webhook, review({}))).serial).not.toBe(second);
   });
 
-  it('is never ended by what it is sent', async () => {
+  it('survives arbitrary input', async () => {
     await using webhook = await start();
     const kinds = ['HTTPServer', 'Pipeline', 'Filter', 'GlobalFilter', 'Ingress'];
     const object = fc.record({

@@ -25,7 +25,7 @@ export interface WebhookOptions {
   readonly certificate: () => KeyedCertificate;
   /** `proven` is true if the caller is the API server. */
   readonly judge: (request: AdmissionRequest, proven: boolean) => Verdict;
-  /** Answers reviews of Pods. Absent if no sidecars are added. */
+  /** Handles reviews of Pods. Absent if sidecar injection is off. */
   readonly inject?: (request: AdmissionRequest) => Verdict;
   /** The secret path segment below `webhookPath`, known only to the API server. */
   readonly proof: () => string;
@@ -67,10 +67,10 @@ export interface Webhook extends AsyncDisposable {
 
 /** The unauthenticated path. The API server appends a secret segment. */
 export const webhookPath = '/validate';
-/** Only exists with the secret segment, because the answer shows the operator's settings. */
+/** Only served with the secret segment, because the response reveals the operator's settings. */
 export const injectionPath = '/inject';
 
-/** Resolves when it listens. */
+/** Resolves once the server is listening. */
 export async function startWebhook(options: WebhookOptions): Promise<Webhook> {
   const { address, certificate, clock, bounds = webhookBounds } = options;
   const counts: WebhookCounts = { allowed: 0, denied: 0, malformed: 0, shed: 0, unjudged: 0, failed: 0, judgedMs: 0 };
@@ -156,7 +156,7 @@ function answerReviews(
   server.addHook('onRequest', async (request, reply) => {
     const proven = isProven(request);
     const of = proven ? 'proven' : 'strangers';
-    // An API server keeps its connection however many others come.
+    // The API server keeps its connection no matter how many other clients connect.
     if (proven) newcomers.vouch(request.socket);
     // Reserve before reading the body. Without a declared length, assume the maximum.
     const bytes = Math.min(Number(request.headers['content-length'] ?? bounds.body) || 0, bounds.body);

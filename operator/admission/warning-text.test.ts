@@ -20,7 +20,7 @@ const usual = readFleetPorts('');
 const fleet = { ports: 'ports' in usual ? usual.ports : [], defaultCertificate: null, selfMade: false };
 
 describe('a warning', () => {
-  it.each(samples)('fits into a line of kubectl with all that there is to say: %s', (file) => {
+  it.each(samples)('fits in full on one line of kubectl: %s', (file) => {
     const objects = objectsFromYaml(readFileSync(join(root, file), 'utf8'));
     for (const options of [{ portMode: 'files' }, { portMode: 'fleet', fleet }] as const) {
       const lines = [...compile(objects, options).diagnostics.values()].flat().map(warningOf);
@@ -28,13 +28,13 @@ describe('a warning', () => {
     }
   });
 
-  it('about long names keeps its remedy', () => {
+  it('keeps its remedy if names are long', () => {
     const line = fitted(`spec.backend: Pipeline team/${'a'.repeat(253)} does not exist; create it or correct the name`);
     expect(line).toHaveLength(256);
     expect(line).toMatch(/^spec\.backend: Pipeline team\/a+…; create it or correct the name$/);
   });
 
-  it('is cut between characters', () => {
+  it('is truncated at a character boundary', () => {
     expect(fitted('😀'.repeat(200))).toBe(`${'😀'.repeat(127)}…`);
   });
 });

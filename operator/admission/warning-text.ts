@@ -1,5 +1,5 @@
-// Findings as lines that `kubectl` prints. The API server cuts what is longer than 256 characters, at the end, where the
-// remedy stands.
+// Formats findings as lines for `kubectl` to print. The API server truncates warnings after 256 characters, which would
+// cut off the remedy at the end.
 
 import { visible } from '#proxy/primitives/control-characters.ts';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
@@ -8,13 +8,13 @@ const longestWarning = 256;
 const longestRemedy = 200;
 
 export function warningOf({ code, path, message }: Diagnostic): string {
-  // An annotation that the message begins with needs no path.
+  // No path is needed if the message starts with the annotation's name.
   const [, annotation] = /^metadata\.annotations\["(.+)"\]$/.exec(path) ?? [];
   const told = path === '' || (annotation !== undefined && message.startsWith(annotation));
   return visible(`${told ? '' : `${path}: `}${message} [${code}]`);
 }
 
-/** What is too long is cut before its remedy, and never in the middle of a character. */
+/** Shortens a long text before its remedy, never in the middle of a character. */
 export function fitted(text: string): string {
   if (text.length <= longestWarning) return text;
   const at = text.lastIndexOf('; ');

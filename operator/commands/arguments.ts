@@ -18,7 +18,7 @@ import type { Terminal } from './terminal.ts';
 
 const listField = z.string().transform((text) => text.split(',').filter((name) => name !== ''));
 
-/** A text that is not empty. */
+/** A non-empty string. */
 export function settingField(usual: string, description: string) {
   return z.string().min(1, 'a non-empty text').prefault(usual).describe(description);
 }
@@ -47,14 +47,14 @@ type CommandSettings = z.infer<z.ZodObject<typeof commandFields>>;
 export interface CommandArguments<S = CommandSettings> {
   /** Files, folders, and `-` for standard input. */
   readonly files: readonly string[];
-  /** What is neither a flag nor its value. */
+  /** Positional arguments. */
   readonly words: readonly string[];
   /** Flags that may be given several times, by name. */
   readonly several: ReadonlyMap<string, readonly string[]>;
   readonly settings: S & Settings;
-  /** Objects of a cluster take part. */
+  /** Whether objects are read from a cluster. */
   readonly cluster: boolean;
-  /** Because a flag says so. */
+  /** Whether a flag explicitly selects a cluster. */
   readonly clusterNamed: boolean;
   /** Returns the settings and compile options, using an operator's flags for those that were not given. */
   readonly adopt: (
@@ -68,9 +68,9 @@ const usualOperator: OperatorPlace = { release: 'easegress', podNamespace: '' };
 const short: Readonly<Record<string, string>> = { '-f': '--files', '-o': '--output', '-n': '--namespace' };
 
 interface Grammar {
-  /** Further flags that may be given several times, such as `--header`. */
+  /** Additional repeatable flags, such as `--header`. */
   readonly several?: readonly string[];
-  /** How many words there may be. */
+  /** The maximum number of positional arguments. */
   readonly words?: number;
 }
 
@@ -125,7 +125,7 @@ function isBare(flag: string, next: string | undefined): boolean {
   return value !== undefined && (next === undefined || !value.test(next));
 }
 
-/** A flag takes the argument behind it unless that is a flag too; `--kubernetes` needs none. */
+/** A flag takes the next argument as its value unless that is also a flag. `--kubernetes` needs no value. */
 export function sorted(argv: readonly string[], repeatable: readonly string[], flags: ReadonlySet<string>): Sorted {
   const several = new Map<string, string[]>();
   const words: string[] = [];

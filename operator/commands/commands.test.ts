@@ -64,20 +64,20 @@ describe('easegress validate', () => {
     expect((await run('validate', ['-f', project])).out.match(/[\w-]+\.json/g)).toEqual(['my-package.json']);
   });
 
-  it('tells every finding with its place and ends with 1', async () => {
+  it('reports every finding with its location and exits with 1', async () => {
     const { code, out } = await run('validate', ['-f', '-']);
     expect(code).toBe(1);
     await expect(out).toMatchFileSnapshot(join(testdata, 'validate.txt'));
   });
 
-  it('ends with 0 when there are warnings only, and counts them', async () => {
+  it('exits with 0 if there are only warnings, and counts them', async () => {
     const warned = 'kind: Pipeline\nname: a\nfliters: []\nfilters: [{ name: m, kind: Mock, rules: [] }]\n';
     const { code, out } = await run('validate', ['-f', '-', '-o', 'json'], warned);
     expect(code).toBe(0);
     expect(JSON.parse(out)).toMatchObject({ objects: 1, errors: 0, warnings: 1, findings: [{ code: 'UnknownField' }] });
   });
 
-  it('ends with 1 for a misspelt field that restricts, which stays a warning and does not fail compile', async () => {
+  it('exits with 1 for a misspelt restricting field, which stays a warning and does not fail compile', async () => {
     const server = 'kind: HTTPServer\nname: a\nport: 80\nrules: [{ hots: a.test }]\n';
     const { code, out } = await run('validate', ['-f', '-'], server);
     expect(code).toBe(1);
@@ -85,7 +85,7 @@ describe('easegress validate', () => {
     expect((await run('compile', ['-f', '-'], server)).code).toBe(0);
   });
 
-  it('says what differs from Easegress, and what does not, of objects in its form', async () => {
+  it("reports which objects in Easegress's format behave differently and which need no change", async () => {
     const pipeline = 'kind: Pipeline\nname: a\nfilters: [{ name: m, kind: Mock, rules: [] }]\n';
     const filter = 'kind: HTTPServer\nname: b\nport: 80\nipFilter: { allowIPs: [10.0.0.0/8] }\n';
     const { code, out } = await run('validate', ['-f', '-'], `${pipeline}---\n${filter}`);
@@ -96,7 +96,7 @@ describe('easegress validate', () => {
     expect(counts).toBe('2 objects, 0 errors, 0 warnings');
   });
 
-  it('gives the place of every finding apart from its message', async () => {
+  it('gives the location of every finding separately from its message', async () => {
     const twice = 'kind: Pipeline\nname: a\nfilters: [{ name: m, kind: Mock }]\n---\n'.repeat(2);
     const { out } = await run('validate', ['-f', '-', '-o', 'json'], `${twice}kind: Pipelin\n`);
     expect(JSON.parse(out)).toMatchObject({
@@ -107,7 +107,7 @@ describe('easegress validate', () => {
     });
   });
 
-  it('ends with 1 when a place states nothing, as when what writes into a pipe has failed', async () => {
+  it('exits with 1 if an input is empty, as when the writer of a pipe has failed', async () => {
     const empty = await mkdtemp(join(tmpdir(), 'easegress-empty-'));
     for (const place of ['-', empty]) {
       const { code, out } = await run('validate', ['-f', place], '# nothing\n');
@@ -117,7 +117,7 @@ describe('easegress validate', () => {
     await rm(empty, { recursive: true });
   });
 
-  it('reads what is named twice once', async () => {
+  it('reads an input only once if it is given twice', async () => {
     const own = await mkdtemp(join(tmpdir(), 'easegress-twice-'));
     const file = join(own, 'a.yaml');
     await writeFile(file, 'kind: Pipeline\nname: a\nfilters: [{ name: m, kind: Mock, rules: [] }]\n');
@@ -126,7 +126,7 @@ describe('easegress validate', () => {
     await rm(own, { recursive: true });
   });
 
-  it('takes several places together, one of them a folder, and names each as it was typed', async () => {
+  it('reads several inputs together, including a folder, and names each as it was typed', async () => {
     await writeFile(join(folder, 'pipeline.yaml'), 'kind: Pipeline\nname: users\nfilters: [{ name: p, kind: Nope }]\n');
     const server = 'kind: HTTPServer\nname: a\nport: 80\nrules: [{ paths: [{ backend: users }] }]\n';
     const { out } = await run('validate', ['-f', folder, '--files=-'], server);
@@ -142,7 +142,7 @@ describe('easegress validate', () => {
       'it does not exist; correct the path after -f [FileUnreadable]',
     ],
     ['text that is no YAML', '-', '-:2: the mapping already has the key of this line'],
-  ])('tells %s as a finding', async (_, place, message) => {
+  ])('reports %s as a finding', async (_, place, message) => {
     const { code, out } = await run('validate', ['-f', place], 'kind: Pipeline\nkind: Filter\n');
     expect(out).toContain(message);
     expect(code).toBe(1);
@@ -164,7 +164,7 @@ describe('easegress validate', () => {
   });
 });
 
-describe('who serves an object of another class', () => {
+describe('the reason why an object belongs to another class', () => {
   const ingress = (name: string, annotation: string, field: string): string =>
     `---\napiVersion: networking.k8s.io/v1\nkind: Ingress\nmetadata: { name: ${name}, annotations: { ${annotation} } }\nspec: { ${field} rules: [{ host: ${name}.test }] }\n`;
   const nginx = (annotations: string): string =>
@@ -188,7 +188,7 @@ describe('who serves an object of another class', () => {
       nginx("ingressclass.kubernetes.io/is-default-class: 'true'") + ingress('a', '', ''),
       `it names no class, and the default IngressClass nginx belongs to the controller "k8s.io/ingress-nginx"; ${right}`,
     ],
-  ])('is told by validate, status and explain: %s', async (_, text, reason) => {
+  ])('is reported by validate, status and explain: %s', async (_, text, reason) => {
     const validated = await run('validate', ['-f', '-'], text);
     expect(validated.out).toContain(`note: -:6: Ingress default/a: not served here: ${reason}\n`);
     expect(validated.out).toContain('2 objects, 0 errors, 0 warnings');
@@ -200,7 +200,7 @@ describe('who serves an object of another class', () => {
 });
 
 describe('easegress compile', () => {
-  it('prints the units of what can be compiled; findings go to standard error', async () => {
+  it('prints the units that can be compiled, and writes findings to standard error', async () => {
     const { code, out, err } = await run('compile', ['-f', '-', '-o', 'json']);
     const units = JSON.parse(out) as { name: string }[];
     expect(units.map(({ name }) => name)).toMatchSnapshot();
@@ -208,7 +208,7 @@ describe('easegress compile', () => {
     expect(code).toBe(1);
   });
 
-  it('prints the same as YAML, which is what it does when nothing is said', async () => {
+  it('prints the same units as YAML, which is the default', async () => {
     const [plain, yaml] = await Promise.all([run('compile', ['-f', '-']), run('compile', ['-f', '-', '-o=yaml'])]);
     expect(plain.out).toBe(yaml.out);
     expect(plain.out).toContain('\n  name: pipeline/default/hello\n');
@@ -216,13 +216,13 @@ describe('easegress compile', () => {
 });
 
 describe('easegress status', () => {
-  it('says of files what is accepted and what leads nowhere', async () => {
+  it('shows for files which objects are accepted and which have unresolved references', async () => {
     const { code, out } = await run('status', ['-f', '-']);
     expect(code).toBe(1);
     await expect(out).toMatchFileSnapshot(join(testdata, 'status.txt'));
   });
 
-  it('says of what is left to another gateway by what it is, which is not wrong', async () => {
+  it('explains why an object is left to another gateway, and does not count that as an error', async () => {
     const theirs = others.split('---').filter((text) => /name: (spelt|nginx|theirs)/.test(text));
     const { code, out } = await run('status', ['-f', '-'], theirs.join('---'));
     expect(out).toMatch(/^HTTPServer  default\/spelt +- +- +- +-$/m);
@@ -233,7 +233,7 @@ describe('easegress status', () => {
     expect(code).toBe(0);
   });
 
-  it('tells of what it could not read, which is missing from the table', async () => {
+  it('reports unreadable input, which is missing from the table', async () => {
     const { code, out, err } = await run(
       'status',
       ['-f', '-'],
@@ -244,7 +244,7 @@ describe('easegress status', () => {
     expect(code).toBe(1);
   });
 
-  it('calls an Ingress whose class does not exist neither accepted nor resolved', async () => {
+  it('shows an Ingress whose class does not exist as neither accepted nor resolved', async () => {
     const text = `apiVersion: networking.k8s.io/v1\nkind: Ingress\nmetadata: { name: a }
 spec: { ingressClassName: nginx, rules: [{ host: a.test }] }\n`;
     const { out } = await run('status', ['-f', '-'], text);
@@ -252,7 +252,7 @@ spec: { ingressClassName: nginx, rules: [{ host: a.test }] }\n`;
     expect(out).toContain('Ingress default/a: warning: spec.ingressClassName: IngressClass "nginx" does not exist');
   });
 
-  it('is content with what is well', async () => {
+  it('succeeds if all objects are valid', async () => {
     const well = 'kind: Pipeline\nname: a\nfilters: [{ name: m, kind: Mock, rules: [] }]\n';
     expect(await run('status', ['-f', '-'], well)).toMatchObject({ code: 0 });
     const service = 'apiVersion: v1\nkind: Service\nmetadata: { name: a }\nspec: { ports: [{ port: 80 }] }\n';
@@ -263,7 +263,7 @@ spec: { ingressClassName: nginx, rules: [{ host: a.test }] }\n`;
   });
 });
 
-/** Of other gateways, and one that is wrong. */
+/** Objects of other gateways, and one invalid object. */
 const others = `
 kind: HTTPServer
 name: hello
@@ -301,7 +301,7 @@ metadata: { name: elsewhere }
 spec: { ingressClassName: nginx, rules: [{ host: b.test }] }
 `;
 
-describe('what is too large to be sent to a proxy', () => {
+describe('an object that is too large to send to a proxy', () => {
   const large = manifest(
     server('web', 8080, [route('/', 'big')]),
     mock('big', 'x'.repeat(1_048_576)),
@@ -316,7 +316,7 @@ describe('what is too large to be sent to a proxy', () => {
     })),
   );
 
-  it('is found by validate, with its place', async () => {
+  it('is reported by validate, with its location', async () => {
     const { code, out } = await run('validate', ['-f', '-', '-o', 'json'], large);
     const { findings } = JSON.parse(out) as { findings: { code: string; path: string; object: { name: string } }[] };
     expect(findings.map((one) => `${one.object.name}: ${one.code} ${one.path}`)).toEqual([
@@ -327,7 +327,7 @@ describe('what is too large to be sent to a proxy', () => {
     expect(code).toBe(1);
   });
 
-  it("answers 503 in explain, as it does when it is served, beside the pipeline's own finding", async () => {
+  it("gets 503 in explain, as it does when served, along with the pipeline's own finding", async () => {
     const { out } = await run('explain', ['a.test:8080/', '-f', '-', '-o', 'json'], large);
     expect(JSON.parse(out)).toMatchObject({
       answers: [{ status: 503, findings: [{ code: 'InvalidField' }, { code: 'PipelineInvalid' }] }],
@@ -341,12 +341,12 @@ describe('easegress explain', () => {
     ['method', ['http://api.test/users', '--method', 'GET']],
     ['unresolved', ['api.test:8080/gone']],
     ['ingress', ['shop.test']],
-  ])('says why: %s', async (name, argv) => {
+  ])('explains the outcome: %s', async (name, argv) => {
     const { out } = await run('explain', [...argv, '-f', '-']);
     await expect(out).toMatchFileSnapshot(join(testdata, `explain-${name}.txt`));
   });
 
-  it('gives the same as JSON, with the status that the client gets', async () => {
+  it('prints the same explanation as JSON, with the status that the client gets', async () => {
     const { code, out } = await run('explain', ['https://api.test:9/x', '-f', '-', '-o', 'json']);
     expect(JSON.parse(out)).toEqual({
       method: 'GET',
@@ -363,7 +363,7 @@ describe('easegress explain', () => {
     expect(gone.code).toBe(1);
   });
 
-  it('says which certificate clients get, or that none is for the host', async () => {
+  it('shows which certificate clients get, or that none matches the host', async () => {
     const pair = testAuthority('shops').server('a.test');
     const text = manifest(
       tlsSecret('shop', pair),
@@ -384,7 +384,7 @@ describe('easegress explain', () => {
     expect(JSON.parse(out)).toMatchObject({ answers: [{ certificate: { name: null, fits: false } }] });
   });
 
-  it('names who states a host that nobody serves, and what keeps each from it', async () => {
+  it('lists the objects that name an unserved host, and why each does not serve it', async () => {
     const { code, out } = await run('explain', ['a.test/', '-f', '-'], others);
     expect(out).toContain(
       [
@@ -401,20 +401,20 @@ describe('easegress explain', () => {
   it.each([
     ['the server of another port has no such path', 'path: /none, backend: m', 0],
     ['the server of another port is broken', 'backend: absent', 1],
-  ])('without a port ends with what scripts need: %s', async (_, path, code) => {
+  ])('exits with a code that scripts can use if no port is given: %s', async (_, path, code) => {
     const text = `kind: HTTPServer\nname: a\nport: 80\nrules: [{ host: a.test, paths: [{ backend: m }] }]\n---
 kind: HTTPServer\nname: b\nport: 81\nrules: [{ paths: [{ ${path} }] }]\n---
 kind: Pipeline\nname: m\nfilters: [{ name: m, kind: Mock }]\n`;
     expect((await run('explain', ['a.test/x', '-f', '-'], text)).code).toBe(code);
   });
 
-  it('names the hosts that a port has, to whoever asks it for another', async () => {
+  it('lists the hosts of a port if the requested host is not among them', async () => {
     const text = `kind: HTTPServer\nname: a\nport: 80\nrules: [{ host: a.test }, { hostRegexp: ^b }, { host: '*.c.test' }]\n`;
     const { out } = await run('explain', ['localhost', '-f', '-'], text);
     expect(out).toContain('  its hosts a.test, ~^b, *.c.test\n');
   });
 
-  it('says why a server whose port is another one does not serve its host there', async () => {
+  it('explains why a server does not serve its host on a port that another server controls', async () => {
     const server = (name: string, more: string): string =>
       `kind: HTTPServer\nname: ${name}\nport: 8443\n${more}\nrules: [{ host: ${name}.test }]\n---\n`;
     const text = server('a', '') + server('b', 'keepAlive: false');
@@ -428,14 +428,14 @@ kind: Pipeline\nname: m\nfilters: [{ name: m, kind: Mock }]\n`;
     ['there is none', '', 'no address in any EndpointSlice of'],
     ['none is ready', '{ addresses: [10.0.0.1], conditions: { ready: false } }', '10.0.0.1:8080 (not ready) of'],
     ['one is ready', '{ addresses: [10.0.0.1] }', ''],
-  ])('ends with 1 for want of endpoints: %s', async (_, endpoint, said) => {
+  ])('exits with 1 if no endpoint is usable: %s', async (_, endpoint, said) => {
     const text = objects.replace(/endpoints:\n( +- .*\n)+/, `endpoints: [${endpoint}]\n`);
     const { code, out } = await run('explain', ['http://shop.test', '-f', '-'], text);
     if (said !== '') expect(out).toContain(`${said} endpoints/default/shop/http, so it answers 503`);
     expect(code).toBe(said === '' ? 0 : 1);
   });
 
-  it('asks for a name beyond ASCII as clients do', async () => {
+  it('encodes a non-ASCII host name as clients do', async () => {
     const text = objects.replaceAll('api.test', 'bücher.test');
     const { out } = await run('explain', ['BÜCHER.test:8080/gone', '-f', '-', '-o', 'json'], text);
     const rule = 'rule/HTTPServer/default/web/0';
@@ -443,7 +443,7 @@ kind: Pipeline\nname: m\nfilters: [{ name: m, kind: Mock }]\n`;
     await expect(run('explain', ['büch\u0001er.test', '-f', '-'])).rejects.toThrow(/missing HOST\/PATH/);
   });
 
-  it('asks for the path as it was typed: dots and escapes decide', async () => {
+  it('uses the path as it was typed, because dot segments and escapes matter', async () => {
     const { out } = await run('explain', ['api.test:8080/users/../gone', '-f', '-', '-o', 'json']);
     expect(JSON.parse(out)).toMatchObject({ answers: [{ url: 'http://api.test:8080/users/../gone' }] });
   });
@@ -470,7 +470,7 @@ it('no command shows a secret', async () => {
   }
 });
 
-it.each(Object.keys(commands))('help of %s names its flags', (command) => {
+it.each(Object.keys(commands))('the help for %s lists its flags', (command) => {
   expect(commandHelp[command]).toContain(`easegress ${command}`);
   expect(commandHelp[command]).toContain('--kubeconfig');
 });

@@ -1,5 +1,5 @@
-// `easegress compile`: the units that proxies would get, without secrets. Findings go to standard error, so that the
-// units can be piped on; what could not be compiled is missing from them, and the exit code is then 1.
+// `easegress compile`: prints the units that proxies would get, without secrets. Findings go to standard error, so that
+// the units can be piped. Anything that fails to compile is omitted, and the exit code is then 1.
 
 import { redactedUnit } from '#operator/resources/redacted.ts';
 import { commandFields, readArguments } from './arguments.ts';

@@ -1,5 +1,5 @@
-// What `easegress validate` says to people who bring their objects from Easegress: what each does differently here, and
-// which have nothing to change.
+// The output of `easegress validate` for objects that come from Easegress: how each behaves differently here, and which
+// need no change.
 
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import { type Difference, unlikeEasegress } from '#operator/resources/unlike-easegress.ts';
@@ -10,7 +10,7 @@ import type { Input } from './read-input.ts';
 
 export interface FromEasegress {
   readonly differences: readonly (Difference & { readonly object: ObjectKey; readonly location: string })[];
-  /** Objects without a difference and without a finding, if others have one. */
+  /** Objects with no difference and no finding. Empty if that is true of all objects. */
   readonly unchanged: readonly ObjectKey[];
 }
 
@@ -26,12 +26,12 @@ export function fromEasegress({ objects, judged, compiler }: Input, findings: re
     differences: brought.flatMap(({ object, raw, differences }) =>
       differences.map((difference) => ({ object, location: locationOf(raw, difference.path), ...difference })),
     ),
-    // Where all is well the counts say so.
+    // If all objects are unchanged, the counts already show it.
     unchanged: unchanged.length === brought.length ? [] : unchanged.map(({ object }) => object),
   };
 }
 
-/** Names after which a line only says how many more there are. */
+/** The number of names to list before summarizing the rest as a count. */
 const namedObjects = 10;
 
 export function easegressNotes({ differences, unchanged }: FromEasegress): string[] {

@@ -39,7 +39,7 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], options: Read
     if (typeof name !== 'string') return null;
     const stated = parents.get(`GatewayClass//${name}`);
     if (stated !== undefined) return ofClass(stated);
-    // The chart's further classes have such names.
+    // The chart's additional classes are named this way.
     if (namespaces.length > 0)
       return `${name}-`.startsWith(`${ours.className}-`) ? null : `its class is ${quotedClass(name)}`;
     // If our own class is missing, the Gateway has a finding with the remedy.

@@ -20,7 +20,7 @@ export interface GatewayApiRow {
   readonly outdated: boolean;
 }
 
-/** `judged` is what this command has compiled, and `status` is what the cluster has. */
+/** `judged` is the status that this command computed, and `status` is the one stored in the cluster. */
 export function gatewayApiRow(
   judged: Pick<ObjectStatus, 'conditions' | 'gatewayApi'>,
   status: unknown,
@@ -47,7 +47,7 @@ export function gatewayApiRow(
   };
 }
 
-/** A route or policy has conditions for each Gateway. Of each type, one that does not hold is preferred. */
+/** A route or policy has conditions for each Gateway. For each type, a failing condition takes precedence. */
 function worstOf(all: readonly ConditionRow[]): ConditionRow[] {
   return ['Accepted', 'ResolvedRefs', 'Programmed'].flatMap((type) => {
     const some = all.filter((condition) => condition.type === type);

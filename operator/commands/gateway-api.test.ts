@@ -56,7 +56,7 @@ describe('commands and the Gateway API', () => {
     expect(out).toContain(leftAlone);
   });
 
-  it('validate only warns of similar kinds that are not read', async () => {
+  it('validate only warns about similar kinds that are not read', async () => {
     const istio = { ...object('Gateway', 'istio', {}), apiVersion: 'networking.istio.io/v1' };
     const { code, out } = await run(validate, istio, object('TCPRoute', 'tcp', {}));
     expect([code, out.match(/\[ForeignKind\]/g)?.length]).toEqual([0, 2]);

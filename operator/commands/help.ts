@@ -1,4 +1,4 @@
-// What `easegress help COMMAND` says of the commands of this folder.
+// The `easegress help COMMAND` text for the commands in this folder.
 
 import { z } from 'zod';
 import { describeFlags } from '#proxy/process/flags.ts';

@@ -60,7 +60,7 @@ function rowOf({ area, holder: { kind, namespace, name }, assigned }: HostEntry)
   return [areaText(area), namespace, `${kind} ${name} ${assigned === true ? '(assigned)' : ''}`.trim()];
 }
 
-/** Null = list. */
+/** Null if the command only lists hosts. */
 function reassignmentOf(words: readonly string[]): Reassignment | null {
   const [verb = 'list', typed = '', namespace = ''] = words;
   if (verb === 'list' && words.length < 2) return null;

@@ -1,5 +1,5 @@
-// What compile and the clock say about objects: units, conditions, findings with their places. No proxy takes part, so
-// nothing is said about what runs.
+// Evaluates objects using only compile and the clock: units, conditions, and findings with their locations. No proxy is
+// involved, so the result says nothing about what is running.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { addAll } from '#proxy/primitives/add-all.ts';
@@ -43,7 +43,7 @@ export function judge(input: Input, now: () => number): Judgement {
   return { units: compiler.units(), statuses: table.all, findings };
 }
 
-/** What publish would tell of them. */
+/** The findings that publish would report for these units. */
 function unsendableOf(units: Iterable<CompiledUnit>): Diagnostic[] {
   return Array.from(units, unsendable).filter((reason) => reason !== null);
 }

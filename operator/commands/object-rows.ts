@@ -21,7 +21,7 @@ export interface ObjectRow extends ObjectKey {
   readonly addresses: readonly string[];
   /** Errors and warnings that the conditions do not name. */
   readonly findings: readonly Pick<PlacedFinding, 'severity' | 'code' | 'path' | 'message'>[];
-  /** Its status is about an earlier generation of it, or there is none yet. */
+  /** The status is missing or describes an earlier generation. */
   readonly outdated: boolean;
   /** Why it is left to another gateway. */
   readonly notOurs: string | null;
@@ -66,7 +66,7 @@ export function rowsOfOperator({ statuses }: OperatorPages): ObjectRow[] {
   }));
 }
 
-/** Conditions as they stand in the objects; what an Ingress has instead is judged here. */
+/** Uses the conditions stored in the objects. An Ingress stores none, so its conditions are computed here. */
 export function rowsOfCluster(input: Input, { statuses }: Judgement): ObjectRow[] {
   const why = reasons(input);
   const { ingress = ingressOfFiles, gateways } = input.compiler;
@@ -120,7 +120,7 @@ const ownStatus = z.object({
   classes: z.array(z.object({ className: z.string(), conditions: z.array(conditionRow).default([]) })).default([]),
 });
 
-/** On a Pipeline, which several classes may use, each class has its own. */
+/** Several classes may use a Pipeline, and each class has its own conditions on it. */
 function conditionsOf({ status }: Observed, className: string): readonly ConditionRow[] {
   const read = ownStatus.safeParse(status);
   if (!read.success) return [];

@@ -24,11 +24,11 @@ export interface OperatorFlags {
   /** Why the Deployments could not be listed. */
   readonly unreadable?: string;
   readonly flags: readonly string[];
-  /** `` = nothing to say. */
+  /** Empty if there is nothing to report. */
   readonly note: string;
 }
 
-/** What decides how objects are compiled, and which. */
+/** The flags that determine which objects are compiled, and how. */
 const taken = [
   '--class-name',
   '--config-maps',
@@ -80,7 +80,7 @@ const deployments = z.object({
 
 const labelSelector = 'app.kubernetes.io/name=easegress,app.kubernetes.io/component=operator';
 
-/** `release`: `name` or `namespace/name`; `` = the only one that there is. */
+/** `release`: `name` or `namespace/name`; `` selects the only release. */
 export async function readOperatorFlags(client: ApiClient, release: string): Promise<OperatorFlags> {
   const slash = release.indexOf('/');
   const [namespace, name] = slash === -1 ? ['', release] : [release.slice(0, slash), release.slice(slash + 1)];

@@ -1,8 +1,8 @@
-// A finding with the place in a file where its field is written.
+// A finding with the file location of its field.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 
 export interface PlacedFinding extends Diagnostic {
-  /** `web.yaml:12`, or `` for an object of a cluster. */
+  /** `web.yaml:12`, or `` for an object from a cluster. */
   readonly location: string;
 }

@@ -5,14 +5,14 @@ import { createInterface } from 'node:readline';
 import type { Terminal } from './terminal.ts';
 
 export interface ForwardTarget {
-  /** Of the operator's Deployment. */
+  /** The namespace of the operator's Deployment. */
   readonly namespace: string;
   readonly name: string;
   readonly port: number;
   /** Empty for kubectl's default. */
   readonly kubeconfig: string;
   readonly context: string;
-  /** Ends kubectl. */
+  /** Terminates kubectl. */
   readonly signal?: AbortSignal;
 }
 

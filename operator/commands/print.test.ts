@@ -4,7 +4,7 @@ import { lines, printed } from './print.ts';
 
 const controls = '\0\x1b\x7f\x85\x9b\u061c\u200e\u200f\u2028\u2029\u202e\u2066\r';
 
-describe('text of a client in the output of a command', () => {
+describe('client-supplied text in the output of a command', () => {
   it.each(['json', 'yaml'] as const)('is escaped and keeps its value in %s', (form) => {
     for (const control of controls) {
       const value = { [`a${control}`]: [`b${control}`, `c\n${control}\n`, `'${control}\\`] };
@@ -14,7 +14,7 @@ describe('text of a client in the output of a command', () => {
     }
   });
 
-  it('has a replacement character for each control in text', () => {
+  it('has each control character replaced in plain text', () => {
     expect(lines([`Zoë${controls}\n`])).toBe(`Zoë${'�'.repeat(controls.length + 1)}\n`);
   });
 });

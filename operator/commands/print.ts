@@ -15,7 +15,7 @@ export function printed(form: Form, value: unknown, text: () => string): string 
   return text();
 }
 
-/** One line each: place, object, field, what is wrong, the code to look up. */
+/** One line per finding: location, object, field, message and code. */
 export function findingLines(findings: readonly PlacedFinding[]): string[] {
   return findings.map(({ severity, code, object, path, message, location }) => {
     const { kind, namespace, name } = object;
@@ -45,7 +45,7 @@ export function lines(all: readonly string[]): string {
   return all.map((line) => `${visible(line)}\n`).join('');
 }
 
-/** Columns aligned, none of them wider than its widest cell. */
+/** Aligns columns, each as wide as its widest cell. */
 export function aligned(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) =>
     rows.reduce((most, row) => Math.max(most, row[column]?.length ?? 0), 0),

@@ -20,7 +20,7 @@ import type { Terminal } from './terminal.ts';
 
 export interface ClusterReading {
   readonly objects: readonly RawObject[];
-  /** Status, by object key, of the kinds that get one from us. */
+  /** Status by object key, for the kinds whose status we write. */
   readonly observed: ReadonlyMap<string, Observed>;
   /** Caveats about the result, one per line. */
   readonly notes: readonly string[];
@@ -67,7 +67,7 @@ export async function readCluster(
   };
 }
 
-/** None for who may not list namespaces. */
+/** Empty if the user may not list namespaces. */
 async function terminatingNamespaces(client: ApiClient): Promise<ReadonlySet<string>> {
   try {
     const all = await listObjects(client, namespaceKind, '');

@@ -22,7 +22,7 @@ const sessionRow = z.object({
   rejected: z.record(z.string(), z.array(z.string())),
 });
 
-/** What a proxy answered; an older one does not. */
+/** A proxy's response. Older proxies do not respond. */
 const figuresRow = z.object({
   session: z.string(),
   value: z
@@ -47,7 +47,7 @@ const statusRow = z.object({
   diagnostics: z.array(z.object({ severity: z.string(), code: z.string(), path: z.string(), message: z.string() })),
 });
 
-/** What the leader hears of the other replicas. */
+/** What the other replicas report to the leader. */
 const replicaRow = z.object({
   identity: z.string(),
   sessions: z.array(
@@ -61,22 +61,22 @@ const replicaRow = z.object({
   ),
 });
 
-/** What is wrong with a file of manifests as such. */
+/** A finding about a manifest file itself. */
 const fileRow = z.object({ severity: z.string(), code: z.string(), message: z.string() });
 
 const leaderRow = z.object({ leading: z.boolean(), leader: z.string() });
 
 export interface OperatorPages {
-  /** As it was named. */
+  /** The address as the user gave it. */
   readonly address: string;
   readonly sessions: readonly z.infer<typeof sessionRow>[];
-  /** Null = an older operator, which does not ask its proxies. */
+  /** Null for an older operator, which does not query its proxies. */
   readonly figures: readonly z.infer<typeof figuresRow>[] | null;
   readonly statuses: readonly z.infer<typeof statusRow>[];
   readonly files: readonly z.infer<typeof fileRow>[];
-  /** Null = it is alone, so it leads and there are no others. */
+  /** Null if the operator runs alone and is therefore the leader. */
   readonly others: readonly z.infer<typeof replicaRow>[] | null;
-  /** Identity of the replica that knows of all proxies; `` = it is this one, or nobody. */
+  /** Identity of the replica that knows all proxies; `` if that is this replica or there is none. */
   readonly leader: string;
 }
 
@@ -104,7 +104,7 @@ export async function readOperator(address: string): Promise<OperatorPages> {
   return { address, ...pages, files: pages.files ?? [], leader: known === null || known.leading ? '' : known.leader };
 }
 
-/** The live states from the operator that knows most proxies. Null if all operators are too old to have them. */
+/** The live states from the operator that knows the most proxies. Null if all operators are too old to provide them. */
 export async function readStates(addresses: readonly string[]): Promise<StatesPage | null> {
   const pages = await Promise.all(addresses.map((address) => readPage(debugUrl(address), 'states', { absent: null })));
   const known = pages.flatMap((one) => statesPage.safeParse(one).data ?? []);

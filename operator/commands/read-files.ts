@@ -19,7 +19,7 @@ export async function readPlaces(
 ): Promise<readonly ObjectEvent[]> {
   const table = new FileTable(kinds);
   const events: ObjectEvent[] = [];
-  // `./a.yaml` and `a.yaml` are one.
+  // `./a.yaml` and `a.yaml` are the same file.
   for (const place of new Set(places.map((typed) => path.normalize(typed)))) {
     const read = place === '-' ? table.update('-', textOf(await stdin())) : await readPlace(table, place);
     addAll(events, read.length > 0 || states(table, place) ? read : nothingIn(place));
@@ -28,7 +28,7 @@ export async function readPlaces(
   return events;
 }
 
-/** A file that another place has brought already is not empty. */
+/** A file that was already read through another path does not count as empty. */
 function states(table: FileTable, place: string): boolean {
   const below = path.join(place, '-').slice(0, -1);
   return [...table.places].some((file) => (file === place || file.startsWith(below)) && table.states(file));

@@ -27,9 +27,9 @@ export interface Input {
   readonly objects: readonly RawObject[];
   /** The keys of `objects`. */
   readonly keys: readonly string[];
-  /** Keys of the objects that were asked about. */
+  /** Keys of the objects that the command reports on. */
   readonly judged: ReadonlySet<string>;
-  /** Findings about what is no object: a file, a document. */
+  /** Findings about files and documents rather than objects. */
   readonly places: readonly PlacedFinding[];
   /** Status of a cluster's objects, by key. */
   readonly observed: ReadonlyMap<string, Observed>;
@@ -48,7 +48,7 @@ export async function readInput(asked: CommandArguments, terminal: Terminal): Pr
   const events = await readPlaces(files, terminal);
   const stated = events.flatMap((event) => (event.type === 'upsert' && !isFile(event) ? [keyOf(event.object)] : []));
   const applied = (event: ObjectEvent): ObjectEvent => asApplied(event, store, terminal.now());
-  // What a cluster is asked about would be applied there, where paths lead nowhere.
+  // With a cluster, the objects are treated as if applied there, where file paths cannot be resolved.
   store.apply(cluster ? events.filter((event) => !isFile(event)).map(applied) : events);
   const judged = files.length === 0 ? before.map(keyOf) : stated.filter((key) => store.get(key) !== undefined);
   store.apply(await compilePolicies(store.list(), cluster));
@@ -64,7 +64,7 @@ export async function readInput(asked: CommandArguments, terminal: Terminal): Pr
   };
 }
 
-/** The cluster says how old an object is, which decides who gets a host that has no holder. */
+/** An object's age comes from the cluster, and decides which object gets a host that has no holder. */
 function asApplied(event: ObjectEvent, store: Pick<Store, 'get'>, now: number): ObjectEvent {
   if (event.type !== 'upsert') return event;
   const known = store.get(keyOf(event.object));
@@ -118,7 +118,10 @@ export async function openClientOrSay(
   }
 }
 
-/** The message of such a finding begins with its place, for the log of an operator; here it stands apart, as for objects. */
+/**
+ * The message of such a finding starts with its location, for the operator's log. Here the location is a separate
+ * field, as it is for objects.
+ */
 function placed(place: string, finding: Diagnostic): PlacedFinding {
   const line = finding.message.startsWith(place) ? /^(?::\d+)?(?=: )/.exec(finding.message.slice(place.length)) : null;
   if (line === null) return { ...finding, location: '' };

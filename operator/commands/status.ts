@@ -26,9 +26,9 @@ interface ProxyRow {
   readonly operator: string;
   readonly version: string;
   readonly state: 'current' | 'behind' | 'quarantined';
-  /** In the last minute, by listener; null = not known. */
+  /** Requests in the last minute, by listener; null if unknown. */
   readonly requests: Readonly<Record<string, number>> | null;
-  /** Unit → reasons; with the objects that it came from. */
+  /** Rejected units, with the reasons and the objects that each unit came from. */
   readonly rejected: readonly {
     readonly unit: string;
     readonly objects: string;
@@ -43,7 +43,7 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   if (asked.files.length > 0 && operators.length > 0) {
     throw new SettingsError('--debug shows the objects of a running operator; omit either -f or --debug');
   }
-  // An operator on a laptop is asked alone; nothing is known of a cluster unless one is named.
+  // An operator on a laptop is queried on its own. A cluster is only read if the user names one.
   const alone = operators.length > 0 && !asked.clusterNamed;
   let judged: Judgement | null = null;
   let objects: ObjectRow[];
@@ -88,7 +88,7 @@ function proxyRows(operators: readonly OperatorPages[], judged: Judgement | null
       for (const { session, proxy: identity, quarantined, behind, rejected } of sessions) {
         const state = quarantined ? 'quarantined' : behind === 0 ? 'current' : 'behind';
         const at = operator.slice(operator.indexOf('@') + 1);
-        // A Pod calls itself by its name.
+        // A proxy in a Pod identifies itself by the Pod's name.
         const known = {
           proxy: identity.slice(identity.indexOf('/') + 1),
           identity,
@@ -161,7 +161,7 @@ function proxyCells({ proxy, identity, build, operator, version, state, requests
   return [proxy, identity, build || '-', operator, version.slice(0, 12) || '-', load, said];
 }
 
-/** Conditions that are not as they should be, and findings that they do not name. */
+/** Unhealthy conditions, and findings that those conditions do not mention. */
 function furtherLines({ kind, namespace, name, conditions, findings, outdated, notOurs }: ObjectRow): string[] {
   const title = `${kind} ${namespace === '' ? name : `${namespace}/${name}`}`;
   // `Ready` of a function repeats the message of the condition that it summarises.

@@ -1,6 +1,7 @@
-// `easegress validate`: every finding about the objects, each with its place, and which of them are another gateway's, of
-// which nothing else is said. Of objects in Easegress's own form it also says what differs from there, and which work
-// unchanged. Exit code 1 when a finding is an error, or a field that restricts is misspelt.
+// `easegress validate`: prints every finding about the objects with its location, and lists the objects that belong to
+// another gateway without reporting on them further. For objects in Easegress's own format, it also reports what
+// behaves differently here and which objects work unchanged. Exits with 1 if a finding is an error or a restricting
+// field is misspelt.
 
 import { commandFields, readArguments } from './arguments.ts';
 import { hasErrors, judge } from './judge.ts';

@@ -20,7 +20,7 @@ interface Selector {
   readonly text: PathText;
 }
 
-/** What routes need to know of a pipeline. Most edits leave it unchanged, so the servers are not compiled again. */
+/** What routes need to know about a pipeline. Most edits leave it unchanged, so the servers are not recompiled. */
 interface Traits {
   readonly responds: boolean;
   readonly keepsPath: boolean;
@@ -28,7 +28,10 @@ interface Traits {
   readonly limits: readonly { readonly title: string; readonly selectors: readonly Selector[] }[];
 }
 
-/** Key: that of a Pipeline or GlobalFilter. One entry for each of its pipelines; none if it is missing or refused. */
+/**
+ * Key: the object key of a Pipeline or GlobalFilter. One entry for each of its pipelines; none if it is missing or
+ * refused.
+ */
 const traitsCell: CellKind<readonly Traits[]> = {
   name: 'pipeline-traits',
   level: levels.holders,
@@ -77,10 +80,10 @@ export function withoutResponse(read: Reader, name: string, { object, path }: Pl
   return [diagnostic('PipelineNeverResponds', object, path, message)];
 }
 
-/** Further ones appear when these are corrected. */
+/** More findings appear once these are fixed. */
 const maxFindings = 32;
 
-/** Comparisons of paths with selectors for one object. Limits beyond that are not checked. */
+/** The maximum number of comparisons of paths with selectors per object. Remaining limits are not checked. */
 const maxComparisons = 2_000_000;
 
 export function backendWarnings(read: Reader, spec: HttpServerSpec, object: Origin): Diagnostic[] {
@@ -97,7 +100,7 @@ export function backendWarnings(read: Reader, spec: HttpServerSpec, object: Orig
   return [...found, ...idleLimits(read, uses, route)].slice(0, maxFindings);
 }
 
-/** `uses` is by name of the pipeline. `rewrite` is what this kind of object calls a change of the path. */
+/** `uses` is keyed by pipeline name. `rewrite` is this kind's term for a path rewrite. */
 export function idleLimits(
   read: Reader,
   uses: ReadonlyMap<string, Use>,
@@ -134,7 +137,7 @@ export interface Use {
 
 const usesBySpec = new WeakMap<HttpServerSpec, ReadonlyMap<string, Use>>();
 
-/** By name of the pipeline. */
+/** Keyed by pipeline name. */
 function usesOf(spec: HttpServerSpec): ReadonlyMap<string, Use> {
   return getOrInsert(usesBySpec, spec, () => {
     const uses = new Map<string, Use>();
@@ -170,7 +173,7 @@ function passedOn(path: Passed, isRadix: boolean): PathText[] {
   }
   if (isRadix) return [plainText('prefix', rewriteTarget.replace(/\{.*/s, ''))];
   if (pathRegexp === '') return textsOf(path, false).map((text) => ({ ...text, start: rewriteTarget }));
-  // What precedes the match of an expression stays.
+  // The text before the expression's match is preserved.
   const isAnchored = regexpText(pathRegexp).start !== '' && pathRegexp.startsWith('^');
   return [plainText('prefix', isAnchored ? rewriteTarget.replace(/\$.*/s, '') : '')];
 }

@@ -52,7 +52,7 @@ function hasOneAddress(pool: Pool): boolean {
   return !hasEndpoints(pool) && servers.length === 1 && /^\w+:\/\/(?:\[|[\d.]+(?:[:/]|$))/.test(servers[0]?.url ?? '');
 }
 
-/** The closest policy that proxies without `selection` know. */
+/** The closest policy that proxies without `selection` support. */
 function basicPolicy(policy: LoadBalance['policy']): UpstreamContent['balancer'] {
   if (policy === 'weightedRandom' || policy === 'weightedRoundRobin') return 'weightedRandom';
   return policy === 'random' ? policy : 'roundRobin';

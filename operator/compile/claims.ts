@@ -32,7 +32,7 @@ export function claimsOf(parsed: Parsed, { hooks, tenancy = 'trusted' }: Compile
   if (object === null) return noClaims;
   const claims: Claim[] = [];
   const add: AddClaim = (kind, claim) => {
-    // Writing through `kind` is safe because `value` is of its type; the map needs one type for all.
+    // Writing through `kind` is safe because `value` has the matching type; the map needs a single type for all claims.
     const erased = kind as unknown as Claim['kind'];
     claims.push({ output: null, ...claim, kind: erased });
   };

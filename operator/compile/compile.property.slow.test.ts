@@ -1,5 +1,5 @@
-// Two promises of compile, tried on many small worlds: history never shows, and one bad object costs one
-// object. The worlds are made of few names, so that objects refer to each other, compete and come and go.
+// Checks two properties of compile on many small sets of objects: the result does not depend on history, and an invalid
+// object affects only itself. The sets use few names, so that objects refer to each other, compete, and come and go.
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
@@ -87,14 +87,14 @@ const change: fc.Arbitrary<CompileChange> = fc.oneof(
 const upserts = (objects: readonly RawObject[]): CompileChange[] =>
   objects.map((one) => ({ type: 'upsert', object: one }));
 
-/** All that a compiler says, as bytes. */
+/** The whole output of a compiler, serialized. */
 function bytes(compiler: Compiler): string {
   const sorted = <T>(map: ReadonlyMap<string, T>): [string, T][] => [...map].toSorted(([a], [b]) => (a < b ? -1 : 1));
   return canonicalJson([sorted(compiler.units()), sorted(compiler.diagnostics())]);
 }
 
 describe('compile', () => {
-  it('gives after any history what one update with the objects that are left gives, in any order', () => {
+  it('gives the same result after any history as a single update with the remaining objects, in any order', () => {
     const world = fc.array(fc.array(change, { maxLength: 4 }), { maxLength: 8 });
     fc.assert(
       fc.property(world, fc.integer(), (batches, seed) => {
@@ -102,7 +102,7 @@ describe('compile', () => {
         const told = new Map<string, CompiledUnit>();
         const left = new Map<string, RawObject>();
         for (const [index, batch] of batches.entries()) {
-          // Some of the work may be done before.
+          // Some of the work may be done in advance.
           const early = Math.abs(hashed(seed, String(index))) % 3;
           if (early > 0) compiler.prepare(batch);
           if (early > 1) compiler.advance(Math.abs(seed) % 8);
@@ -117,7 +117,7 @@ describe('compile', () => {
         expect(told).toEqual(compiler.units());
         const shuffled = [...left.values()].toSorted((a, b) => hashed(seed, keyOf(a)) - hashed(seed, keyOf(b)));
         const fresh = createCompiler();
-        // Copies, because what was made of an object must not be found again by it.
+        // Uses copies, so that results cached by object identity are not reused.
         fresh.update(upserts(structuredClone(shuffled)));
         expect(bytes(compiler)).toBe(bytes(fresh));
       }),
@@ -125,7 +125,7 @@ describe('compile', () => {
     );
   });
 
-  it('gives units that their schemas accept, and no reference that leads to no unit', () => {
+  it('produces units that match their schemas and have no dangling references', () => {
     fc.assert(
       fc.property(fc.array(object, { maxLength: 8 }), (objects) => {
         const compiler = createCompiler();
@@ -139,7 +139,7 @@ describe('compile', () => {
     );
   });
 
-  it('breaking one object changes no unit of an object that neither refers to it nor competes for its host', () => {
+  it('keeps the units of objects that neither refer to a broken object nor compete for its host', () => {
     fc.assert(
       fc.property(soundWorld, fc.nat(), fc.nat(), (objects, which, how) => {
         const victim = objects[which % objects.length] as RawObject;
@@ -159,7 +159,7 @@ describe('compile', () => {
         const spared = (units: ReadonlyMap<string, CompiledUnit>): string[] =>
           [...units.values()]
             .filter(({ unit }) => unit.origins.every((origin) => !touched.has(keyOf(origin))))
-            // Whose name stands on a shared listener changes when the first of its servers goes; what it says must not.
+            // The origin of a shared listener changes when its first server is removed; its content must not.
             .filter(({ unit }) => unit.kind !== 'listener')
             .map(({ unit }) => `${unit.name} ${unit.hash}`)
             .toSorted();
@@ -180,7 +180,7 @@ function hashed(seed: number, text: string): number {
   return sum;
 }
 
-// ── sound worlds and how they break ─────────────────────────────────────────────────────────────────────────────────
+// ── valid sets of objects, and ways to break them ──
 
 const hosts = ['a.io', 'b.io', 'c.io', '*.d.io'];
 
@@ -254,7 +254,9 @@ const waysToBreak: Readonly<Record<string, readonly Break[]>> = {
   Service: [() => ({ ports: [{ port: 'http' }] })],
 };
 
-/** Keys of the objects that breaking `victim` may touch: those that refer to it, directly or not, or want its host. */
+/**
+ * Keys of the objects that breaking `victim` may affect: those that refer to it, directly or not, or claim its host.
+ */
 function relatives(objects: readonly RawObject[], victim: RawObject): ReadonlySet<string> {
   const touched = new Set([keyOf(victim)]);
   const names = (one: RawObject, name: string): boolean => JSON.stringify(one.spec).includes(`"${name}"`);
@@ -265,7 +267,7 @@ function relatives(objects: readonly RawObject[], victim: RawObject): ReadonlySe
       }
     }
   }
-  // The addresses of a Service are a unit only as long as a sound pipeline wants them.
+  // The endpoints of a Service are a unit only while a valid pipeline refers to them.
   for (const one of objects) if (one.kind === 'Service' && names(victim, one.name)) touched.add(keyOf(one));
   if (victim.kind === 'HTTPServer') {
     const host = hosts.find((each) => names(victim, each)) ?? '';

@@ -26,7 +26,7 @@ const slice = (address: string): RawObject =>
   );
 const upsert = (object: RawObject): CompileChange => ({ type: 'upsert', object });
 
-/** A compiler over some objects, and what one more change makes it do. */
+/** Compiles some objects, and reports the work that one more change causes. */
 function over(...objects: RawObject[]) {
   let steps: string[] = [];
   const compiler = createCompiler({ portMode: 'files', trace: (step) => steps.push(step) });
@@ -43,8 +43,8 @@ function over(...objects: RawObject[]) {
 
 const world = (): RawObject[] => ['a', 'b', 'c'].flatMap((name) => [server(name), pipeline(name)]);
 
-describe('what a change costs', () => {
-  it('an object told again, or in another place of its file, costs nothing', () => {
+describe('incremental compilation', () => {
+  it('does no work for an object that is sent again or moved within its file', () => {
     const { change } = over(...world());
     expect(change(upsert({ ...server('a'), location: 'web.yaml:99', generation: 2 }))).toEqual({
       steps: [],
@@ -54,7 +54,7 @@ describe('what a change costs', () => {
     });
   });
 
-  it('the inside of a pipeline costs that pipeline and no server', () => {
+  it('recompiles an edited pipeline, but no server', () => {
     const { change } = over(...world());
     const { steps, upserts } = change(upsert(pipeline('a', { data: { x: 1 } })));
     expect(steps).toEqual([
@@ -65,7 +65,7 @@ describe('what a change costs', () => {
     expect(upserts).toEqual(['pipeline/default/p-a', 'upstream/default/p-a/proxy/pools[0]']);
   });
 
-  it('a pipeline that is refused costs the servers that name it', () => {
+  it('recompiles the servers that refer to a refused pipeline', () => {
     const { change } = over(...world());
     const { steps, upserts, removes, diagnostics } = change(upsert(pipeline('a', { filters: [] })));
     expect(steps).toContain('server HTTPServer/default/a');
@@ -75,7 +75,7 @@ describe('what a change costs', () => {
     expect(diagnostics.toSorted()).toEqual(['HTTPServer/default/a', 'Pipeline/default/p-a']);
   });
 
-  it('a server that comes to a port or goes costs no other server, even when it decided the port', () => {
+  it('recompiles no other server when a server joins or leaves a port, even if it controlled the port', () => {
     const { change } = over(...world());
     const gone = change({ type: 'delete', key: 'HTTPServer/default/a' });
     expect(gone.steps.filter((step) => step.startsWith('server '))).toEqual([]);
@@ -84,7 +84,7 @@ describe('what a change costs', () => {
     expect(back.steps.filter((step) => step.startsWith('server '))).toEqual(['server HTTPServer/default/a']);
   });
 
-  it('endpoints that move cost one live unit', () => {
+  it('updates only one live unit when endpoints change', () => {
     const { change } = over(...world(), service(), slice('10.0.0.1'));
     const { steps, upserts } = change(upsert(slice('10.0.0.2')));
     expect(steps).toEqual(['endpoints default/shop/80']);
@@ -102,7 +102,7 @@ describe('a server with many rules', () => {
       ],
     }));
 
-  it('an edit of one rule makes that rule alone again, and asks nobody who has the hosts of the others', () => {
+  it('recompiles only the edited rule, and does not look up the owners of the other hosts', () => {
     const big = (changed: string): RawObject => server('a', { rules: rules(changed) });
     const { compiler, change } = over(big('p-a'), pipeline('a'), pipeline('b'), service());
     const before = new Map(compiler.units());
@@ -113,7 +113,7 @@ describe('a server with many rules', () => {
     expect(rulesAnew).toEqual(['rule/HTTPServer/default/a/7']);
   });
 
-  it('a rule that is one and the same object in several places keeps places and namespaces apart', () => {
+  it('keeps positions and namespaces apart if the same rule object appears in several places', () => {
     const rule = { host: 'x.io', paths: [{ path: '/x', backend: 'p-a' }] };
     const again = structuredClone(rule);
     const none = { host: 'x.io', paths: [{ path: '/none' }] };
@@ -136,7 +136,7 @@ describe('a server with many rules', () => {
     );
   });
 
-  it('a rule that moves is told by its new place', () => {
+  it('reports a moved rule at its new position', () => {
     const none = { host: 'x.io', paths: [{ path: '/none' }, { path: '/x', backend: 'absent' }] };
     const { compiler, change } = over(server('a', { rules: [none] }));
     change(upsert(server('a', { rules: [{ host: 'y.io', paths: [] }, structuredClone(none)] })));
@@ -150,14 +150,14 @@ describe('a server with many rules', () => {
 });
 
 describe('compile', () => {
-  it('makes endpoints only while some upstream wants them', () => {
+  it('produces endpoints only while an upstream refers to them', () => {
     const { compiler, change } = over(service(), slice('10.0.0.1'));
     expect([...compiler.units().keys()]).toEqual([]);
     expect(change(upsert(pipeline('a'))).upserts).toContain('endpoints/default/shop/80');
     expect(change({ type: 'delete', key: 'Pipeline/default/p-a' }).removes).toContain('endpoints/default/shop/80');
   });
 
-  it('tells inputs apart that give the same bytes, so that status can follow an edit', () => {
+  it('distinguishes inputs that compile to the same bytes, so that status can follow an edit', () => {
     const { compiler, change } = over(pipeline('a'));
     const before = compiler.units().get('pipeline/default/p-a');
     expect(change(upsert(pipeline('a', { flow: [] }))).upserts).toContain('pipeline/default/p-a');
@@ -166,7 +166,7 @@ describe('compile', () => {
     expect(after?.inputs).not.toBe(before?.inputs);
   });
 
-  it('leaves HTTPServers of another class alone, findings included', () => {
+  it('ignores HTTPServers of another class, and reports no findings for them', () => {
     const other = server('a', { className: 'other', nonsense: 1 });
     expect(compile([other])).toEqual({ upserts: [], removes: [], diagnostics: new Map() });
     expect(compile([other], { portMode: 'files', className: 'other' }).upserts.length).toBe(3);
@@ -183,7 +183,7 @@ describe('compile', () => {
     expect(() => compile(objects)).not.toThrow();
   });
 
-  it('takes the first of two that have one name in a batch as overwritten by the second', () => {
+  it('uses the later of two objects with the same name in a batch', () => {
     const { compiler } = over(pipeline('a', { filters: [] }), pipeline('a'));
     expect(
       compiler

@@ -42,7 +42,7 @@ export interface Compiler {
   prepare(changes: readonly CompileChange[]): void;
   /** Runs up to `steps` steps of the next update. Returns false if none are left. */
   advance(steps: number): boolean;
-  /** What an object that is not there yet would not get, because other namespaces have it. */
+  /** Findings about hosts that a new object would not get, because other namespaces hold them. */
   lostHosts(object: RawObject): readonly Diagnostic[];
   /** The findings that an object would have if it were stored now. Null if that takes more than `maxSteps` steps. */
   preview(object: RawObject, maxSteps: number): readonly Diagnostic[] | null;

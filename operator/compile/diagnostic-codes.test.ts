@@ -1,4 +1,4 @@
-// Every finding that the operator can give has been seen: in a golden case, or in a test of the code that reports it.
+// Checks that every finding of the operator is covered by a golden case or by a test of the code that reports it.
 
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

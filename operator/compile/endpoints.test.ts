@@ -18,7 +18,7 @@ function contentOf(slices: readonly Fields[], service: Fields): EndpointsContent
   return unit?.unit.content as EndpointsContent;
 }
 
-/** Addresses behind port `http` of a Service, each as `ip:port` with `!` when it only ends. */
+/** Addresses behind port `http` of a Service, each as `ip:port`, followed by `!` if it is terminating. */
 function addresses(slices: readonly Fields[], service: Fields = { ports: [{ name: 'http', port: 80 }] }): string[] {
   return contentOf(slices, service)
     .addresses.filter(({ ready, terminating }) => ready || terminating)
@@ -35,7 +35,7 @@ const at = (address: string, conditions?: Fields): Fields => ({
 });
 
 describe('endpoints of a Service', () => {
-  it('are those of all slices, each place once, ready when one of them says so', () => {
+  it('are merged from all slices without duplicates, and are ready if any slice says so', () => {
     const a = slice([at('10.0.0.1'), at('10.0.0.2', { ready: false })]);
     const b = slice([at('10.0.0.1', { ready: false }), at('10.0.0.3')]);
     expect(addresses([a, b])).toEqual(['10.0.0.1:8080', '10.0.0.3:8080']);
@@ -58,7 +58,7 @@ describe('endpoints of a Service', () => {
     expect(addresses([slice([at('10.0.0.1', conditions)])])).toEqual(expected);
   });
 
-  it('of two families are those of the one that the Service prefers, and the others while it has none', () => {
+  it('come from the IP family that the Service prefers, or from the other family while that has none', () => {
     const four = slice([at('10.0.0.1')]);
     const six = slice([at('fd00::1')], { addressType: 'IPv6' });
     const ports = [{ name: 'http', port: 80 }];
@@ -68,7 +68,7 @@ describe('endpoints of a Service', () => {
     expect(addresses([slice([at('10.0.0.1', { ready: false })]), six])).toEqual(['fd00::1:8080']);
   });
 
-  it('have the port of the slice that bears the name of the port, and that of the Service in slices without ports', () => {
+  it("use the slice's port of the same name, or the Service's port if the slice has no ports", () => {
     const ports = [{ name: 'http', port: 80, targetPort: 8081 }];
     const many = slice([at('10.0.0.1')], {
       ports: [
@@ -119,7 +119,7 @@ describe('endpoints of a Service', () => {
       ],
       [],
     ],
-  ])('of a port that was just renamed are those under its former name: %s', (_, ports, former, expected) => {
+  ])('are found under the old name of a port that was just renamed: %s', (_, ports, former, expected) => {
     expect(addresses([slice([at('10.0.0.1')], { ports: former })], { ports })).toEqual(expected);
   });
 
@@ -130,12 +130,12 @@ describe('endpoints of a Service', () => {
     ['kubernetes.io/wss', 'https', undefined],
     ['kubernetes.io/h2c', 'http', 'http2'],
     ['grpc', 'http', 'http2'],
-  ])('are spoken to as their port says: %j', (appProtocol, scheme, protocol) => {
+  ])('use the `appProtocol` of their port: %j', (appProtocol, scheme, protocol) => {
     const content = contentOf([slice([at('10.0.0.1')])], { ports: [{ name: 'http', port: 80, appProtocol }] });
     expect([content.scheme, content.protocol]).toEqual([scheme, protocol]);
   });
 
-  it('are no names: slices of type FQDN are passed over', () => {
+  it('do not include slices of type FQDN', () => {
     expect(addresses([slice([at('a.test')], { addressType: 'FQDN' })])).toEqual([]);
   });
 });

@@ -14,7 +14,7 @@ type ServicePort = ServiceSpec['ports'][number];
 type SlicePort = EndpointSliceSpec['ports'][number];
 type Address = EndpointsContent['addresses'][number];
 
-/** `outside`: its addresses may not be inside the cluster. */
+/** `outside`: its addresses must not be inside the cluster. */
 type Slice = EndpointSliceSpec & { readonly outside?: true };
 
 /** A port of a Service, and all ports of that Service. */
@@ -110,8 +110,9 @@ export function portIn({ ports }: EndpointSliceSpec, wanted: WantedPort): number
 }
 
 /**
- * After a port of a Service has been renamed, its slices have the old name for a moment. The port is then the only one of
- * both, or the one with the target's number whose name no other port of the Service has.
+ * After a Service port is renamed, its slices briefly keep the old name. If the Service and the slice each have a
+ * single port, those match. Otherwise the match is the slice port with the target port's number and a name that no
+ * Service port has.
  */
 function renamed(tcp: readonly SlicePort[], { port, ports }: WantedPort): SlicePort | undefined {
   if (tcp.length === 1 && ports.length === 1) return tcp[0];

@@ -41,7 +41,7 @@ const pipeline = rawObject('Pipeline', 'p', {
 });
 
 describe('the ports of a fleet', () => {
-  it('listen before there is an object, after the last one has gone, and one change nothing of them', () => {
+  it('listen before the first object exists and after the last is deleted, and are not changed by objects', () => {
     const { names, update, remove } = world();
     const ports = ['listener/default/*:443', 'listener/default/*:80'];
     update();
@@ -53,7 +53,7 @@ describe('the ports of a fleet', () => {
     expect(names()).toEqual(ports);
   });
 
-  it('are bound where the fleet says, and named as clients name them', () => {
+  it('bind to the port that the fleet sets, and are named after the port that clients use', () => {
     const { content, update } = world([{ ...http, bindPort: 8080 }, https]);
     update(pipeline, server('a', { port: 80 }));
     expect(content('listener/default/*:80')).toMatchObject({ port: 8080, protocol: 'http' });
@@ -79,7 +79,7 @@ describe('the ports of a fleet', () => {
     });
   });
 
-  it('refuse whoever states another value, however old, and not who states the same or nothing', () => {
+  it('refuse a server with a different setting, however old, and accept one with the same setting or none', () => {
     const { update, findings, message, content } = world([{ ...http, maxConnections: 5 }, https]);
     update(
       pipeline,
@@ -99,13 +99,13 @@ describe('the ports of a fleet', () => {
     expect(content('rule/HTTPServer/default/b/0')).toMatchObject({ paths: [{ pipeline: 'pipeline/default/p' }] });
   });
 
-  it('never ask a server to do without what protects it', () => {
+  it('never suggest removing a protection from a server', () => {
     const { update, message } = world();
     update(pipeline, server('a', { port: 80, limits: { requestsInFlight: 5 } }));
     expect(message('a')).toContain('; set it for this port in `proxy.ports` of the chart, or choose another port');
   });
 
-  it('go along with a server that states the idle timeout which was the default once', () => {
+  it('accept a server that sets the idle timeout to its earlier default', () => {
     const { update, findings, content } = world();
     update(pipeline, server('a', { port: 80, keepAliveTimeout: '60s' }));
     expect(findings('a')).toEqual([]);
@@ -116,7 +116,7 @@ describe('the ports of a fleet', () => {
     expect(other.findings('a')).toEqual(['PortSettingConflict spec.keepAliveTimeout']);
   });
 
-  it('refuse a server in the clear where there is TLS, and TLS where there is none', () => {
+  it('refuse a plaintext server on a TLS port, and a TLS server on a plaintext port', () => {
     const { update, findings } = world();
     update(server('a', { port: 443, https: false }));
     update(server('b', { port: 80, https: true, certBase64: encoded(pair.certificate), keyBase64: encoded(pair.key) }));
@@ -135,7 +135,7 @@ describe('the ports of a fleet', () => {
     expect(names().filter((name) => name.includes('HTTPServer'))).toEqual([]);
   });
 
-  it('have no owner of a host that is not there because its server has another port', () => {
+  it('do not let a server on an unavailable port own a host', () => {
     const { update, findings } = world();
     update(
       pipeline,
@@ -147,11 +147,11 @@ describe('the ports of a fleet', () => {
 });
 
 describe('the default certificate', () => {
-  it('is that of the Secret, as soon as it is there, and afterwards its new one', () => {
+  it('comes from the Secret as soon as that exists, and follows its updates', () => {
     const { update, content } = world([http, https], { defaultCertificate: 'ops/tls' });
     update();
     expect(content('listener/default/*:443')).toMatchObject({ tls: { defaultCertificate: 'certificate/ops/tls/tls' } });
-    // Empty: a proxy keeps what it had, and one that has nothing goes on without.
+    // If the certificate is empty, a proxy keeps its previous one or continues without one.
     expect(content('certificate/ops/tls/tls')).toMatchObject({ certificate: '', key: '' });
     const data = { 'tls.crt': encoded(pair.certificate), 'tls.key': encoded(pair.key) };
     const { upserts } = update(rawObject('Secret', 'tls', { type: 'kubernetes.io/tls', data }, { namespace: 'ops' }));
@@ -161,7 +161,7 @@ describe('the default certificate', () => {
     expect(content('certificate/ops/tls/tls')).toMatchObject({ certificate: '', key: '' });
   });
 
-  it('serves a server with https that states none', () => {
+  it('is used for an HTTPS server that has no certificate', () => {
     const { update, content, findings } = world([http, https], { selfMade: true });
     update(pipeline, server('a', { port: 443, https: true }));
     expect(findings('a')).toEqual([]);
@@ -179,7 +179,7 @@ describe('the default certificate', () => {
     expect(content('rule/HTTPServer/default/a/0')).toMatchObject({ paths: [{ pipeline: null }] });
   });
 
-  it('is the one that the operator keeps where no Secret is named, and afterwards its new one', () => {
+  it("is the operator's own certificate if no Secret is named, and follows its renewal", () => {
     const { update, content } = world([http, https], { selfMade: true });
     const kept = ({ certificate, key }: typeof pair): RawObject => {
       const stringData = { 'tls.crt': certificate, 'tls.key': key };

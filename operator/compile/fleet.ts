@@ -1,7 +1,7 @@
 // Ports of a fleet. In a cluster many teams share ports 80 and 443, so their settings come from the fleet and not from
-// objects. All ports listen from the start, and answer 404 with the default certificate until an object uses them. An
-// HTTPServer with other settings is refused (listeners.ts). Folders of manifests have no fleet; there the first HTTPServer
-// decides.
+// objects. All ports listen from the start, and respond with 404 and the default certificate until an object uses them.
+// An HTTPServer with different settings is refused (listeners.ts). Folders of manifests have no fleet; there the first
+// HTTPServer decides.
 
 import type { FleetPort } from '#operator/resources/fleet-port.ts';
 import type { InputKind, Reader } from './graph.ts';
@@ -18,7 +18,7 @@ export interface Fleet {
 /** Null for a folder of manifests. Key: ``. */
 export const fleetInput: InputKind<Fleet | null> = { name: 'fleet', level: 0, absent: null };
 
-/** Only ports for HTTP. */
+/** HTTP ports only. */
 export function fleetPort(read: Reader, port: string): FleetPort | undefined {
   return read.get(fleetInput, '')?.ports.find((each) => String(each.port) === port && each.mqttNamespace === undefined);
 }

@@ -9,15 +9,18 @@ export interface KnownFilter {
   readonly spec: Readonly<Record<string, unknown>>;
 }
 
-/** What holds for every request at a node, as bits. Where two ways meet, the bits of both remain. */
+/**
+ * Bit flags for what holds for every request at a node. Where two paths merge, only the bits that are set on both
+ * remain.
+ */
 export const facts = {
   /** No filter has changed the method or the path. */
   samePath: 1,
   /** A server was called, perhaps only to look something up. */
   called: 2,
-  /** A server has had the request itself, or the response was made from what servers said. */
+  /** A server has received the request itself, or the response was built from servers' responses. */
   served: 4,
-  /** A server has had the MQTT packet itself. */
+  /** A server has received the MQTT packet itself. */
   delivered: 8,
 } as const;
 
@@ -84,7 +87,7 @@ function visitsOf(node: Node, filters: Filters, at: Pick<Visit, 'facts' | 'serve
   const forwarding = parallel.branches.map((branch) =>
     namesIn(branch).some((each) => filters.get(each)?.schema.role === 'forwarder'),
   );
-  // A branch cannot hold back what another one sends at the same time.
+  // A branch cannot stop what another branch sends concurrently.
   return parallel.branches.flatMap((branch, index) => {
     const isRaced = forwarding.some((forwards, other) => forwards && other !== index);
     return walkFlow(branch, filters, isRaced ? at.facts | facts.served : at.facts, at.serverFollows);

@@ -1,5 +1,5 @@
-// Warns about filters of a Pipeline or GlobalFilter that never run, or that can only refuse a request when a server
-// already has it, or that read a namespace which no node has. The pipeline is served anyway.
+// Warns about filters of a Pipeline or GlobalFilter that never run, that can only refuse a request after a server has
+// received it, or that read a namespace that no node uses. The pipeline is served anyway.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';

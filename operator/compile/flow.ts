@@ -12,7 +12,7 @@ export type FlowContent = PipelineContent['flow'];
 
 const end = 'END';
 
-/** Limits the output for a flow with many errors. Further ones appear when these are corrected. */
+/** Limits the output for a flow with many errors. More findings appear once these are fixed. */
 const mostFindings = 64;
 
 type Results = readonly string[] | null | undefined;
@@ -55,7 +55,7 @@ class FlowCheck {
     this.place = place;
   }
 
-  /** `at`: where the list stands in the flow. `around`: the flow that the branch belongs to. */
+  /** `at`: the position of the list in the flow. `around`: the flow that the branch belongs to. */
   nodes(nodes: readonly FlowNode[], at: string, around: readonly FlowNode[] = []): void {
     for (const [index, node] of nodes.entries()) {
       this.node(node, `${at}[${index}]`);

@@ -1,13 +1,13 @@
-// What compile knows about the objects of the Gateway API, as data for their status (operator/status/gateway). The cell whose
-// key is the object's key returns them as `facts` of its Output. An object without facts is not ours.
+// What compile knows about Gateway API objects, as data for their status (operator/status/gateway). The cell with the
+// object's key returns them as `facts` in its Output. An object without facts is not ours.
 //
-// Facts name only what is wrong, with the specification's reason: an absent fault is a condition that holds. Status adds
-// generations, times, addresses and Programmed, which depends on the proxies.
+// Facts record only faults, each with the specification's reason: if a fault is absent, its condition holds. Status
+// adds generations, times, addresses and Programmed, which depends on the proxies.
 
 import { gatewayApiKinds } from '#operator/resources/gateway/shared.ts';
 import type { CompileDelta } from './result.ts';
 
-/** Why a condition does not hold. The message is that of the finding which goes with it. */
+/** Why a condition does not hold. The message comes from the corresponding finding. */
 export interface Fault<Reason extends string> {
   readonly reason: Reason;
   readonly message: string;
@@ -32,7 +32,10 @@ export interface GatewayFacts {
   readonly unserved?: Fault<'Pending' | 'NoResources' | 'AddressNotAssigned' | 'AddressNotUsable'> | undefined;
   /** Whether it has a Service of its own. If not, its addresses are those that Ingresses get. */
   readonly ownAddresses: boolean;
-  /** What that Service should be. Absent while the Gateway is refused: a Service that exists then stays as it is. */
+  /**
+   * The desired state of that Service. Absent while the Gateway is refused, in which case an existing Service is left
+   * unchanged.
+   */
   readonly service?: WantedService | undefined;
   /** Some port accepts clients without a valid certificate (AllowInsecureFallback). */
   readonly insecureFrontend?: boolean | undefined;
@@ -99,13 +102,16 @@ export type ListenerReference =
 
 export interface RouteFacts {
   readonly kind: 'route';
-  /** Only the parentRefs that name a Gateway of ours or a service of the mesh. */
+  /** Only the parentRefs that name one of our Gateways or a mesh service. */
   readonly parents: readonly ParentFacts[];
   /** The route is invalid as a whole. It applies to every parent that has no refusal of its own. */
   readonly refused?: Fault<RouteRefusal> | undefined;
-  /** The first reference that leads to nothing. */
+  /** The first unresolved reference. */
   readonly unresolved?: Fault<RouteReference> | undefined;
-  /** Some rules are invalid and others are served. Status begins the message with "Dropped Rule", as the specification asks. */
+  /**
+   * Some rules are invalid and others are served. Status starts the message with "Dropped Rule", as the specification
+   * requires.
+   */
   readonly dropped?: Fault<'UnsupportedValue' | 'IncompatibleFilters'> | undefined;
 }
 

@@ -1,6 +1,7 @@
 // Golden cases: testdata/<case>/objects.yaml → units.yaml and status.yaml, all of which are meant to be read. Defaults
-// are left out of the units, hashes do not appear, and one proxy runs whatever it was given. A line `# fleet: [...]` says
-// which ports there are, as in a cluster, and `# tenancy: strict` is the flag. `vitest -u` rewrites them.
+// are left out of the units, hashes do not appear, and one proxy runs whatever it was given. A line `# fleet: [...]`
+// lists the available ports, as in a cluster, and `# tenancy: strict` sets that flag. `vitest -u` rewrites the expected
+// files.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -30,7 +31,7 @@ describe.each(cases)('golden case %s', (name) => {
     expect(files.flatMap((file) => file.split('\n')).length).toBeLessThan(100);
   });
 
-  it('compiles to the units and statuses that are written down', async () => {
+  it('compiles to the recorded units and statuses', async () => {
     const changes = objectsFromYaml(text).map((object) => ({ type: 'upsert', object }) as const);
     const compiler = createCompiler(optionsOf(text));
     const delta = compiler.update(changes);
@@ -73,7 +74,7 @@ const obedient: SessionAcks = {
 function unitText(unit: AnyUnit): unknown {
   const from = unit.origins.map(keyOf).join(', ');
   const content = contentText(unit);
-  // Backends of Ingresses are many and alike.
+  // Ingresses have many similar backends.
   const parts = Object.values(content).flat();
   const short = unit.name.includes('/Ingress/') && (unit.kind === 'pipeline' || unit.kind === 'upstream');
   return short && parts.length < 2 ? [`from ${from}`, ...parts].join(' to ') : { from, ...content };
@@ -167,7 +168,7 @@ function ownerDefaults(name: string): Record<string, unknown> {
   };
 }
 
-/** All are one Proxy filter with one pool. */
+/** Each of these pipelines is one Proxy filter with one pool. */
 function ingressPipelineText({ name, content }: Unit<'pipeline'>): Record<string, unknown> {
   const [filter, ...more] = content.filters;
   expect(more).toEqual([]);
@@ -188,7 +189,7 @@ function tlsText({ ca, crl, ...tls }: TlsContent): Record<string, unknown> {
   );
 }
 
-/** Without members that are empty, null ipFilters, and members equal to `defaults`. `null` of a pipeline stays. */
+/** Removes empty members, null ipFilters, and members equal to `defaults`. A `null` pipeline is kept. */
 function pruned(value: object, defaults: Readonly<Record<string, unknown>>): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(value).filter(([name, member]) =>

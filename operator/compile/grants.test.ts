@@ -41,7 +41,7 @@ const unit = 'certificate/default/web/certificateRefs/shared/tls';
 const owner = 'owner/HTTPServer/default/web';
 
 describe('a certificate in a Secret', () => {
-  it('of the own namespace is served under the names that it has', () => {
+  it('is served for its own names if it is in the same namespace', () => {
     const { content, codes } = world(
       server({ certificateRefs: [{ name: 'tls' }] }),
       rawObject('Secret', 'tls', { type: 'kubernetes.io/tls', data }),
@@ -53,7 +53,7 @@ describe('a certificate in a Secret', () => {
     expect(content('listener/default/*:443')).toMatchObject({ tls: { defaultCertificate: name } });
   });
 
-  it('of another namespace is served as long as that grants it, and goes at once when it no longer does', () => {
+  it('is served from another namespace while that grants it, and is removed as soon as the grant is revoked', () => {
     const { update, remove, content, codes } = world(server(), secret);
     expect(codes('HTTPServer/default/web')).toEqual(['CrossNamespaceReference spec.certificateRefs[0].namespace']);
     expect([content(unit), content(owner)?.['certificates']]).toEqual([undefined, []]);
@@ -64,7 +64,7 @@ describe('a certificate in a Secret', () => {
     expect(content(owner)).toMatchObject({ certificates: [] });
   });
 
-  it('that is missing, of a wrong type or does not fit its key is told, and what proxies had goes on', () => {
+  it('is reported if it is missing, has the wrong type or does not match its key, and proxies keep the previous one', () => {
     const { update, remove, content, codes } = world(server(), secret, grant(fromServer, toSecret));
     const at = 'spec.certificateRefs[0]';
     const missing = { certificate: '', key: '', names: [], notBefore: 0, notAfter: 0 };
@@ -87,7 +87,7 @@ describe('a certificate in a Secret', () => {
     expect(content(unit)).toMatchObject({ certificate: pair.certificate });
   });
 
-  it('asks for TLS', () => {
+  it('requires TLS', () => {
     const { codes } = world(server({ https: false }));
     expect(codes('HTTPServer/default/web')).toEqual(['InvalidField spec.certificateRefs']);
   });
@@ -99,7 +99,7 @@ describe('a certificate in a Secret', () => {
     ['another kind of object', fromServer, { group: '', kind: 'Service' }],
     ['another group of objects', fromServer, { group: own, kind: 'Secret' }],
     ['another name', fromServer, { ...toSecret, name: 'tls2' }],
-  ])('is not granted by one for %s', (_title, from, to) => {
+  ])('is not covered by a grant for %s', (_title, from, to) => {
     const { codes } = world(server(), secret, grant(from, to));
     expect(codes('HTTPServer/default/web')).toEqual(['CrossNamespaceReference spec.certificateRefs[0].namespace']);
   });
@@ -112,7 +112,7 @@ describe('a Service of another namespace', () => {
   const upstream = 'upstream/default/p/proxy/pools[0]';
   const endpoints = 'endpoints/shared/api/80';
 
-  it('is reached as long as that grants it', () => {
+  it('is reachable while that namespace grants it', () => {
     const { update, remove, content } = world(
       rawObject('Pipeline', 'p', { filters: [{ name: 'proxy', ...proxy }] }),
       service,
@@ -125,7 +125,7 @@ describe('a Service of another namespace', () => {
     expect([content(upstream)?.['endpoints'], content(endpoints)]).toEqual([null, undefined]);
   });
 
-  it('is granted to the object in which it stands, which may be a Filter', () => {
+  it('needs a grant for the object that refers to it, which may be a Filter', () => {
     const { update, codes } = world(
       rawObject('Pipeline', 'p', { filters: [{ name: 'proxy', filterRef: { name: 'f' } }] }),
       rawObject('Filter', 'f', proxy),
@@ -138,8 +138,8 @@ describe('a Service of another namespace', () => {
   });
 });
 
-describe('an operator of some namespaces', () => {
-  it('says that it does not read the one that is named, where no ReferenceGrant would help', () => {
+describe('an operator that watches only some namespaces', () => {
+  it('reports that a referenced namespace is not watched, since no ReferenceGrant would help', () => {
     const compiler = createCompiler({ portMode: 'files', namespaces: ['default', 'team'] });
     compiler.update([{ type: 'upsert', object: server() }]);
     const messages = (compiler.diagnostics().get('HTTPServer/default/web') ?? []).map(({ message }) => message);
@@ -148,7 +148,7 @@ describe('an operator of some namespaces', () => {
 });
 
 describe('a Secret that a filter takes a value from', () => {
-  it('of another namespace is used as long as that grants it', () => {
+  it('is used from another namespace while that grants it', () => {
     const from = { valueFrom: { secretKeyRef: { name: 'tls', key: 'tls.crt', namespace: 'shared' } } };
     const pools = [{ servers: [{ url: 'https://a.test' }] }];
     const filters = [{ name: 'go', kind: 'Proxy', pools, mtls: { rootCertBase64: from } }];

@@ -44,7 +44,7 @@ function isNamed(granted: string | null | undefined, name: string): boolean {
   return granted === undefined || granted === null || granted === '' || granted === name;
 }
 
-/** Whether the target's namespace lets `from` refer to it. Who is in that namespace needs no grant. */
+/** Whether the target's namespace lets `from` refer to it. Objects in the same namespace need no grant. */
 export function isGranted(read: Reader, from: Origin, target: Origin): boolean {
   return read.get(grantedCell, `${from.kind} ${from.namespace} ${target.kind} ${target.namespace} ${target.name}`);
 }

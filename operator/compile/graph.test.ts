@@ -21,7 +21,7 @@ function counted<T>(kind: Omit<CellKind<T>, 'same'>): CellKind<T> & { readonly r
 const parityOf = () => counted({ name: 'parity', level: 1, compute: (key, read) => read.get(number, key) % 2 });
 
 describe('graph', () => {
-  it('runs only what read the changed input, and stops where the value is the same', () => {
+  it('runs only the cells that read the changed input, and stops where a value is unchanged', () => {
     const parity = parityOf();
     const words = counted({
       name: 'word',
@@ -74,7 +74,7 @@ describe('graph', () => {
     expect(graph.size).toBe(3);
   });
 
-  it('a held cell is an output of its own: it changes without running its holder', () => {
+  it('treats a held cell as a separate output, which changes without running its holder', () => {
     const parity = parityOf();
     const holder = counted({
       name: 'holder',
@@ -97,7 +97,7 @@ describe('graph', () => {
     ]);
   });
 
-  it('leaves nothing behind when all is taken away', () => {
+  it('leaves nothing behind when everything is removed', () => {
     const parity = parityOf();
     const graph = new Graph();
     graph.set(number, 'a', 1);
@@ -109,7 +109,7 @@ describe('graph', () => {
     expect(graph.size).toBe(0);
   });
 
-  it('gives a reader that comes in the same settling the new value of a cell that nobody wanted', () => {
+  it('gives the new value of an unwanted cell to a reader that is added in the same settle', () => {
     const parity = parityOf();
     const late = counted({ name: 'late', level: 2, compute: (_, read) => read.get(parity, 'a') });
     const graph = new Graph();
@@ -146,7 +146,7 @@ describe('graph', () => {
     expect(reader.runs.length).toBe(2);
   });
 
-  it('keeps all readers of a cell, however many there are, and drops it with the last', () => {
+  it('keeps all readers of a cell, however many there are, and drops the cell with the last reader', () => {
     const parity = parityOf();
     const reader = counted({ name: 'reader', level: 2, compute: (_, read) => read.get(parity, 'a') });
     const graph = new Graph();

@@ -73,9 +73,12 @@ interface Cell {
   value: unknown;
   /** Cells that this one reads or holds. */
   reads: readonly Cell[];
-  /** The ones among `reads` that it only holds. */
+  /** The subset of `reads` that it only holds. */
   holds: Cell | ReadonlySet<Cell> | null;
-  /** Cells that read or hold this one. Most have one or two: a set for each of a million cells is most of their memory. */
+  /**
+   * Cells that read or hold this cell. Most have one or two, and a Set for each of a million cells would dominate their
+   * memory use.
+   */
   readers: Cell | Cell[] | Set<Cell> | null;
   /** An output: kept even without readers. */
   wanted: boolean;
@@ -166,7 +169,10 @@ export class Graph {
     return changes;
   }
 
-  /** What `question` makes of the inputs as they are now. Cells that only it needs go with the next settling. */
+  /**
+   * Evaluates `question` against the current inputs. Cells that nothing else needs are removed when the graph next
+   * settles.
+   */
   ask<T>(question: (read: Reader) => T): T {
     const get = (kind: CellKind<unknown> | InputKind<unknown>, key: string): unknown => {
       const cell = this.settled(kind, key);
@@ -355,7 +361,7 @@ function removeReader(cell: Cell, reader: Cell): void {
     cell.readers = null;
   } else if (readers instanceof Set) {
     readers.delete(reader);
-    // A set whose last member goes is dropped.
+    // Drop the set when its last member is removed.
     if (readers.size === 0) cell.readers = null;
   } else if (Array.isArray(readers)) {
     const left = readers.filter((each) => each !== reader);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Group } from './group.ts';
 
 describe('group', () => {
-  it('keeps its members in order of their keys, whoever came first', () => {
+  it('keeps its members sorted by key, regardless of insertion order', () => {
     const group = new Group<number>();
     for (const key of ['c', 'a', 'd', 'b']) group.set(key, key.charCodeAt(0));
     group.set('c', 1);
@@ -17,7 +17,7 @@ describe('group', () => {
     expect(group.size).toBe(3);
   });
 
-  it('has no first when it is empty', () => {
+  it('has no first member when it is empty', () => {
     expect(new Group().first()).toBeUndefined();
   });
 });

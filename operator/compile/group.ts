@@ -14,7 +14,7 @@ export class Group<T> {
     if (this.keys[at] === key) {
       this.values[at] = value;
     } else if (this.keys.length === 0) {
-      // An empty array that grows reserves room for some twenty entries.
+      // A growing empty array would reserve room for about twenty entries.
       this.keys = [key];
       this.values = [value];
     } else {

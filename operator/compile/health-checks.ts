@@ -63,14 +63,17 @@ function probeOf(kind: ProbeContent['kind'], request: Request): ProbeContent {
   };
 }
 
-/** Adds the leading slash and escapes what a request line cannot hold. Of a whole URL, only path and query count. */
+/**
+ * Adds the leading slash and escapes what a request line cannot contain. For a full URL, only the path and query are
+ * used.
+ */
 function targetOf(uri: string): string {
   if (uri === '') return '';
   const path = uri.trim().replace(/^(?:https?|wss?):\/\/[^/?]*/, '');
   return (path.startsWith('/') ? path : `/${path}`).toWellFormed().replace(/[^!-~]+/g, encodeURIComponent);
 }
 
-/** One character per byte, as header values are held. */
+/** One character per byte, which is how header values are stored. */
 function utf8(text: string): string {
   return String.fromCharCode(...new TextEncoder().encode(text));
 }

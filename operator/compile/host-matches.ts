@@ -1,4 +1,4 @@
-// The hosts that a rule of an HTTPServer states, in the forms in which the router compares them.
+// The hosts of an HTTPServer rule, in the forms that the router compares.
 
 import type { HostMatch } from '#proxy/contract/units.ts';
 import { hostName } from '#proxy/primitives/host-name.ts';
@@ -12,7 +12,7 @@ interface StatedHost {
 
 const hostsByRule = new WeakMap<RuleSpec, readonly StatedHost[]>();
 
-/** A rule's configured hosts. A lone `*` matches any host, so it gives an empty list, as no host does. */
+/** A rule's configured hosts. A lone `*` matches any host, so it yields an empty list, like a rule without hosts. */
 export function hostsOf(rule: RuleSpec): readonly StatedHost[] {
   const known = hostsByRule.get(rule);
   if (known !== undefined) return known;
@@ -33,7 +33,7 @@ function readHosts(rule: RuleSpec): readonly StatedHost[] {
   return stated.some(({ match }) => match.kind === 'suffix' && match.value === '') ? [] : stated;
 }
 
-/** In the form in which the router compares, with an IPv6 address without brackets. */
+/** Converts to the form that the router compares, in which IPv6 addresses have no brackets. */
 function hostMatch(text: string): HostMatch {
   const host = hostName(text);
   if (host.endsWith('*') && host !== '*') return { kind: 'prefix', value: host.slice(0, -1) };

@@ -1,4 +1,4 @@
-// What one namespace can do to the hosts of another by stating them as well.
+// Tests what one namespace can do to the hosts of another by claiming them too.
 
 import { describe, expect, it } from 'vitest';
 import { maxUnitBytes } from '#proxy/contract/messages.ts';
@@ -44,7 +44,7 @@ function ownerWith(objects: readonly RawObject[]) {
   return { unit, bytes, compiler };
 }
 
-describe('a host that another namespace states as well', () => {
+describe('a host that another namespace also claims', () => {
   it.each([
     ['for hosts of their own', [...many(999, (i) => `h${i}.evil.test`)], 1],
     ['for hosts that nobody has', [], 1000],
@@ -59,7 +59,7 @@ describe('a host that another namespace states as well', () => {
     expect(bytes).toBeLessThan(maxUnitBytes);
   });
 
-  it('stays open for more of whoever has it, however many others came before', () => {
+  it('accepts more rules and certificates from its holder, however many others came before', () => {
     const own = ingress('victim', 'more', { path: '/more', tls: [{ hosts: [host], secretName: 'more-tls' }] });
     const { unit } = ownerWith([
       ...many(600, (n) => ingress('evil', `e${n}`, { path: `/${n}` })),
@@ -70,7 +70,7 @@ describe('a host that another namespace states as well', () => {
     expect(unit.content.certificates).toContain('certificate/victim/more-tls/tls');
   });
 
-  it('can be sent to proxies, however many there are; the youngest are told', () => {
+  it('can be sent to proxies, however many Ingresses claim it, and the newest get a finding', () => {
     const long = 'n'.repeat(240);
     const { unit, bytes, compiler } = ownerWith(
       many(1500, (n) => ingress('evil', `${long}${10_000 + n}`, { path: `/${n}` })),
@@ -83,7 +83,7 @@ describe('a host that another namespace states as well', () => {
   });
 });
 
-it('a flow of which everything is wrong costs no more than another', () => {
+it('a flow in which everything is invalid takes no longer to compile than any other', () => {
   const name = (letter: string, i: number): string => `${letter.repeat(240)}${i}`;
   const flow = many(256, (i) => ({
     filter: name('y', i),
@@ -95,6 +95,6 @@ it('a flow of which everything is wrong costs no more than another', () => {
   const codes = diagnostics.get('Pipeline/default/p')?.map(({ code }) => code) ?? [];
   expect(codes).toContain('InvalidJumpTarget');
   expect(codes.length).toBeLessThan(70);
-  // It was some minutes.
+  // An unbounded check would take minutes.
   expect(process.cpuUsage(before).user / 1000).toBeLessThan(5000);
 });

@@ -29,7 +29,7 @@ export function hostKey(port: number, match: HostMatch | null): string {
 
 function matchOf(key: string): HostMatch | null {
   const [, kind = '', value = ''] = /^\d+ (\w+) ?(.*)$/s.exec(key) ?? [];
-  // A key is made of a match by hostKey().
+  // hostKey() built the key from a match.
   return kind === 'any' ? null : ({ kind, value } as HostMatch);
 }
 
@@ -43,7 +43,10 @@ export function precedenceText({ rank, createdAt, key }: OwnerContent['precedenc
   return `${rank} ${createdAt} ${key}`;
 }
 
-/** `namespace/name` of the HTTPServer with precedence for a host, `` if there is none. HTTPServers go before Ingresses. */
+/**
+ * `namespace/name` of the HTTPServer with precedence for a host, `` if there is none. HTTPServers take precedence over
+ * Ingresses.
+ */
 export const hostOwnerCell: CellKind<string> = {
   name: 'host-owner',
   level: levels.hosts,
@@ -60,13 +63,13 @@ export const hostOwnerCell: CellKind<string> = {
   },
 };
 
-/** The same, without creating a cell for hosts that no server has. */
+/** Like hostOwnerCell, but creates no cell for hosts that no server has. */
 export function serverBefore(read: Reader, port: number, match: HostMatch | null): string {
   const key = hostKey(port, match);
   return read.get(hostClaims, key) === null ? '' : read.get(hostOwnerCell, key);
 }
 
-/** Whether the server gets the requests for one of these hosts. None stands for any host. */
+/** Whether the server gets the requests for one of these hosts. An empty list means any host. */
 export function ownsAny(read: Reader, port: number, hosts: readonly HostMatch[], { origin }: Source): boolean {
   const own = `${origin.namespace}/${origin.name}`;
   return (hosts.length === 0 ? [null] : hosts).some((match) => [own, ''].includes(serverBefore(read, port, match)));

@@ -35,7 +35,7 @@ export interface PortSettings {
   readonly clientAuth: string;
   /** TLS settings as in the unit, in canonical JSON; `` without TLS. */
   readonly tls: string;
-  /** The next three as in the unit, in canonical JSON; `` if not set. */
+  /** The next three fields are as in the unit, in canonical JSON; `` if not set. */
   readonly trustedPeers: string;
   readonly proxyProtocolFrom: string;
   readonly limits: string;
@@ -45,7 +45,7 @@ export interface PortClaim {
   readonly settings: PortSettings;
   /** Names of the settings that the object sets itself. The others follow the port. */
   readonly stated: readonly (keyof PortSettings)[];
-  /** A refused server accepts all settings of the port, because it only answers 503. */
+  /** A refused server accepts all settings of the port, because it only responds with 503. */
   readonly refused: boolean;
   readonly origin: Origin;
 }
@@ -53,7 +53,7 @@ export interface PortClaim {
 /** With the hash of the spec, for the listener unit. */
 export interface SourcedPortClaim extends PortClaim {
   readonly source: Source;
-  /** Unit of its first certificate, the default one of the port if this server decides its settings. */
+  /** Unit of its first certificate, which is the port's default if this server decides the port's settings. */
   readonly certificate: string | null;
 }
 

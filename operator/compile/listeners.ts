@@ -105,7 +105,7 @@ export interface Attachment {
   /** Null if the port cannot be used. */
   readonly listener: string | null;
   readonly https: boolean;
-  /** The server is refused or its settings differ from the port's. All of its paths answer 503. */
+  /** The server is refused or its settings differ from the port's. All of its paths respond with 503. */
   readonly closed: boolean;
   readonly diagnostics: readonly Diagnostic[];
 }
@@ -120,7 +120,7 @@ export function attach(read: Reader, spec: HttpServerSpec, parsed: Pick<Parsed, 
   }
   const claim = portClaimOf(spec, parsed);
   const listener = listenerOf(spec.port, settings.address);
-  // A refused server accepts all settings of the port, because it only answers 503.
+  // A refused server accepts all settings of the port, because it only responds with 503.
   const { https } = settings;
   const different = claim.refused ? [] : differences(claim, settings);
   if (different.length === 0) return { listener, https, closed: claim.refused, diagnostics: [] };
@@ -139,7 +139,7 @@ export function attach(read: Reader, spec: HttpServerSpec, parsed: Pick<Parsed, 
   return { listener, https, closed: true, diagnostics };
 }
 
-/** The message contains the missing line for the values of the chart. */
+/** The message includes the line to add to the chart values. */
 function notExposed(read: Reader, { port, https }: HttpServerSpec, { source }: Pick<Parsed, 'source'>): Diagnostic {
   if (read.get(fleetInput, '')?.ports.some((each) => each.port === port) === true) {
     const message = `port ${port} is for MQTT in \`proxy.ports\` of the chart; choose another port`;
@@ -175,7 +175,7 @@ function isFormerDefault(name: keyof PortSettings, claim: PortClaim, settings: P
 const statedBy: Partial<Record<keyof PortSettings, string>> = { clientAuth: 'caCertBase64' };
 const pathOf: Partial<Record<keyof PortSettings, string>> = { clientAuth: 'tls.clientAuth' };
 
-/** Who decides the settings of a port, for messages. */
+/** Names the source of a port's settings, for messages. */
 export function deciderOf(read: Reader, port: string): string {
   return read.get(deciderCell, port);
 }

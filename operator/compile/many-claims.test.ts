@@ -1,5 +1,6 @@
-// Two hundred namespaces that claim one host: one of them has it, the others are told whose it is, and who has it next is
-// known when it goes. What others claim makes nobody's own host dearer.
+// Two hundred namespaces claim one host. One of them holds it, the others get a finding that names the holder, and a
+// defined successor takes over when the holder is deleted. Claims by others do not make any other host more expensive
+// to compile.
 
 import { describe, expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
@@ -10,7 +11,7 @@ const claimants = 200;
 const host = 'wanted.test';
 const backend = { service: { name: 's', port: { number: 80 } } };
 const padded = (n: number): string => String(n).padStart(3, '0');
-/** The first in order of age is not the first by name, and clocks of the clients do not matter. */
+/** The oldest object is not the first by name, and the clocks of clients do not matter. */
 const createdAt = (n: number): string => `2${padded((n * 77 + 13) % claimants)}-01-01T00:00:00Z`;
 const oldest = (): number[] =>
   Array.from({ length: claimants }, (_, n) => n).toSorted((a, b) => (createdAt(a) < createdAt(b) ? -1 : 1));
@@ -31,7 +32,7 @@ describe('a host that two hundred namespaces claim', () => {
   it.each([
     ['HTTPServer', server, 'HostConflict'],
     ['Ingress', ingress, 'PathConflict'],
-  ] as const)('is that of the oldest %s, then of the next', (kind, make, code) => {
+  ] as const)('belongs to the oldest %s, and then to the next oldest', (kind, make, code) => {
     const compiler = fleetCompiler(all(make));
     const without = () =>
       all((n) => n).filter((n) => {
@@ -50,7 +51,7 @@ describe('a host that two hundred namespaces claim', () => {
     expect(without()).toEqual([first, second].toSorted((a, b) => a - b));
   });
 
-  it('costs who has another host nothing', () => {
+  it('causes no work for the holder of another host', () => {
     const steps: string[] = [];
     const other = rawObject('HTTPServer', 'other', { port: 80, rules: [{ host: 'other.test' }] });
     const compiler = fleetCompiler([...all(server), other], (step) => steps.push(step));

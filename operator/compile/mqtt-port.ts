@@ -1,6 +1,6 @@
-// The port of an MQTTProxy. It serves one broker and nothing else, so the object states its settings. HTTP always keeps its
-// ports. In a cluster the chart gives the port to one namespace, because whoever has it receives the passwords of devices.
-// Among the remaining objects, the oldest gets it.
+// The port of an MQTTProxy. It serves a single broker, so the object defines its settings. HTTP always keeps its ports.
+// In a cluster the chart assigns the port to one namespace, because the port's owner receives the passwords of devices.
+// Among the remaining objects, the oldest gets the port.
 
 import { brokerUnitName } from '#proxy/contract/broker-unit.ts';
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
@@ -20,7 +20,9 @@ import { listenerContent, listenerOf, portSettingsOf } from './port-settings.ts'
 /** MQTTProxies on a port, oldest first. Key: the port number. */
 export const mqttPortClaims: InputKind<Group<Origin> | null> = { name: 'mqtt-port-claims', level: 0, absent: null };
 
-/** The port admits more connections than the broker, so that further clients are told why they are refused. */
+/**
+ * The port admits more connections than the broker, so that excess clients can be sent the reason for their refusal.
+ */
 const spareConnections = 1024;
 const mostConnections = 1_000_000;
 
@@ -50,7 +52,8 @@ export function compileMqttPort(read: Reader, spec: MqttProxySpec, source: Sourc
       certificates: certificates.map(({ unit }) => unit.name),
     },
   };
-  // The name differs from that of an HTTP listener, which runs in other threads. Each object on port 0 has its own port.
+  // The name differs from an HTTP listener's, because those run in other threads. Each object on port 0 gets its own
+  // port.
   const scope = port === 0 ? `default/mqtt/${origin.namespace}/${origin.name}` : 'default/mqtt';
   const listener = emit('listener', listenerOf(port, address, scope), content, [source]);
   return { units: [listener, ...certificates], diagnostics: referred.diagnostics };

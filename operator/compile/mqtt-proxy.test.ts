@@ -72,7 +72,7 @@ describe('the port of an MQTTProxy', () => {
     expect(findings).toEqual(['web PortNotExposed spec.port']);
   });
 
-  it('stays with an HTTPServer among files', () => {
+  it('stays with an HTTPServer when objects come from files', () => {
     const { ports, findings } = compiled([broker('a/a', { port: 1883 }), raw('HTTPServer', 'z/web', { port: 1883 })]);
     expect({ ports, findings }).toEqual({ ports: [], findings: ['a MQTTPortTaken spec.port'] });
   });
@@ -117,13 +117,13 @@ describe('an MQTTProxy', () => {
     [{ usernameClaim: 'sub' }, 'InvalidField spec.usernameClaim'],
     [{ store: { redis: { address: 'redis' } } }, 'InvalidField spec.store.redis.address'],
     [{ store: { redis: { address: 'redis:6379', password } } }, 'ValueNotFound spec.store.redis.password.valueFrom'],
-  ])('serves nobody with %j', (spec, finding) => {
+  ])('serves no client with %j', (spec, finding) => {
     const { units, findings } = compiled([broker('iot/a', spec)]);
     expect(units.map(({ content }) => content)).toEqual([{ audience: 'default', service: null }]);
     expect(findings).toEqual([expect.stringContaining(finding)]);
   });
 
-  it('warns if nobody can connect, and if messages go nowhere', () => {
+  it('gets a warning if no client can connect, and if messages go nowhere', () => {
     const { findings } = compiled([raw('MQTTProxy', 'iot/a', { port: 1883 })]);
     expect(findings.toSorted()).toEqual(['a MQTTAdmitsNobody spec', 'a MQTTMessagesUnused spec']);
   });

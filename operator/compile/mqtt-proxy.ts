@@ -1,5 +1,6 @@
 // Compiles an MQTTProxy to its broker and its port. Fails closed: a rule stays if its pipeline is missing, so that such
-// packets are refused. An object with errors keeps a broker that serves nobody, so that a wrong edit loses no session.
+// packets are refused. An object with errors keeps a broker that serves no clients, so that a bad edit loses no
+// sessions.
 
 import { type BrokerService, brokerUnitName } from '#proxy/contract/broker-unit.ts';
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
@@ -18,14 +19,14 @@ import { shortNameWarning } from './short-names.ts';
 import { reachOf } from './tenancy/servers.ts';
 import { optionalText } from './values.ts';
 
-/** Key: that of the object. */
+/** Key: the object key. */
 export const mqttProxyCell: CellKind<Output> = {
   name: 'mqtt-proxy',
   level: levels.servers,
   same: sameOutput,
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'MQTTProxy'> | null;
-    // An object without a value and without findings has another class.
+    // An object without a value and without findings belongs to another class.
     if (parsed === null || (parsed.object === null && parsed.diagnostics.length === 0)) {
       return { units: [], diagnostics: [] };
     }

@@ -1,5 +1,5 @@
-// Whatever somebody writes into an object of one namespace, compile ends, and no unit and no finding of another namespace
-// is another one than before.
+// Whatever is written into an object of one namespace, compile terminates, and no unit or finding of another namespace
+// changes.
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
@@ -21,7 +21,7 @@ const ingress = { ...ingressOfFiles, http: 80, https: 443, alwaysOpen: true };
 const theirs = soundObjects('theirs', 'theirs.test', [80, 443]);
 const ours = soundObjects('ours', 'ours.test', [80, 443]);
 
-/** All that concerns namespace `theirs`, and what belongs to nobody. */
+/** Everything that concerns namespace `theirs` or belongs to no namespace. */
 function seenByThem(compiler: Compiler): string {
   const units = [...compiler.units()].filter(([, { unit }]) =>
     unit.origins.every(({ namespace }) => namespace !== 'ours'),
@@ -30,7 +30,7 @@ function seenByThem(compiler: Compiler): string {
   return canonicalJson([units, findings].map((each) => each.toSorted(([a], [b]) => (a < b ? -1 : 1))));
 }
 
-/** Where one namespace names Services and Secrets of the other, with the grants for it. */
+/** Objects with which one namespace refers to Services and Secrets of the other, and the grants that allow it. */
 const entwined: readonly RawObject[] = [
   ...theirs,
   ...ours.map((object) => ({
@@ -54,7 +54,7 @@ const entwined: readonly RawObject[] = [
   ),
 ];
 
-/** What a source would make of it: a spec is a mapping. */
+/** Converts the value as a source would: a spec is always a mapping. */
 function specOf(value: Json): RawObject['spec'] {
   const isMapping = typeof value === 'object' && value !== null && !Array.isArray(value);
   return isMapping ? (value as RawObject['spec']) : { spec: value };
@@ -72,13 +72,13 @@ function compilerOf(objects: readonly RawObject[]): Compiler {
 }
 
 describe('a mutated object', () => {
-  it('starts from a world without a finding', () => {
+  it('starts from a set of objects without findings', () => {
     const compiler = compilerOf([...theirs, ...ours]);
     expect([...compiler.diagnostics()]).toEqual([]);
     expect(compiler.units().size).toBeGreaterThan(30);
   });
 
-  it('changes nothing of others, and everything that is made of it is fit for a proxy', () => {
+  it('does not affect other namespaces, and compiles only to units that a proxy accepts', () => {
     const compiler = compilerOf([...theirs, ...ours]);
     const before = seenByThem(compiler);
     const numbers = fc.array(fc.nat(0xffff), { minLength: 2, maxLength: 8 });
@@ -92,12 +92,12 @@ describe('a mutated object', () => {
       }),
       { numRuns: 1000 },
     );
-    // The last one stays wrong in each; who comes to it anew sees the same.
+    // Each object still has its last mutation. Restoring the originals must clear all findings.
     compiler.update(ours.map((object) => ({ type: 'upsert', object })));
     expect([...compiler.diagnostics()]).toEqual([]);
   }, 120_000);
 
-  it('leaves no trace when it is put right or goes, grants and Secrets of other namespaces included', () => {
+  it('leaves no trace once it is fixed or deleted, even with grants and Secrets of other namespaces', () => {
     expect([...compilerOf(entwined).diagnostics()]).toEqual([]);
     const step = fc.record({
       index: fc.nat(entwined.length - 1),

@@ -3,7 +3,9 @@
 import { anchoredLiteral, quoteRegexp } from '#proxy/primitives/regexp.ts';
 import type { PathSpec } from '#operator/resources/http-server.ts';
 
-/** `exact`: only `start`. `prefix`: all that begins with `start`. `pattern`: some of what begins with `start`. */
+/**
+ * `exact`: only `start`. `prefix`: every path that begins with `start`. `pattern`: some paths that begin with `start`.
+ */
 export interface PathText {
   readonly kind: 'exact' | 'prefix' | 'pattern';
   readonly start: string;
@@ -33,7 +35,7 @@ export function regexpText(source: string): PathText {
   if (bare === '' || bare === '^') return plainText('prefix', '');
   if (bare === '/') return plainText('prefix', '/');
   const start = anchoredLiteral(source);
-  // People rarely escape what needs no escaping.
+  // Users rarely escape characters that do not need it.
   const spellings = [`^${quoteRegexp(start)}`, ...(/^[\w/-]*$/.test(start) ? [`^${start}`] : [])];
   if (spellings.includes(bare)) return plainText('prefix', start);
   if (spellings.some((spelling) => source === `${spelling}$`)) return plainText('exact', start);

@@ -1,6 +1,6 @@
-// Pipeline units and the upstream units of their filters. They come from Pipelines, from both sides of a GlobalFilter, and
-// from `backendPool` in a path of an HTTPServer. A pipeline with an error has no units, because without one of its filters
-// it could allow more than intended. Paths that use it answer 503.
+// Pipeline units and the upstream units of their filters. They come from Pipelines, from both sides of a GlobalFilter,
+// and from `backendPool` in a path of an HTTPServer. A pipeline with an error has no units, because without one of its
+// filters it could allow more than intended. Paths that use it respond with 503.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { PoolUse } from '#proxy/contract/filter-schema.ts';
@@ -171,7 +171,7 @@ function pipelineOf(entry: FilterEntry): PipelineSpec {
   return { flow: [], filters: [entry], resilience: [], data: {}, refused: false };
 }
 
-/** Specs of generated pipelines by their fields. Thousands of Ingresses share a few of them. */
+/** Specs of generated pipelines, keyed by their fields. Thousands of Ingresses share a few specs. */
 const poolSpecs = new Map<string, NonNullable<FilterEntry['spec']>>();
 const mostPoolSpecs = 1000;
 
@@ -357,7 +357,9 @@ function pipelineSizeFinding(
   return sizeFinding(made, { object: source.origin, path: `${path}.filters[${index}]` }, stated);
 }
 
-/** Errors that only leave a pool without endpoints. It then answers 503, but the rest of the pipeline works. */
+/**
+ * Errors that only leave a pool without endpoints. The pool then responds with 503, but the rest of the pipeline works.
+ */
 const emptiesPool: ReadonlySet<string> = new Set(['ServiceNotFound', 'ServicePortNotFound', 'CrossNamespaceReference']);
 
 function nameProblem(name: string): string {

@@ -136,7 +136,10 @@ function shown(name: keyof PortSettings, settings: PortSettings): string {
 
 const mostParts = 2;
 
-/** Shows only some differences, first those that both set, because the whole settings are too long to read. */
+/**
+ * The full settings are too long to read, so this shows only some differences, starting with fields that both sides
+ * set.
+ */
 function shownParts(name: 'tls' | 'limits', a: PortSettings, b: PortSettings): string[] {
   if (a[name] === '' || b[name] === '') return [a, b].map((each) => (each[name] === '' ? 'none' : 'set'));
   const [theirs = {}, ours = {}] = [a, b].map((each) => JSON.parse(each[name]) as Record<string, unknown>);

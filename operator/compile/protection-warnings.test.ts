@@ -100,7 +100,7 @@ describe('the flow of a pipeline', () => {
     ],
     ['a guard that runs before and after', 'key proxy', ['key', 'proxy', 'key'], []],
     ['guards alone, which another object may put before a route', 'key limit', [], []],
-  ])('with %s', (_, names, flow, expected) => {
+  ])('is checked with %s', (_, names, flow, expected) => {
     expect(warnings(object('Pipeline', 'a', flowOf(names, flow)), object('Filter', 'key', key))).toEqual(expected);
   });
 
@@ -272,7 +272,7 @@ describe('the order of paths', () => {
       ['RouteNeverMatches rules[1]'],
     ],
     ['a path after one with a condition', [rule([{ ...all, headers: [{ key: 'A', values: ['a'] }] }, ops])], []],
-  ])('with %s', (_, rules, expected) => {
+  ])('is checked with %s', (_, rules, expected) => {
     expect(warnings(server(rules), ...pipelines)).toEqual(expected);
   });
 
@@ -285,7 +285,7 @@ describe('the order of paths', () => {
     ['header proxy', 'proxy', []],
     ['service', 'proxy', []],
     ['mock', 'mock', []],
-  ])('with a list for the filters %j before another pipeline with %j', (listed, open, expected) => {
+  ])('is checked with an address list for the filters %j before another pipeline with %j', (listed, open, expected) => {
     const service = objectsFromYaml(
       '{ apiVersion: v1, kind: Service, metadata: { name: s }, spec: { ports: [{ port: 80 }] } }',
     );
@@ -309,7 +309,7 @@ describe('the order of paths', () => {
     expect([{ path: '/a' }, all, { path: '/b' }].map(codes)).toEqual([[], ['RouteNeverMatches'], []]);
   });
 
-  it('does not hide a path in a rule of RadixTree, but opens its list', () => {
+  it('does not hide a path in a RadixTree rule, but lets requests bypass its address list', () => {
     const rules = [rule([{ path: '/*' }, { path: '/ops/*', ipFilter }])];
     expect(warnings(server(rules, { routerKind: 'RadixTree' }), ...pipelines)).toEqual([
       'AddressListBypassed rules[0].paths[1].ipFilter',
@@ -331,7 +331,7 @@ describe('a misspelt field', () => {
     ['MisspeltRestriction rules[0].paths[0].method', path({ method: ['GET'] })],
     ['UnknownField jwt.cookeName', filter({ kind: 'Validator', jwt: { ...jwt, cookeName: 'a' } })],
     ['UnknownField rules[0].paths[0].rewriteTraget', path({ rewriteTraget: '/a' })],
-  ])('is %s', (expected, misspelt) => {
+  ])('is reported as %s', (expected, misspelt) => {
     expect(warnings(misspelt)).toEqual([expected]);
   });
 });

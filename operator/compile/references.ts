@@ -28,7 +28,7 @@ export interface NamedService {
 
 type Resolved<T> = { readonly found: T } | { readonly missing: Diagnostic };
 
-/** Continues a sentence about an object that is referred to, so that its reader need not look the error up. */
+/** Completes a sentence about a referenced object with its first error, so that the reader need not look it up. */
 export function hasErrors(diagnostics: readonly Diagnostic[], effect = ''): string {
   const first = diagnostics.find(({ severity }) => severity === 'error');
   if (first === undefined) return `has errors${effect}; correct them`;
@@ -85,7 +85,7 @@ export function serviceNamed(
   }
   const { name } = reference;
   const calledPort = String(reference.port);
-  // Any text finds the only port of a Service. With a slash, it could spell the name of another unit.
+  // Any name matches a Service's only port. Escape slashes, or the result could be the name of another unit.
   const endpoints = `${namespace}/${name}/${calledPort.replaceAll('/', '%2F')}`;
   return { found: { namespace, name, port, calledPort, endpoints } };
 }
@@ -115,7 +115,7 @@ function isNumber(text: string): boolean {
   return /^\d+$/.test(text);
 }
 
-/** Whether portNamed() has found a port with another name than in the reference. */
+/** Whether portNamed() found a port whose name differs from the reference. */
 export function isRenamed({ name }: ServicePort, called: string): boolean {
   return name !== called && !isNumber(called);
 }

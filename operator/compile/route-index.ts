@@ -93,7 +93,7 @@ export function routesOf(rule: RuleSpec, isRadix: boolean): Route[] {
     .map((path) => ({ rule, path, texts: textsOf(path, isRadix), order: rule.index * ruleSpan + path.index }));
 }
 
-/** More than the paths of a rule. */
+/** Larger than the number of paths in any rule. */
 const ruleSpan = 2 ** 17;
 
 function tableOf(rules: readonly RuleSpec[], isRadix: boolean): Table {

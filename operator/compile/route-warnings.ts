@@ -14,14 +14,14 @@ interface Search {
   readonly isRadix: boolean;
   /** For each host of the rule. */
   readonly hosts: readonly (readonly HostGroup[])[];
-  /** Lookups and comparisons that are left. Without any, nothing more is found. */
+  /** The remaining budget of lookups and comparisons. The search stops when it is used up. */
   steps: number;
 }
 
-/** Further ones appear when these are corrected. */
+/** More findings appear once these are fixed. */
 const maxFindings = 32;
 
-/** They keep the work in proportion to the size of a rule. An ordinary path needs about ten. */
+/** These budgets keep the work proportional to the size of a rule. A typical path needs about ten steps. */
 const stepsPerRule = 10_000;
 const stepsPerPath = 50;
 
@@ -160,11 +160,11 @@ interface Part {
 }
 
 interface Refusal extends Part {
-  /** Whose `ipFilter` has refused. */
+  /** The level whose `ipFilter` refused the client. */
   readonly level: 'rule' | 'path';
 }
 
-/** The route that gets all requests of refused clients. One that takes only some is an intended exception. */
+/** The route that gets all requests of refused clients. A route that takes only some is an intended exception. */
 function nextTaker(route: Route, refusal: Refusal, search: Search): Route | undefined {
   const { level } = refusal;
   const { isRadix } = search;
@@ -193,7 +193,7 @@ function nextTaker(route: Route, refusal: Refusal, search: Search): Route | unde
 
 const backendFields = ['backend', 'backendPool', 'meshService', 'mqttProxy'] as const;
 
-/** If the paths treat requests differently, the list selects a treatment, and that is an effect. */
+/** If the paths treat requests differently, the address list selects between them, so it does have an effect. */
 function servesAlike(open: PathSpec, listed: PathSpec): boolean {
   const fields = ['setHeaders', 'clientMaxBodySize', 'accessLog'] as const;
   return (
@@ -229,7 +229,7 @@ function asksNoMore(wide: PathSpec, narrow: PathSpec): boolean {
   );
 }
 
-/** Comparing long lists counts for more. */
+/** Comparing long lists costs more. */
 function costOf({ rule, path }: Route): number {
   const addresses = (filter: IpFilter): number => (filter?.allowIPs.length ?? 0) + (filter?.blockIPs.length ?? 0);
   const values = (sum: number, condition: PathSpec['headers'][number]): number => sum + 4 + condition.values.length;
@@ -242,7 +242,7 @@ function spend(search: Search, steps: number): boolean {
   return search.steps >= 0;
 }
 
-/** Lists of the routes that match all that `route` matches by `text`. */
+/** Lists of the routes that match every request that `route` matches by `text`. */
 function covering({ path }: Route, { groups, text }: Part, search: Search): (readonly Route[])[] {
   // Only CONNECT and `OPTIONS *` have no leading slash.
   const isRooted = text.start === '' && !path.methods.some((method) => method === 'CONNECT' || method === 'OPTIONS');

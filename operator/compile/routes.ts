@@ -1,6 +1,6 @@
-// Owner and rule units of an HTTPServer. Fails closed: a path stays in the routing table without a pipeline and answers 503
-// if it was refused, its pipeline is missing or refused, or the server conflicts with its port. Its requests therefore never
-// reach another path.
+// Owner and rule units of an HTTPServer. Fails closed: a path stays in the routing table without a pipeline and
+// responds with 503 if it was refused, its pipeline is missing or refused, or the server conflicts with its port. Its
+// requests therefore never reach another path.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
@@ -145,7 +145,7 @@ function compileServer(
     unit.kind === 'rule' &&
     unit.content.paths.some(({ pipeline }) => pipeline !== null) &&
     ownsAny(read, spec.port, unit.content.hosts, source);
-  // A server without paths may be there for its port or its certificates.
+  // A server without paths may exist only for its port or its certificates.
   const idle = server.closed || (spec.rules.some(({ paths }) => paths.length > 0) && !rules.some(serves));
   return { units: [emit('owner', `owner/${owner}`, content, [source]), ...rules, ...units], diagnostics, idle };
 }

@@ -11,7 +11,7 @@ import { find } from './inputs.ts';
 import { pipelineCell } from './pipelines.ts';
 
 interface Way {
-  /** Those of the main pools. */
+  /** The servers of the main pools. */
   readonly servers: readonly string[];
   /** Specs of the filters that only change requests or responses. */
   readonly adaptors: readonly unknown[];
@@ -61,7 +61,7 @@ function serversOf({
   return urls.map((url) => URL.parse(url)?.href ?? url);
 }
 
-/** Whether `open` gives clients what `listed` gives them. */
+/** Whether clients get the same service through `open` as through `listed`. */
 export function reachesSameServers(read: Reader, namespace: string, open: PathSpec, listed: PathSpec): boolean {
   const [wide, narrow] = [open, listed].map(({ backend, backendPool }): Way | undefined => {
     if (backendPool !== undefined) return { servers: serversOf(backendPool), adaptors: [], obstacles: [] };

@@ -28,7 +28,7 @@ describe('a server name without a namespace', () => {
     }
   });
 
-  it('gets one in a folder that has such a Service', () => {
+  it('gets a warning in a folder that has such a Service', () => {
     const service = rawObject('Service', 'web', { ports: [{ port: 80 }] }, { namespace: 'shop' });
     expect(warned('http://web', 'shop', undefined, service)).toEqual(both);
     expect(warned('http://web', 'shop')).toEqual([]);

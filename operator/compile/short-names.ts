@@ -1,5 +1,5 @@
-// Warns about a server that is named like a Service of the object's namespace, as in `http://web`. Proxies look such a name up in
-// their own namespace. Its meaning stays, because objects may rely on that.
+// Warns about a server that is named like a Service in the object's namespace, as in `http://web`. Proxies resolve such
+// a name in their own namespace. The name is not reinterpreted, because objects may rely on this.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';

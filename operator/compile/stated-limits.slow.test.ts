@@ -57,7 +57,7 @@ it.each([
   ['servers', proxy([{ servers: servers(1000) }])],
   ['paths of an Ingress', ingress('a', { rules: [hostRule('a.test', toApp(2000))] })],
   ['rules of an Ingress', ingress('a', { rules: times(1000, (i) => hostRule(`h${i}.test`, toApp(2))) })],
-])('accepts as many %s as the page of limits states', (_, document) => {
+])('accepts as many %s as the limits page states', (_, document) => {
   const documents = [...service('app', 1), pipeline('p', [mock('m')]), document];
   const nginx = { ...noNginxClass, className: 'nginx', snippets: true };
   const { diagnostics, upserts } = compile(

@@ -1,5 +1,5 @@
-// The `tracing` of an HTTPServer as its owner unit has it. Tracing protects nothing, so its faults are warnings: an
-// exporter that cannot be used is left out, and the server keeps serving.
+// Compiles the `tracing` of an HTTPServer for its owner unit. Tracing protects nothing, so its faults are warnings: an
+// unusable exporter is dropped, and the server keeps serving.
 
 import { collectorUrl, isCollectorHeader } from '#proxy/contract/collector.ts';
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
@@ -18,9 +18,9 @@ import { shortNameWarning } from './short-names.ts';
 import { reachOf } from './tenancy/servers.ts';
 import { optionalText } from './values.ts';
 
-/** The exporters of Easegress in one form. */
+/** A common form for Easegress's exporters. */
 interface Exporter {
-  /** Below `spec.tracing`. */
+  /** Relative to `spec.tracing`. */
   readonly path: string;
   readonly field?: string;
   readonly protocol: SpanCollector['protocol'];
@@ -62,7 +62,7 @@ export function compileTracing(
   }
   const isOlder = older !== undefined && spec.exporter === undefined;
   const stated: TracingContent = {
-    // Spans that were meant for a collector of the server never go to that of the proxies.
+    // Spans meant for the server's own collector never go to the proxies' collector.
     collectors: exporters.length > 0 || (isOlder && older.disableReport === true) ? collectors : undefined,
     batchLimits: batchLimits && boundedLimits(batchLimits),
     serviceName: spec.serviceName || undefined,
@@ -73,7 +73,7 @@ export function compileTracing(
     keepSlowerThan: keepSlowerThan === undefined ? undefined : Math.ceil(durationMs(keepSlowerThan)),
     keepFailed: spec.keepFailed,
     spanLimits: spanLimits && {
-      // In Go, 0 is what a field has that was not stated.
+      // In Go, an unset field is 0.
       attributeValueLengthLimit: spanLimits.attributeValueLengthLimit || -1,
       attributeCountLimit: spanLimits.attributeCountLimit || 128,
     },
@@ -123,7 +123,7 @@ function withAgentPort(endpoint: string): string {
 function collectorOf(read: Reader, exporter: Exporter, origin: Origin): SpanCollector | Fault {
   const { protocol, field = 'endpoint', compression = '' } = exporter;
   const url = collectorUrl(exporter.endpoint, exporter.insecure);
-  // It is not quoted, because it may have a password.
+  // The URL is not quoted, because it may contain a password.
   if (url === null) {
     const message = `\`${field}\` is not usable, so no spans go there; write \`host:port\`, or an http or https URL without a user name`;
     return { field, message };

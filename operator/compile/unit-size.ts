@@ -1,5 +1,5 @@
-// Size limit of units, which are sent to proxies in one message. If a unit exceeds it, the object gets an error and answers
-// 503, also according to `validate` and `explain`.
+// Size limit of units, which are sent to proxies in one message. If a unit exceeds it, the object gets an error and
+// responds with 503. `validate` and `explain` report the same.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { maxUnitBytes } from '#proxy/contract/messages.ts';

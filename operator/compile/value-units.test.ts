@@ -13,7 +13,7 @@ const changes = (...objects: readonly Readonly<Record<string, unknown>>[]) =>
   objectsFromYaml(manifest(...objects)).map((object) => ({ type: 'upsert', object }) as const);
 
 describe('a value over 64 KiB', () => {
-  it('is one unit for all that name it, and another one when it changes', () => {
+  it('is one unit shared by all references, and becomes a new unit when it changes', () => {
     const compiler = createCompiler();
     const named = () => {
       const units = [...compiler.units().values()].map(({ unit }) => unit);

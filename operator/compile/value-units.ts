@@ -1,5 +1,5 @@
-// Units of long values, each made once however many filters name it. The name has a digest of the content, so a new
-// content is another unit, and filters that name it are built again.
+// Units for long values, each created once however many filters refer to it. The name includes a digest of the content,
+// so new content yields a new unit, and the filters that refer to it are rebuilt.
 
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
 import { fileKind } from '#operator/resources/named-file.ts';
@@ -8,7 +8,7 @@ import { emit, type Output, sameOutput, type Source } from './emit.ts';
 import { type CellKind, type Reader, levels } from './graph.ts';
 import { find, namedFiles } from './inputs.ts';
 
-/** Key: `kind/namespace/name/key` of an entry of a Secret or ConfigMap, or the key of a file that is named. */
+/** Key: `kind/namespace/name/key` of an entry of a Secret or ConfigMap, or the key of a referenced file. */
 export const valueCell: CellKind<Output> = {
   name: 'value',
   level: levels.lookups,
@@ -38,7 +38,7 @@ function contentOf(read: Reader, place: string): { readonly base64: string; read
   return found === null || base64 === null ? null : { base64, source: found.source };
 }
 
-/** Null = it has no such key. */
+/** Null if the object has no such key. */
 export function valueIn(object: TypedObject<'Secret' | 'ConfigMap'>, key: string): string | null {
   const { text, encoded } =
     object.kind === 'Secret'

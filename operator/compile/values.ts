@@ -25,7 +25,7 @@ import { valueCell, valueIn } from './value-units.ts';
 
 interface FoundValue {
   readonly base64: string;
-  /** Of its unit, should it get one. */
+  /** The cell key of its unit, if it gets one. */
   readonly cell: string;
   /** For a file, its absolute path. */
   readonly file?: string;
@@ -37,9 +37,9 @@ export type FilterValues = Readonly<Record<string, FoundValue>>;
 interface TakenValues {
   /** Absent if the filter refers to none. */
   readonly values?: FilterValues;
-  /** Each of them refuses the pipeline. */
+  /** Any of these findings causes the pipeline to be refused. */
   readonly missing: readonly Diagnostic[];
-  /** These do not refuse it. */
+  /** These findings do not cause the pipeline to be refused. */
   readonly findings?: readonly Diagnostic[];
   /** Replaces the spec of the filter. */
   readonly spec?: Readonly<Record<string, unknown>>;
@@ -190,7 +190,7 @@ function entryNamed(
   if (found === null) return missing('name', `does not exist${closes}; ${missingRemedies[kind]}`);
   if (found.object === null) return missing('name', `cannot be read${closes}; correct it`);
   const base64 = valueIn(found.object, key);
-  // Does not list the keys of the Secret: not everyone who may read pipelines may know them.
+  // Does not list the Secret's keys, because not everyone who can read pipelines is allowed to see them.
   if (base64 === null) return missing('key', `has no key ${JSON.stringify(key)}${closes}; add it or correct the name`);
   return { base64, cell: `${keyOf(target)}/${key}` };
 }

@@ -13,17 +13,19 @@
 export interface ConsoleReads {
   '/api/session': { query: Record<string, never>; response: SessionInfo };
   '/api/overview': { query: Record<string, never>; response: Overview };
-  /** `focus` is the id of a node; the graph then only has what leads to it and away from it. */
+  /** `focus` is the id of a node; the graph then only has the paths to and from that node. */
   '/api/graph': {
     query: { window?: WindowName; focus?: string; limit?: number; order?: 'failures' | 'latency' };
     response: TrafficGraph;
   };
-  /** `id` is the id of a node, or `all` for all traffic that the person may see. */
+  /** `id` is the id of a node, or `all` for all traffic that the user may see. */
   '/api/figures': { query: { id: string }; response: NodeFigures };
   '/api/routes': { query: ListQuery; response: Listing<RouteRow> };
   '/api/objects': { query: ListQuery & { kind?: string; health?: Health }; response: ObjectListing };
   '/api/object': { query: ObjectRef; response: ObjectDetail };
-  /** `error`: the gateway or a server failed. `refusal`: the gateway refused the request, or the client left. */
+  /**
+   * `error`: the gateway or a server failed. `refusal`: the gateway refused the request, or the client disconnected.
+   */
   '/api/failures': { query: { kind?: 'error' | 'refusal' }; response: RequestList };
   /** Poll once a second and merge by `id`. Proxies stop sampling soon after the last poll. An invalid filter gets 400. */
   '/api/sample': { query: { filter?: string }; response: RequestList };
@@ -44,14 +46,14 @@ export interface ConsolePosts {
 
 /** The body of every response with a status of 400 or above. 401: sign in. 429 and 503: try again in a second. */
 export interface ApiError {
-  /** Whole sentences for the person, with the remedy. */
+  /** Complete sentences for the user, including the remedy. */
   readonly error: string;
 }
 
 // ── session ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
 export interface SessionInfo {
-  /** `link`: sign in with a one-time link. `token`: enter a token of the cluster. */
+  /** `link`: sign in with a one-time link. `token`: enter a cluster token. */
   readonly signIn: 'link' | 'token';
   /** Null without a valid token. */
   readonly user: string | null;
@@ -67,7 +69,7 @@ export interface ObjectRef {
 }
 
 export interface ListQuery {
-  /** Words that must all occur, in any letter case. */
+  /** Words that must all occur, ignoring case. */
   readonly q?: string;
   readonly offset?: number;
   /** Default 100, at most 500. */
@@ -75,7 +77,7 @@ export interface ListQuery {
 }
 
 export interface Listing<Row> {
-  /** All matches that the person may see. */
+  /** The number of matches that the user may see. */
   readonly total: number;
   readonly rows: readonly Row[];
 }
@@ -85,7 +87,7 @@ export type Health = 'ok' | 'pending' | 'warning' | 'error';
 
 export type WindowName = '1m' | '5m' | '15m';
 
-/** Which proxies the figures come from. Missing answers make figures too low, so the page says so. */
+/** Which proxies the stats come from. Missing responses make the stats too low, so the page points that out. */
 export interface Coverage {
   readonly answered: number;
   readonly missing: readonly { readonly proxy: string; readonly reason: string }[];
@@ -95,7 +97,7 @@ export interface Rate {
   readonly rate: number;
   /** Status 400 or above, or no response. */
   readonly errorRate: number;
-  /** Those of the errors that are not the client's fault: status 500 or above, or broken off. */
+  /** The errors that are not the client's fault: status 500 or above, or an aborted response. */
   readonly failureRate: number;
 }
 
@@ -132,11 +134,11 @@ export interface Overview {
   readonly hasBrokers: boolean;
   /** Certificates that have expired or expire within 21 days. */
   readonly expiringCertificates: number;
-  /** Problems of files that did not become objects. */
+  /** Findings about files that could not be loaded as objects. */
   readonly fileFindings: readonly (Finding & { readonly file: string })[];
 }
 
-/** A route or listener that differs from its own past. docs/figures.md defines the kinds. */
+/** A route or listener that deviates from its own history. docs/figures.md defines the kinds. */
 export interface ProblemRow {
   /** The id of its node. */
   readonly id: string;
@@ -150,7 +152,7 @@ export interface ProblemRow {
   readonly since: number | null;
   /** Null while it continues. */
   readonly until: number | null;
-  /** `cause`, `changes` and `lastFailure` are empty if they are unknown, or if the person may not see them. */
+  /** `cause`, `changes` and `lastFailure` are empty if they are unknown, or if the user may not see them. */
   readonly cause: { readonly object: ObjectRef | null; readonly text: string } | null;
   readonly changes: readonly { readonly what: string; readonly time: number }[];
   readonly lastFailure: string;
@@ -186,7 +188,7 @@ export interface TrafficGraph {
   readonly window: WindowName;
   readonly nodes: readonly GraphNode[];
   readonly edges: readonly GraphEdge[];
-  /** Routes that the person may see and that are not in the graph. */
+  /** The number of routes that the user may see but that are not in the graph. */
   readonly omittedRoutes: number;
   readonly coverage: Coverage;
 }
@@ -203,7 +205,7 @@ export interface NodeFigures {
   readonly errors: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
-  /** Status code → responses of the last one to two minutes. */
+  /** Response counts by status code for the last one to two minutes. */
   readonly codes: Readonly<Record<string, number>>;
   /** Oldest first, at equal intervals. */
   readonly history: readonly HistoryPoint[];
@@ -229,7 +231,7 @@ export interface RouteRow {
   readonly path: string;
   /** Empty for any method. */
   readonly methods: readonly string[];
-  /** The name of the pipeline, `redirect to https`, or null if the route answers 503. */
+  /** The name of the pipeline, `redirect to https`, or null if the route responds with 503. */
   readonly backend: string | null;
   readonly object: ObjectRef | null;
 }
@@ -245,7 +247,7 @@ export interface ObjectRow extends ObjectRef {
 
 /** Errors come first, then warnings. */
 export interface ObjectListing extends Listing<ObjectRow> {
-  /** Kind → number of objects, whatever the query. */
+  /** Object counts by kind, regardless of the query. */
   readonly kinds: Readonly<Record<string, number>>;
 }
 
@@ -260,7 +262,7 @@ export interface ObjectDetail extends ObjectRef {
     readonly message: string;
   }[];
   readonly findings: readonly Finding[];
-  /** What proxies know now, such as open circuit breakers and ejected servers. */
+  /** The current state in the proxies, such as open circuit breakers and ejected servers. */
   readonly states: readonly { readonly text: string; readonly degraded: boolean }[];
   /** YAML, with secrets redacted. */
   readonly manifest: string;
@@ -309,16 +311,16 @@ export interface ExplainRequest {
 export interface ExplainResult {
   /** One sentence. */
   readonly answer: string;
-  /** The status if the gateway answers by itself; null if the pipeline decides. */
+  /** The status if the gateway responds by itself; null if the pipeline decides. */
   readonly status: number | null;
-  /** The rule that takes the request and those that do not, in the order in which they are tried. */
+  /** The matching rule and the non-matching rules, in the order in which they are tried. */
   readonly rules: readonly {
     readonly label: string;
     readonly taken: boolean;
     readonly reason: string;
     readonly object: ObjectRef | null;
   }[];
-  /** The way of the request, from the listener to where it ends. */
+  /** The stages that the request passes through, starting at the listener. */
   readonly steps: readonly {
     /** Such as `listener`, `certificate`, `route`, `pipeline`, `pool`. */
     readonly layer: string;
@@ -327,7 +329,7 @@ export interface ExplainResult {
     readonly ok: boolean;
     readonly object: ObjectRef | null;
   }[];
-  /** Errors and warnings of the objects on the way. */
+  /** Errors and warnings of the objects along that path. */
   readonly findings: readonly (Finding & { readonly object: ObjectRef })[];
 }
 
@@ -352,7 +354,7 @@ export interface RequestRow {
   readonly traceId: string;
   /** `layer` is for example `listener`, `router`, `pipeline` or `upstream`. */
   readonly failure: { readonly layer: string; readonly code: string; readonly detail: string } | null;
-  /** The last filters that ran, and the last attempts at servers. */
+  /** The last filters that ran, and the last upstream attempts. */
   readonly steps: readonly { readonly filter: string; readonly result: string; readonly durationMs: number }[];
   readonly attempts: readonly {
     readonly endpoint: string;
@@ -362,7 +364,7 @@ export interface RequestRow {
   }[];
 }
 
-/** Newest first, at most 100. 403 if the person may see no live requests at all. */
+/** Newest first, at most 100. 403 if the user may not see any live requests. */
 export interface RequestList {
   readonly rows: readonly RequestRow[];
   /** Matching requests that proxies left out to stay within their limits. */
@@ -378,7 +380,7 @@ export interface ProxyRow {
   readonly version: string;
   /** Version of the push protocol. Empty if unknown. */
   readonly protocol: string;
-  /** `connected`: it answers, but only the replica that serves it knows whether it is current. */
+  /** `connected`: the proxy responds, but only the replica that serves it knows whether it is current. */
   readonly state: 'current' | 'updating' | 'connected' | 'not responding';
   /** Units that it could not build, each with the reason. */
   readonly rejected: readonly { readonly unit: string; readonly message: string }[];
@@ -387,7 +389,7 @@ export interface ProxyRow {
 export interface ProxyList {
   readonly operatorVersion: string;
   readonly rows: readonly ProxyRow[];
-  /** Those that have disconnected in the last 15 minutes, newest first. */
+  /** Proxies that have disconnected in the last 15 minutes, newest first. */
   readonly gone: readonly { readonly name: string; readonly time: number }[];
 }
 
@@ -404,7 +406,7 @@ export interface MeshRow {
 }
 
 export interface MeshListing extends Listing<MeshRow> {
-  /** A replica of the operator did not answer, so its sidecars are not counted. */
+  /** An operator replica did not respond, so its sidecars are not counted. */
   readonly isPartial: boolean;
 }
 

@@ -1,5 +1,5 @@
-// An index of objects, routes and references for the views. It is built from the store and the compiled units when somebody
-// looks, and is the same for all viewers. It knows units, but no particular kind of object.
+// An index of objects, routes and references for the views. It is built on demand from the store and the compiled
+// units, and is the same for all viewers. It knows units, but no particular kind of object.
 
 import { isSidecarListener } from '#proxy/contract/sidecar.ts';
 import { figureId } from '#proxy/contract/traffic.ts';
@@ -47,7 +47,7 @@ export class Catalogue {
       scopes.get(namespace)?.add(kind) ?? scopes.set(namespace, new Set([kind]));
     for (const object of this.objects) if (isListable(object, control)) addScope(object);
     for (const { unit } of control.compiler.units().values()) {
-      // Sidecars report no figures, so their listeners and routes would always look idle.
+      // Sidecars report no stats, so their listeners and routes would always look idle.
       if (isSidecarListener(unit.kind === 'owner' ? unit.content.listener : unit.name)) continue;
       this.units.set(unit.name, unit);
       for (const origin of unit.origins) {

@@ -1,6 +1,6 @@
-// What one person may do in a cluster. Only an access review grants anything. To avoid one review per object, it asks for
-// the whole cluster first, then for a namespace, and for single names only if the person's rules list them. The rules
-// review is only a hint, because it does not know all authorizers.
+// What one user may do in a cluster. Only an access review grants anything. To avoid one review per object, it checks
+// the whole cluster first, then a namespace, and individual names only if the user's rules list them. The rules review
+// is only a hint, because it does not cover all authorizers.
 
 import { z } from 'zod';
 import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
@@ -10,7 +10,7 @@ import type { ObjectRef } from './api.ts';
 import { consoleLimits } from './limits.ts';
 import type { Rights, Scopes } from './viewer.ts';
 
-/** Creates a review with the person's token. */
+/** Creates a review with the user's token. */
 export type Review = (kind: 'SelfSubjectAccessReview' | 'SelfSubjectRulesReview', spec: object) => Promise<unknown>;
 
 interface Resource {
@@ -24,9 +24,9 @@ type Grant = 'all' | readonly string[];
 
 const traffic: Resource = { group: httpServerKind.group, resource: httpServerKind.plural, subresource: 'traffic' };
 const pods: Resource = { group: '', resource: 'pods' };
-/** Stands beside the names of kinds, which have no slash. */
+/** Cannot collide with the name of a kind, which has no slash. */
 const trafficKey = '/traffic';
-/** Reviews of one person that run or wait at a time. */
+/** The number of concurrent reviews per user, running or queued. */
 const parallel = 8;
 
 const strings = z.array(z.string()).default([]);
@@ -93,7 +93,7 @@ export class ClusterRights {
     return {
       key: sha256Hex(JSON.stringify([allTraffic, proxies, stated])),
       object,
-      // The names in a rule for httpservers/traffic are those of HTTPServers, not of other objects with the same name.
+      // The names in a rule for httpservers/traffic refer to HTTPServers, not to other objects with the same name.
       traffic: (one) =>
         object(one) && has(trafficKey, one.namespace, one.kind === httpServerKind.kind ? one.name : null),
       someTraffic: allTraffic || [...grants.keys()].some((key) => key.startsWith(trafficKey)),

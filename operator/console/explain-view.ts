@@ -1,4 +1,4 @@
-// What would happen to a request, without the parts that tell of objects which the viewer may not get.
+// Explains what would happen to a request, omitting the parts that reveal objects that the viewer may not read.
 
 import { z } from 'zod';
 import type { StatesPage } from '#proxy/contract/live-state.ts';
@@ -41,7 +41,7 @@ export async function explainRequest(context: ViewContext, body: z.infer<typeof 
 
   const sees = ({ objects }: { readonly objects: readonly ObjectRef[] }): boolean =>
     maySee(rights, { origins: objects });
-  // The route decides whose request it is. Several objects can share the host.
+  // The route determines which object the request belongs to, since several objects can share the host.
   const isOwn = ({ steps }: WhyAnswer): boolean =>
     sees(
       steps.findLast(({ layer, objects }) => ['host', 'route'].includes(layer) && objects.length > 0) ?? {
@@ -83,7 +83,7 @@ function runs({ layer, unit }: WhyStep): boolean {
   return unit !== '' && (layer === 'pipeline' || layer === 'upstream');
 }
 
-/** The states name servers, so they go into the details, which need the right to see those. */
+/** The states name servers, so they go into the details, which require permission to see servers. */
 function withStates(context: ViewContext, step: WhyStep, { states, proxies, truncated }: StatesPage): WhyStep {
   const problems = states.filter(({ unit, degraded }) => degraded && unit === step.unit);
   if (problems.length > 0) {
@@ -106,7 +106,7 @@ function stepOf({ catalogue, rights }: ViewContext, step: WhyStep): ExplainResul
   return [{ layer, label, details: seesAddresses ? details : [], ok, object: objects[0] ?? null }];
 }
 
-/** Without a port, every listener answers. The one on which the request gets furthest is shown. */
+/** Without a port, every listener is queried. The listener on which the request gets furthest is shown. */
 function progressOf({ isServed, steps }: WhyAnswer): number {
   return (isServed ? 1_000 : 0) + steps.filter(({ layer }) => layer !== 'certificate').length;
 }

@@ -1,4 +1,4 @@
-// The figures of one node of the graph, and of the steps of pipelines.
+// The stats of one node of the graph, and of pipeline steps.
 
 import { z } from 'zod';
 import { figureId, mostNames } from '#proxy/contract/traffic.ts';
@@ -48,7 +48,7 @@ export async function showFigures(context: ViewContext, { id }: z.infer<typeof f
   };
 }
 
-/** For a viewer who may only see some routes, a listener is the sum of those. */
+/** For a viewer who may only see some routes, a listener's stats are the sum over those routes. */
 async function readNode(context: ViewContext, node: PlainNode): Promise<FleetFigures> {
   const { askFleet } = context.control;
   const one = { names: [node.id], history: true };

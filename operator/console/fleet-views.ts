@@ -67,7 +67,7 @@ export async function listProxies(context: ViewContext): Promise<ProxyList> {
     });
     return {
       name: proxy,
-      // The proxy of `easegress run` is in this process, and states no version.
+      // The proxy of `easegress run` is in this process and reports no version.
       version: version || build,
       protocol,
       state: !answered || acked?.quarantined === true ? 'not responding' : progress,
@@ -82,7 +82,7 @@ async function goneOf({ control, now, rights }: ViewContext): Promise<ProxyList[
   return gone.map(({ proxy, secondsAgo }) => ({ name: proxy, time: now() - secondsAgo * 1000 }));
 }
 
-/** Any question lists the proxies of all replicas. This one is cheap, and the pages of objects ask it too. */
+/** Any query lists the proxies of all replicas. This query is cheap, and the object pages use it too. */
 async function fleetOf({ control }: ViewContext): Promise<(FleetProxy & { readonly answered: boolean })[]> {
   const { answers, missing } = await control.askFleet('states', null);
   return [
@@ -114,7 +114,10 @@ export function listCertificates(context: ViewContext, query: z.infer<typeof lis
   });
 }
 
-/** Every client sees a certificate, so it is enough to get an object that serves it. Few people may get its Secret. */
+/**
+ * Every client can see a certificate, so permission to read an object that serves it is enough. Few users may read its
+ * Secret.
+ */
 function certificatesOf({ catalogue, rights }: ViewContext): { unit: Unit<'certificate'>; objects: ObjectRef[] }[] {
   return catalogue.all('certificate').flatMap((unit) => {
     const all = [unit, ...catalogue.usersOf(unit.name)].flatMap(({ origins }) => origins);
@@ -126,7 +129,7 @@ function certificatesOf({ catalogue, rights }: ViewContext): { unit: Unit<'certi
 const issuers = new WeakMap<CertificateContent, string>();
 
 function issuerOf(content: CertificateContent): string {
-  // Node gives no text for an empty name.
+  // Node returns no string for an empty name.
   const issuer = issuers.get(content) ?? (new X509Certificate(content.certificate).issuer || '').replaceAll('\n', ', ');
   issuers.set(content, issuer);
   return issuer;

@@ -68,7 +68,7 @@ function poolOf(context: ViewContext, name: string): FlowStep['pools'] {
   return [{ id: name, label: pool.content.title, servers: [...servers.slice(0, maxServers), ...more] }];
 }
 
-/** As `host:port`. The addresses of a Service need the permission to get it. */
+/** As `host:port`. A Service's addresses are only shown with permission to read the Service. */
 export function serversOf({ catalogue, rights }: ViewContext, { content }: Unit<'upstream'>): string[] {
   const endpoints = catalogue.unit(content.endpoints, 'endpoints');
   const addresses = endpoints !== undefined && maySee(rights, endpoints) ? endpoints.content.addresses : [];

@@ -33,7 +33,7 @@ class Shape {
     return true;
   }
 
-  /** Sorted, so that viewers of the same graph share one question to the proxies. */
+  /** Sorted, so that viewers of the same graph share one query to the proxies. */
   ids(kind?: PlainNode['kind']): string[] {
     return [...this.nodes.values()].flatMap((node) => ((kind ?? node.kind) === node.kind ? [node.id] : [])).toSorted();
   }
@@ -87,7 +87,10 @@ function routesAround(context: ViewContext, routes: readonly Route[], focus: str
   );
 }
 
-/** Failing or slow routes first, then busy ones. The result keeps the order of `routes`, so that the drawing stays still. */
+/**
+ * Selects failing or slow routes first, then busy routes. The result keeps the order of `routes`, so that the layout
+ * stays stable.
+ */
 async function selectRoutes(
   context: ViewContext,
   routes: readonly Route[],
@@ -107,7 +110,7 @@ async function selectRoutes(
   return routes.filter(({ row }) => chosen.has(row.id));
 }
 
-/** The part of a query that comes closest to these routes. Its result can still have others. */
+/** The query fields that best approximate these routes. The result can still include other routes. */
 export function amongRoutes(routes: readonly Route[]): { under?: string[]; limit: number } {
   const under = [...new Set(routes.map(({ rule }) => rule.name))];
   return under.length > mostNames ? { limit: mostRows } : { under, limit: mostRows };

@@ -1,4 +1,4 @@
-// The bounds of the console that docs/limits.md lists.
+// The console's limits, as listed in docs/limits.md.
 
 export const consoleLimits = {
   /** A browser opens up to six. */
@@ -7,15 +7,15 @@ export const consoleLimits = {
   unverifiedConnections: 256,
   runningRequests: 256,
   waitingRequests: 512,
-  /** CPU time of the operator for the views of one person. */
+  /** The operator's CPU time for one user's views. */
   personCpu: { burstMs: 2_000, share: 0.25, leastMs: 1 },
   waitingTokens: 256,
   bodyBytes: 64 * 1024,
-  /** Of unused links, and of browsers that a link has signed in. */
+  /** The limit on unused links, and on browsers signed in through a link. */
   linkSecrets: 256,
-  /** In the rules of one person, for one kind and namespace. */
+  /** The limit on names in one user's rules, per kind and namespace. */
   resourceNames: 256,
-  /** Of live samples, for the viewers of the same namespaces together. */
+  /** The limit on live-sample filters, shared by all viewers of the same namespaces. */
   tenantFilters: 8,
   graphRoutes: 100,
   graphPools: 100,

@@ -10,7 +10,7 @@ const owner: Viewer = { name: 'local user', rights: () => Promise.resolve(allRig
 
 export class LinkSignIn implements SignIn {
   readonly method = 'link';
-  // Secrets are looked up by their hash, so that the time of a look-up says nothing about them.
+  // Secrets are looked up by their hash, so that lookup timing reveals nothing about them.
   private readonly codes = new Set<string>();
   private readonly tokens = new Set<string>();
 

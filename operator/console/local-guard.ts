@@ -1,5 +1,5 @@
 // Protects a port that only programs on this machine may use. Listening on loopback is not enough: a website can make
-// the browser send requests there, and can read the answers by pointing its own name at 127.0.0.1 (DNS rebinding).
+// the browser send requests there, and can read the responses by pointing its own name at 127.0.0.1 (DNS rebinding).
 
 import type { IncomingHttpHeaders } from 'node:http';
 
@@ -8,7 +8,7 @@ export interface LocalRequest {
   readonly socket: { readonly remoteAddress?: string | undefined };
 }
 
-/** `localhost` or a loopback address, with or without the brackets of IPv6. */
+/** `localhost` or a loopback address, with or without IPv6 brackets. */
 export function isLoopback(host: string): boolean {
   return /^(?:localhost|::1|\[::1\]|(?:::ffff:)?127(?:\.\d{1,3}){3})$/i.test(host);
 }

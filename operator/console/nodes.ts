@@ -1,4 +1,4 @@
-// The nodes of the traffic graph. A node has the same id as its figures: the name of a unit, or `UNIT#PART`.
+// The nodes of the traffic graph. A node has the same id as its stats: the name of a unit, or `UNIT#PART`.
 
 import type { Latency, Rates } from '#operator/figures/figures.ts';
 import type { GraphNode, Traffic, WindowName } from './api.ts';
@@ -53,7 +53,7 @@ export function visibleRoutes({ catalogue, rights }: ViewContext): Route[] {
   return catalogue.routes.filter(({ rule }) => maySee(rights, rule));
 }
 
-/** The figures of a listener include the requests of all tenants, and those that no route took. */
+/** A listener's stats include the requests of all tenants, and requests that matched no route. */
 export function seesListeners({ catalogue, rights }: ViewContext, visible: readonly Route[]): boolean {
   return rights.allTraffic || (visible.length > 0 && visible.length === catalogue.routes.length);
 }

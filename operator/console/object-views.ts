@@ -53,7 +53,7 @@ export function listRoutes(context: ViewContext, query: z.infer<typeof listQuery
 
 export async function showObject(context: ViewContext, ref: ObjectRef): Promise<ObjectDetail> {
   const { catalogue, control, rights } = context;
-  // One answer for both cases, so that it does not tell which objects exist.
+  // Both cases get the same response, so that it does not reveal which objects exist.
   const object = rights.object(ref) ? control.store.get(keyOf(ref)) : undefined;
   if (object === undefined) {
     const reason = context.mode === 'cluster' ? 'does not exist, or you may not get it' : 'does not exist';

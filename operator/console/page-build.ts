@@ -1,4 +1,5 @@
-// Builds the console's page from its source. `npm run build` puts the result into the bundle, which holds no esbuild.
+// Builds the console's page from its source. `npm run build` puts the result into the bundle, which does not include
+// esbuild.
 
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';

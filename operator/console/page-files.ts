@@ -20,7 +20,7 @@ const types: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 };
 
-/** By the path of their URL. When the program runs from source, each call builds the page. */
+/** Keyed by URL path. When the program runs from source, each call builds the page. */
 export async function loadPageFiles(): Promise<ReadonlyMap<string, PageFile>> {
   const texts =
     typeof bundledConsolePage === 'string'

@@ -43,7 +43,7 @@ export async function listProblems(context: ViewContext): Promise<ProblemRow[]> 
   });
 }
 
-/** Whether the viewer may get a pipeline with its pools and Services. A cause can name any of them. */
+/** Whether the viewer may read a pipeline with its pools and Services. A cause can name any of them. */
 function seesAllOf(context: ViewContext, name: string): boolean {
   const unit = context.catalogue.unit(name);
   if (unit === undefined) return false;

@@ -1,4 +1,4 @@
-/** A request that the console does not answer. The message is for the person, and includes the remedy. */
+/** A request that the console refuses. The message is meant for the user and includes the remedy. */
 export class Refusal extends Error {
   readonly status: number;
 

@@ -1,4 +1,4 @@
-// Passes calls of the API to the console of a cluster, with the token of the kubeconfig. The browser never gets that token.
+// Relays API calls to a cluster's console, using the kubeconfig's token. The browser never gets that token.
 
 import { z } from 'zod';
 import type { Cluster } from '#operator/kubernetes/cluster.ts';
@@ -33,7 +33,7 @@ export function relayTo(base: URL, cluster: Pick<Cluster, 'access' | 'forget'>):
     if (response.status !== 401) {
       throw new Refusal(response.status, refusal?.error ?? `${base.host} answered with status ${response.status}.`);
     }
-    // With 401, the page would give up its own token, which is still valid.
+    // A 401 would make the page discard its own token, which is still valid.
     cluster.forget();
     throw new Refusal(403, 'The cluster does not accept the token of your kubeconfig. Log in to the cluster again.');
   };

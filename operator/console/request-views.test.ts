@@ -28,7 +28,7 @@ function tenants(): { of: (namespace: string) => ViewContext; clock: { now: numb
   return { of, clock };
 }
 
-it('does not let a filter guess the servers that the rows hide', async () => {
+it('does not let a filter reveal the servers that the rows hide', async () => {
   const tenant = tenants().of('default');
   expect((await listSample(tenant, { filter: 'status == 200' })).rows).toMatchObject([{ server: '', attempts: [] }]);
   for (const filter of ['server == 10.*', 'status == 200 and not server == 11.*', 'attempts == 1']) {
@@ -36,7 +36,7 @@ it('does not let a filter guess the servers that the rows hide', async () => {
   }
 });
 
-it('does not let one tenant take all filters that a proxy can follow', async () => {
+it('does not let one tenant use up all the filters that a proxy can follow', async () => {
   const { of, clock } = tenants();
   const sample = (namespace: string, index: number) => listSample(of(namespace), { filter: `bytesIn > ${index}` });
   for (let index = 0; index < consoleLimits.tenantFilters; index++) await sample('default', index);

@@ -30,24 +30,24 @@ export async function listSample(context: ViewContext, { filter }: z.infer<typeo
   const requests = asksAboutServers(parseFilter(filter))
     ? sample.requests.filter(({ pipelineObjects }) => maySee(rights, { origins: pipelineObjects }))
     : sample.requests;
-  // The counts of other tenants' matches would tell what their requests contain.
+  // Match counts for other tenants would reveal what their requests contain.
   const dropped = rights.allTraffic ? sample.counts.dropped + sample.counts.skipped : 0;
   return listOf(context, { requests, missing: sample.missing }, dropped);
 }
 
-/** With such a filter, a match would tell what rowOf() hides from those who may not get the pipeline. */
+/** With such a filter, a match would reveal what rowOf() hides from viewers who may not read the pipeline. */
 function asksAboutServers(filter: RequestFilter): boolean {
   if ('parts' in filter) return filter.parts.some(asksAboutServers);
   if ('part' in filter) return asksAboutServers(filter.part);
   return 'field' in filter && (filter.field === 'server' || filter.field === 'attempts');
 }
 
-/** After this time without a question, proxies give the place of a filter to another one. */
+/** After this long without a poll, proxies reassign the filter's slot. */
 const followedMs = 4_000;
-/** Per operator, the filters of tenants that proxies follow. */
+/** The tenants' filters that proxies are currently sampling with, per operator. */
 const followed = new WeakMap<object, readonly { tenant: string; filter: string; at: number }[]>();
 
-/** Proxies follow few filters at a time, so one tenant must not take them all. */
+/** Proxies support only a few filters at a time, so one tenant must not take them all. */
 function claimFilter({ control, now }: ViewContext, tenant: string, filter: string): void {
   const at = now();
   const others = (followed.get(control) ?? []).filter(

@@ -1,5 +1,5 @@
-// The console's port: the files of the page, sign-in, and limits. What the API answers is up to `answer`, which is the
-// views in an operator, and a relay in `easegress console`.
+// The console's server: the page's files, sign-in, and limits. API calls are handled by `answer`, which is the views in
+// an operator and a relay in `easegress console`.
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -37,7 +37,7 @@ export interface ConsoleServerOptions {
 export interface ConsoleServer extends AsyncDisposable {
   /** Such as `http://127.0.0.1:9092`. */
   readonly origin: string;
-  /** Status → responses. */
+  /** Response counts by status. */
   readonly responses: ReadonlyMap<number, number>;
   /** Connections that were closed or refused at a limit. */
   readonly droppedConnections: number;

@@ -6,7 +6,7 @@ import type { Control } from '#operator/startup/control.ts';
 export interface ConsoleSource {
   readonly control: Control;
   readonly loadRouter: LoadRouter;
-  /** What the proxy in the same process adds to the ports of listeners. */
+  /** The offset that the in-process proxy adds to listener ports. */
   readonly portOffset: number;
   /** Milliseconds since 1970. */
   readonly now: () => number;

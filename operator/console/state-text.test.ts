@@ -16,7 +16,7 @@ const state: ReportedState = {
   hosts: ['proxy-1'],
 };
 
-it('names the proxy of a broker only to those who may see proxies', () => {
+it('names the proxy of a broker only to viewers who may see proxies', () => {
   const text = (proxies: boolean): string => stateText({ rights: { proxies }, now: () => 0 }, state, 2);
   expect(text(false)).toBe('MQTTProxy shop/iot: broker is refusing clients');
   expect(text(true)).toContain('broker at proxy-1 is refusing clients on 1 of 2 proxies');

@@ -1,4 +1,4 @@
-// A live state as a sentence, which names proxies only to those who may see them.
+// Describes a live state in a sentence, naming proxies only to viewers who may see them.
 
 import { stateLines } from '#operator/commands/state-lines.ts';
 import type { ReportedState } from '#proxy/contract/live-state.ts';
@@ -8,7 +8,7 @@ interface Viewing {
   readonly now: () => number;
 }
 
-/** `total` is the number of proxies. If it is one, the sentence does not list those that have the state. */
+/** `total` is the number of proxies. If there is only one, the sentence does not list the affected proxies. */
 export function stateText({ rights, now }: Viewing, state: ReportedState, total: number): string {
   // The subject of a broker names the host of its proxy.
   const shown = state.kind === 'broker' && !rights.proxies ? { ...state, subject: 'broker' } : state;

@@ -1,5 +1,6 @@
-// Sign-in in a cluster. The person's token goes to the API server, which says who they are and what they may get. The
-// operator uses no permission of its own for this, and never impersonates. If the API server is down, nothing is shown.
+// Sign-in in a cluster. The user's token goes to the API server, which determines who they are and what they may read.
+// The operator uses none of its own permissions for this, and never impersonates. If the API server is down, nothing is
+// shown.
 
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
@@ -29,14 +30,15 @@ export class TokenSignIn implements SignIn, Disposable {
   private readonly kinds: Kinds;
   private readonly viewers = new LRUCache<string, Caller>({ max: maxViewers, ttl: rememberMs, ttlAutopurge: true });
   private readonly checking = new Map<string, Promise<Caller | null>>();
-  // Unknown tokens have their own queue, so that they cannot delay the reviews of known ones.
+  // Unknown tokens have their own queue, so that they cannot delay the reviews of known tokens.
   private readonly signIns = new Turns(4, consoleLimits.waitingTokens);
   private readonly reviews = new Turns(16, 8 * maxViewers);
 
   constructor(cluster: Cluster, proxyNamespace: string, kinds: Kinds) {
     this.kinds = kinds;
     this.proxyNamespace = proxyNamespace;
-    // With the operator's client certificate or impersonation headers, the API server would answer for the operator.
+    // With the operator's client certificate or impersonation headers, the API server would review the operator instead
+    // of the user.
     const access: Cluster['access'] = async () => ({
       ...(await cluster.access()),
       certificate: '',

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Turns } from './turns.ts';
 
-it('lets tasks wait in order, refuses those beyond the queue, and frees the place of one that fails', async () => {
+it('queues tasks in order, refuses them when the queue is full, and frees the slot of a failed task', async () => {
   const turns = new Turns(1, 1);
   const first = Promise.withResolvers<void>();
   const running = turns.run(() => first.promise);

@@ -1,6 +1,6 @@
 import { Refusal } from './refusal.ts';
 
-/** Runs a few tasks at a time. A bounded number wait in order, and further ones are refused. */
+/** Runs a few tasks at a time. A bounded number wait in order, and any more are rejected. */
 export class Turns {
   private free: number;
   private readonly maxWaiting: number;

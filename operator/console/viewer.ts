@@ -1,4 +1,4 @@
-// Who looks at the console, and what they may see. link-sign-in.ts and token-sign-in.ts implement it.
+// A user of the console, and what they may see. Implemented by link-sign-in.ts and token-sign-in.ts.
 
 import type { Kinds } from '#operator/resources/kind.ts';
 import type { ObjectRef, SessionInfo } from './api.ts';
@@ -6,19 +6,19 @@ import type { ObjectRef, SessionInfo } from './api.ts';
 export interface Rights {
   /** Equal for viewers with equal rights, who can then share responses. */
   readonly key: string;
-  /** Whether the viewer may get the object. Scopes that were not asked for are denied. */
+  /** Whether the viewer may read the object. Scopes that were not requested are denied. */
   object(object: ObjectRef): boolean;
   /** Whether the viewer may also see the object's live requests. */
   traffic(object: ObjectRef): boolean;
-  /** Live requests of any object at all. */
+  /** Whether the viewer may see the live requests of at least one object. */
   readonly someTraffic: boolean;
-  /** Live requests in all namespaces, including those that no route took. */
+  /** Whether the viewer may see live requests in all namespaces, including requests that matched no route. */
   readonly allTraffic: boolean;
-  /** The proxies' names and versions. */
+  /** Whether the viewer may see the proxies' names and versions. */
   readonly proxies: boolean;
 }
 
-/** Namespace → kinds of which it has objects. */
+/** For each namespace, the kinds of objects that it contains. */
 export type Scopes = ReadonlyMap<string, ReadonlySet<string>>;
 
 export interface Viewer {

@@ -1,5 +1,5 @@
-// Answers the calls of the API. Viewers with equal rights share a response for a second, so that a hundred open consoles
-// cost about as much as one. Nothing is computed or kept while nobody looks.
+// Handles API calls. Viewers with equal rights share a response for a second, so that a hundred open consoles cost
+// about as much as one. Nothing is computed or cached while no console is open.
 
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
@@ -51,7 +51,7 @@ const readsByPath: ReadonlyMap<string, View<unknown>> = new Map(Object.entries(r
 const explain = view(explainBody, explainRequest);
 
 export class Views implements Disposable {
-  /** Responses that were used again. */
+  /** The number of reused responses. */
   shared = 0;
   private readonly source: ConsoleSource;
   private readonly mode: ViewContext['mode'];
@@ -95,7 +95,7 @@ export class Views implements Disposable {
     }
     const response = compute(Object.fromEntries([...query].filter(([, value]) => value !== '')));
     this.responses.set(key, response);
-    // A refusal can be about this viewer alone.
+    // A refusal may apply to this viewer only.
     response.catch(() => this.responses.delete(key));
     return response;
   };
@@ -121,7 +121,7 @@ export class Views implements Disposable {
     if (this.built === null || (this.built.sequence !== sequence && now >= this.built.keepUntil)) {
       const begun = this.cpuMs();
       const catalogue = new Catalogue(this.source);
-      // Endpoints of a large cluster change all the time. Following them may take a twentieth of a core.
+      // Endpoints of a large cluster change all the time. Keeping up with them may use at most 5% of a core.
       this.built = { catalogue, sequence, keepUntil: now + Math.max(shareMs, 20 * (this.cpuMs() - begun)) };
     }
     this.idle.refresh();

@@ -1,4 +1,4 @@
-// Figures as people read them, computed from the sum of what the proxies have counted.
+// Human-readable stats, computed from the sum of the proxies' counters.
 
 import { latencyOf, type Latency } from '#proxy/contract/latency.ts';
 import { rateOf, sumRows } from '#proxy/contract/traffic-merge.ts';
@@ -19,7 +19,7 @@ export interface Rate {
   readonly requests: number;
   /** Requests with a status of 400 or above, or without a response, as in Easegress; and all failures. */
   readonly errors: number;
-  /** Requests with a status of 500 or above, or that the gateway or an upstream broke off. */
+  /** Requests with a status of 500 or above, or that the gateway or an upstream aborted. */
   readonly failures: number;
   /** Null without requests. */
   readonly meanMs: number | null;
@@ -41,7 +41,7 @@ export interface Figures {
   /** The index of a route's path, a filter's name in the flow, or an endpoint's `host:port`. Empty for units. */
   readonly part: string;
   readonly rates: Rates;
-  /** Of the last one to two minutes; null without requests. */
+  /** Over the last one to two minutes; null without requests. */
   readonly latency: Latency | null;
   /** Requests of the same period by status code (`0` = no response). For a filter, by result (`ok` = none). */
   readonly codes: Readonly<Record<string, number>>;
@@ -51,7 +51,7 @@ export interface Figures {
   readonly history: readonly HistoryPoint[];
   /** For how long requests have been failing. Null if none failed in the last minute, or without a history. */
   readonly failingForSeconds: number | null;
-  /** What it was computed from. */
+  /** The row that these stats were computed from. */
   readonly row: TrafficRow;
 }
 
@@ -76,7 +76,9 @@ export function figuresOf(row: TrafficRow): Figures {
   };
 }
 
-/** The figures of several rows together, such as all listeners, under the name of the first. Null if there is none. */
+/**
+ * The combined stats of several rows, such as all listeners, under the name of the first. Null if there are no rows.
+ */
 export function sumFigures(figures: readonly Figures[]): Figures | null {
   const sum = sumRows(figures.map(({ row }) => row));
   return sum === null ? null : figuresOf(sum);

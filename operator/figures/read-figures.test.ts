@@ -98,7 +98,7 @@ describe('latency', () => {
     expect(latency?.max).toBeCloseTo(2, 1);
   });
 
-  it.each([-5, Number.NaN, 0, 1e12])('takes a duration of %d', async (durationMs) => {
+  it.each([-5, Number.NaN, 0, 1e12])('accepts a duration of %d', async (durationMs) => {
     const fleet = fleetOf();
     fleet.send(requestTo('a', { durationMs }), 100);
     expect((await fleet.one(listener)).latency?.p50).toBeGreaterThan(0);
@@ -106,7 +106,7 @@ describe('latency', () => {
 });
 
 describe('rates', () => {
-  it('cover their windows, and the history says since when requests fail', async () => {
+  it('cover their windows, and the history shows when requests began to fail', async () => {
     const fleet = fleetOf();
     for (let second = 0; second < 2407; second++) {
       fleet.send(requestTo('a'), 4, second);
@@ -129,7 +129,7 @@ describe('rates', () => {
     expect(await fleet.one(routeOf('a'))).toMatchObject({ failingForSeconds: null, rates: { m1: { requests: 0 } } });
   });
 
-  it('do not change when the time of day jumps', async () => {
+  it('do not change when the wall clock jumps', async () => {
     const fleet = fleetOf();
     for (const time of [0, 4e12, -1e9]) fleet.send(requestTo('a', { time }), 20);
     using _ = vi.spyOn(Date, 'now').mockReturnValue(0);
@@ -162,7 +162,7 @@ describe('rates', () => {
 });
 
 describe('lists', () => {
-  it('have exact figures for a winner that another thread or proxy has left out', async () => {
+  it('have exact numbers for a top entry that another thread or proxy has left out', async () => {
     const fleet = fleetOf(2);
     fleet.send(requestTo('busy'), 100, 0);
     for (const thread of [1, 2, 3]) {
@@ -179,7 +179,7 @@ describe('lists', () => {
     ['errors', 'refusing'],
     ['failures', 'broken'],
     ['latency', 'slow'],
-  ] as const)('sorted by %s start with %s', async (sort, first) => {
+  ] as const)('when sorted by %s, start with %s', async (sort, first) => {
     const fleet = fleetOf();
     for (let n = 0; n < 30; n++) fleet.send(requestTo(`quiet${n}`));
     fleet.send(requestTo('busy'), 50);
@@ -213,7 +213,7 @@ describe('lists', () => {
     expect(sumFigures((await fleet.read({ kinds: ['pool'] })).rows)?.totals.requests).toBe(2);
   });
 
-  it('start a route again when an edit gives its place to another path', async () => {
+  it('reset a route when an edit puts another path at its position', async () => {
     const fleet = fleetOf();
     fleet.send(requestTo('a'), 7);
     fleet.send(requestTo('a', { pipeline: '', status: 413 }));
@@ -238,8 +238,8 @@ describe('lists', () => {
   });
 });
 
-describe('bounds', () => {
-  it('drop the quietest at the budget, say so, and make room for a route that becomes busy', async () => {
+describe('limits', () => {
+  it('drop the quietest entries at the budget, report that, and make room for a route that becomes busy', async () => {
     const budget = 500_000;
     const fleet = fleetOf(1, budget);
     fleet.send(requestTo('broken', { status: 503 }));
@@ -273,7 +273,7 @@ describe('bounds', () => {
     expect([Object.keys(codes).length, codes['other']]).toEqual([mostCodes + 1, 800 - mostCodes]);
   });
 
-  it('cut an answer to its size, and keep the best of every kind', async () => {
+  it('truncate a response to its maximum size, and keep the top entries of every kind', async () => {
     const fleet = fleetOf();
     for (let n = 0; n < 100; n++) fleet.send(requestTo(`${'ü'.repeat(200)}${n}`));
     const answer = await trafficOf(fleet.threadsOf(0), { limit: 200, history: true });

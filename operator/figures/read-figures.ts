@@ -1,4 +1,4 @@
-// Reads the figures of the whole fleet. Proxies are only asked while somebody calls this.
+// Reads the stats of the whole fleet. Proxies are only queried on demand.
 
 import { gatherTraffic } from '#proxy/contract/traffic-merge.ts';
 import {
@@ -14,22 +14,25 @@ import { figuresOf, type Figures } from './figures.ts';
 
 /** How much of the fleet a result covers. */
 export interface Coverage {
-  /** Proxies that answered. */
+  /** The number of proxies that responded. */
   readonly proxies: number;
-  /** Their requests are not in the figures. */
+  /** Proxies whose requests are missing from the stats. */
   readonly missing: readonly MissingAnswer[];
-  /** A proxy answered, but without some of its requests. */
+  /** A proxy responded, but its data omits some requests. */
   readonly isPartial: boolean;
 }
 
 export interface FleetFigures extends Coverage {
-  /** Those of each kind are in the order of the query. Lists leave out what had no request in the last 15 minutes. */
+  /**
+   * Rows of each kind are in the order that the query specifies. Lists omit rows without a request in the last 15
+   * minutes.
+   */
   readonly rows: readonly Figures[];
   /** More rows match than were returned. */
   readonly isCut: boolean;
 }
 
-/** `askFleet` gives equal questions the same object for a second, so viewers share the work of merging too. */
+/** `askFleet` returns the same object for equal queries within a second, so viewers also share the work of merging. */
 const results = new WeakMap<FleetAnswers, Promise<FleetFigures>>();
 const validated = new WeakMap<FleetAnswers, FleetAnswers<TrafficAnswer>>();
 

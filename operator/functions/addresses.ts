@@ -1,4 +1,5 @@
-// Where clients reach a function, for its status, and where the operator does, for cron triggers. Pure.
+// The addresses of a function: those that clients use, for its status, and the one that the operator uses, for cron
+// triggers. Pure.
 
 import { routeHosts, routePath } from '#operator/resources/function/route.ts';
 import type { FunctionSpec } from '#operator/resources/function/spec.ts';

@@ -1,5 +1,5 @@
-// Decides how many replicas one revision needs. It scales up as soon as the load asks for it, and down only to the highest
-// need of a whole window in which all proxies reported. Time is passed in.
+// Decides how many replicas one revision needs. It scales up as soon as the load requires it, and scales down only to
+// the peak demand of a full window in which all proxies reported. Time is passed in.
 
 import type { Demand } from '#proxy/contract/function-demand.ts';
 
@@ -7,7 +7,7 @@ export interface ScalePolicy {
   readonly min: number;
   readonly max: number;
   readonly metric: 'concurrency' | 'rps';
-  /** The load that one replica should have. */
+  /** The target load per replica. */
   readonly target: number;
   /** Requests that a replica accepts at a time; 0 = no limit. */
   readonly concurrency: number;
@@ -17,12 +17,12 @@ export interface ScalePolicy {
 
 /** The load is averaged over this time, so that a single busy second does not start Pods. */
 const smoothMs = 3_000;
-/** Averages that proxies measure are slightly off, which must not cost a replica. */
+/** The averages that proxies measure are slightly inaccurate, which must not add a replica. */
 const tolerance = 0.02;
 
 export class Autoscaler {
   private recent: { readonly at: number; readonly load: number }[] = [];
-  /** Needs within the window, each higher than all later ones. */
+  /** Replica requirements within the window, each higher than all later entries. */
   private peaks: { readonly at: number; readonly replicas: number }[] = [];
   private active = false;
   private activeAt: number;

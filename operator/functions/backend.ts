@@ -1,4 +1,5 @@
-// Where revisions are kept and instances are made: in memory for a folder (folder.ts), or in a cluster (cluster.ts).
+// Where revisions are stored and instances are created: in memory for a folder (folder.ts), or in a cluster
+// (cluster.ts).
 
 import type { FunctionTable, KnownFunction, Revision } from './table.ts';
 
@@ -11,9 +12,9 @@ export interface Problem {
 export interface Instances {
   /** At least one is ready now. */
   readonly isUp: boolean;
-  /** Null if the runtime does not tell. */
+  /** Null if the runtime does not report them. */
   readonly counts: { readonly replicas: number; readonly ready: number } | null;
-  /** Why none is ready, if that will not pass by itself. */
+  /** Why no instance is ready, if the problem will not resolve by itself. */
   readonly problem: Problem | null;
   /** What the revision waits for, as a sentence. */
   readonly awaits: string;
@@ -36,6 +37,6 @@ export interface BackendKit {
   readonly isUp: (key: string, revision: Revision) => boolean;
   /** How many connected proxies serve the function. */
   readonly proxiesOf: (key: string) => number;
-  /** Has the status of a function, or of all, computed again. */
+  /** Triggers recomputation of one function's status, or of all functions' statuses. */
   readonly changed: (key?: string) => void;
 }

@@ -1,6 +1,6 @@
-// Revisions and workloads in a cluster. The leader compares what each function should have with what exists, and makes one
-// write at a time for it. A write that the API server refuses backs off alone and shows in the function's status, so a quota
-// that stops one function does not keep another from scaling up.
+// Revisions and workloads in a cluster. The leader compares each function's desired state with what exists, and makes
+// one write at a time per function. A write that the API server refuses backs off independently and shows in the
+// function's status, so a quota that blocks one function does not keep another from scaling up.
 
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -32,7 +32,7 @@ export interface ClusterKit {
   readonly log: Log;
 }
 
-/** A write that is not repeated for a while. */
+/** A write that is not retried for a while. */
 interface Pause {
   readonly until: number;
   readonly failures: number;
@@ -86,7 +86,7 @@ export class ClusterBackend implements Backend {
     const uid = this.kit.uidOf(key);
     const present = this.watch.of(key).filter(({ kind, owner }) => kind === 'Pod' || owner === uid);
     const found = instancesOf(spec, revision, present);
-    // What Knative says of the Service is outdated until the Service has the present spec.
+    // Knative's status for the Service is stale until the Service has the current spec.
     const wanted = spec.runtime === 'knative' ? (knativeWorkloads({ known, spec }) ?? []) : [];
     const isBehind = wanted.some((manifest) => !present.some(({ hash }) => hash === hashOf(manifest)));
     return isBehind ? { ...found, isUp: false, problem: null } : found;
@@ -134,7 +134,7 @@ export class ClusterBackend implements Backend {
   private writesOf(known: KnownFunction, owner: Owner): Write[] {
     const { key, namespace, spec, revisions } = known;
     if (spec === null || spec.refused) {
-      // Nothing changes, except that Pods lose what functions may no longer have.
+      // Change nothing, except to remove from Pods what functions are no longer allowed to have.
       this.scaling.plan(key, []);
       const banned = new Set(revisions.filter(({ template }) => template === null).map(({ name }) => name));
       return workloadWrites(
@@ -150,7 +150,7 @@ export class ClusterBackend implements Backend {
         : revisionSteps(known, (revision) => this.kit.isUp(key, revision));
     const writes = steps.map((step) => revisionWrite(step, owner));
     const isKnown = inherited.length === 0 && this.watch.stateOf(namespace, spec.runtime) === 'listed';
-    // Without a revision, they may only be unreadable at present. The workloads must then stay.
+    // If there are no revisions, they may just be temporarily unreadable, so the workloads must stay.
     if (spec.runtime === 'inline' || !isKnown || revisions.length === 0) return writes;
     const owned = this.watch.of(key).filter((each) => each.owner !== '');
     const present = owned.filter((each) => each.owner === owner.uid);
@@ -195,7 +195,7 @@ export class ClusterBackend implements Backend {
     const { random, log } = this.kit;
     const former = this.pauses.get(key)?.get(idOf(write));
     const failures = (former?.failures ?? 0) + 1;
-    // A watch that is behind explains these for a moment.
+    // A lagging watch can cause these errors briefly.
     const mayPass = (error.status === 404 || error.status === 409) && failures < 5;
     const problem = mayPass ? null : problemOf(write, error);
     if (problem !== null && former?.problem?.reason !== problem.reason) {

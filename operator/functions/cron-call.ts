@@ -14,7 +14,7 @@ const marginMs = 10_000;
 
 /** Resolves with the status once the response has ended. */
 export async function callFunction(call: CronCall, gateway: Gateway, signal: AbortSignal): Promise<number> {
-  // Whoever claimed a predictable host would get the call, with its data, instead of the function.
+  // With a predictable host, anyone who claimed it would receive the call and its data instead of the function.
   const target = callTargetOf(call, gateway, `cron-${randomBytes(8).toString('hex')}`);
   if (target === null) throw new Error('the operator has no address of the proxies; set --function-gateway');
   const { route, timeout, coldStart } = call.spec;
@@ -31,7 +31,7 @@ export async function callFunction(call: CronCall, gateway: Gateway, signal: Abo
       AbortSignal.timeout(durationMs(timeout) + durationMs(coldStart.timeout) + marginMs),
     ]),
   };
-  // The certificate is the tenant's, from any authority. The address is our own, as it is for plain HTTP.
+  // The certificate is the tenant's and may come from any CA. The address is our own, as it is for plain HTTP.
   const tls = { servername: isIP(target.host) === 0 ? target.host : '', rejectUnauthorized: false };
   return new Promise((resolve, reject) => {
     const request = target.tls ? httpsRequest({ ...options, ...tls }) : httpRequest(options);

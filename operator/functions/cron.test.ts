@@ -38,7 +38,7 @@ function running(answer: () => Promise<number> = () => Promise.resolve(200)) {
 }
 
 describe('a cron trigger', () => {
-  it('calls once at each time, also across edits, and not after the function is gone', () => {
+  it('calls once per scheduled time, even across edits, and stops when the function is deleted', () => {
     const { cron, clock, minutes } = running();
     clock.advance(119_000);
     cron.set('tick', located({ triggers: [{ cron: { schedule: '* * * * *', data: 'new' } }] }));
@@ -48,7 +48,7 @@ describe('a cron trigger', () => {
     expect([minutes, clock.pending]).toEqual([[1, 2, 3], 0]);
   });
 
-  it('is run by the leader only, which does not make up for earlier times', () => {
+  it('is run by the leader only, which does not catch up on missed times', () => {
     const { clock, state, minutes } = running();
     state.leads = false;
     clock.advance(150_000);
@@ -129,7 +129,7 @@ describe('a cron call', () => {
     });
   });
 
-  it('to a route without hosts has a host that no other object can claim, not even with a wildcard', async () => {
+  it('uses a host that no other object can claim, not even with a wildcard, if the route has no hosts', async () => {
     const hosts = new Set<string | undefined>();
     await using server = createServer((request, response) => {
       hosts.add(request.headers.host);

@@ -37,7 +37,7 @@ interface Job {
   readonly counts: Record<CronResult, number>;
 }
 
-/** Calls of one function that may be unanswered at a time. */
+/** The maximum number of concurrent calls per function. */
 const mostRunning = 16;
 /** Timers do not follow the wall clock when it is set or the machine sleeps. */
 const longestWaitMs = 30_000;
@@ -73,7 +73,7 @@ export class CronTriggers implements Disposable {
     this.jobs.set(key, job);
   }
 
-  /** Calls by function and result. */
+  /** Call counts by function and result. */
   *counts(): Generator<readonly [Located, Readonly<Record<CronResult, number>>]> {
     for (const { located, counts } of this.jobs.values()) yield [located, counts];
   }
@@ -83,7 +83,9 @@ export class CronTriggers implements Disposable {
     this.ended.abort();
   }
 
-  /** Of several times that have passed at once, only the first is run. Returns a function that ends it. */
+  /**
+   * If several scheduled times have passed at once, only the first is run. Returns a function that stops the schedule.
+   */
   private follow(schedule: Schedule, due: (scheduled: number) => void): () => void {
     const { clock, wallClock } = this.kit;
     let cancel = (): void => undefined;

@@ -1,5 +1,5 @@
-// Revisions and status of inline functions from a folder, through the real compiler and status table. The test plays one
-// proxy and one runner, which acknowledge when it says so.
+// Revisions and status of inline functions from a folder, through the real compiler and status table. The test
+// simulates one proxy and one runner, and controls when they acknowledge.
 
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
@@ -113,7 +113,7 @@ describe('a function from a folder', () => {
     expect(line()).toBe(live(3));
   });
 
-  it('gets no revision for a syntax error or a change of scale, but for a change of its ConfigMap', async () => {
+  it('gets a new revision when its ConfigMap changes, but not for a syntax error or a change of scale', async () => {
     const { edit, put, revisions } = folder();
     await edit('one');
     await edit('one', { scale: { max: 3 } });

@@ -23,11 +23,11 @@ export interface FunctionsKit extends TableOptions, Omit<CronKit, 'call' | 'obst
   readonly gateway: Gateway;
   /** Public addresses of the gateway. */
   readonly published: () => readonly string[];
-  /** The function's status as the API server has it. */
+  /** The function's status as stored in the API server. */
   readonly stored: (key: string) => Readonly<Record<string, unknown>> | undefined;
-  /** Workers of an inline revision; null if its runners have not said. */
+  /** The number of workers of an inline revision; null if its runners have not reported it. */
   readonly workers: (namespace: string, revision: string) => number | null;
-  /** Has the status of these functions computed again. */
+  /** Triggers recomputation of these functions' statuses. */
   readonly refresh: (keys: readonly string[]) => void;
 }
 
@@ -102,7 +102,7 @@ export class Functions implements KindStatus, AsyncDisposable {
     return { conditions, fields: spec !== null && instances.size < revisions.length ? null : fields };
   }
 
-  /** Has the status of one function, or of all, computed again soon. */
+  /** Schedules recomputation of one function's status, or of all functions' statuses. */
   changed(key?: string): void {
     if (this.stale.size === 0) queueMicrotask(() => this.refresh());
     for (const each of key === undefined ? this.table.keys() : [key]) this.stale.add(each);
@@ -145,7 +145,7 @@ export class Functions implements KindStatus, AsyncDisposable {
     return instances;
   }
 
-  /** A route that is not the function's own leads to someone else, who must not get the call. */
+  /** If the function does not own its route, the call would reach another object, which must not receive it. */
   private obstacle(key: string): string | null {
     const { known, conditions = [] } = this.described.get(key) ?? {};
     const routed = conditions.find(({ type }) => type === conditionTypes.routed);

@@ -26,10 +26,12 @@ export interface Running {
   readonly template: FunctionTemplate;
 }
 
-/** The most Pods of a revision without `scale.max`, so that no flood of requests fills the cluster. */
+/**
+ * The maximum number of Pods for a revision without `scale.max`, so that a flood of requests cannot fill the cluster.
+ */
 export const mostReplicas = 1000;
 export const ingressClassAnnotation = 'networking.knative.dev/ingress.class';
-/** A Pod that is being removed keeps serving for this long, until all proxies know. */
+/** A terminating Pod keeps serving for this long, until all proxies have seen its removal. */
 const drainSeconds = 3;
 
 export function deploymentOf(running: Running, replicas: number): Manifest {
@@ -127,7 +129,7 @@ export function knativeServiceOf(running: Running): Manifest {
   return { kind: 'KnativeService', name, labels, annotations, spec: { template: { metadata, spec: pod }, traffic } };
 }
 
-/** `knative.annotations` can replace all of them, except those that stop a function. */
+/** `knative.annotations` can override all of these, except the annotations that stop a function. */
 function scaleAnnotationsOf({ scale, state, knative }: FunctionSpec): Record<string, string> {
   const { metric, target, utilization, min, max, initial } = scale;
   const isCpu = metric === 'cpu' && state === 'running';

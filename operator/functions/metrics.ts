@@ -1,4 +1,4 @@
-// Metrics of the operator about functions. Calls, errors and durations are counted by the proxies.
+// The operator's metrics for functions. Calls, errors and durations are counted by the proxies.
 
 import type { Metrics, Sample } from '#proxy/process/metrics.ts';
 import { conditionTypes } from '#operator/status/conditions.ts';

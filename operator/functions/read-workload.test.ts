@@ -25,7 +25,7 @@ describe('why a workload is not ready', () => {
     expect(readWorkload(kind, { metadata, status }).problem?.reason).toBe(reason);
   });
 
-  it('reads the same while the kubelet retries a pull', () => {
+  it('stays the same while the kubelet retries a pull', () => {
     const [first, second] = ['ErrImagePull', 'ImagePullBackOff'].map(
       (reason) => readWorkload('Pod', { metadata, status: container(waiting(reason)) }).problem,
     );

@@ -1,5 +1,5 @@
-// What is kept of the Deployments, Services, autoscalers, Pods and Knative Services of functions: whose they are, and in
-// few words why they are not ready.
+// What is kept of the Deployments, Services, autoscalers, Pods and Knative Services of functions: their owner, and a
+// short reason why they are not ready.
 
 import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
 import type { ApiObject } from '#operator/kubernetes/watch-lines.ts';
@@ -48,7 +48,7 @@ export interface Workload extends Health {
   readonly terminating: boolean;
   /** `spec.replicas` of a Deployment. */
   readonly scale: number;
-  /** What a Knative Service says about its revisions, as fields of a function's status. */
+  /** What a Knative Service reports about its revisions, as fields of a function's status. */
   readonly mirrored?: Mapping;
 }
 
@@ -56,7 +56,7 @@ interface Health {
   readonly replicas: number;
   readonly ready: number;
   readonly problem: Problem | null;
-  /** What Knative says that it waits for. */
+  /** What Knative reports it is waiting for. */
   readonly awaits: string;
 }
 

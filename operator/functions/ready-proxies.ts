@@ -1,5 +1,5 @@
-// Counts the proxies behind the release's Service. One that has lost its operator still serves but reports nothing, and
-// must keep functions from being scaled down.
+// Counts the proxies behind the release's Service. A proxy that has lost its operator still serves but reports nothing,
+// so it must keep functions from being scaled down.
 
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';

@@ -25,7 +25,7 @@ export interface TrafficShare {
   readonly tag?: string;
 }
 
-/** As many as the CRD allows in `status.traffic`. */
+/** The maximum that the CRD allows in `status.traffic`. */
 export const mostShares = 16;
 
 /** `isUp`: whether an instance of the revision is ready now. */
@@ -49,7 +49,7 @@ export function revisionSteps(known: KnownFunction, isUp: (revision: Revision) =
   return steps;
 }
 
-/** The newest revision, if it is what the spec says now. */
+/** The newest revision, if it matches the current spec. */
 export function currentRevision({ template, revisions: [newest] }: KnownFunction): Revision | undefined {
   return template !== null && sameValue(newest?.template, template) ? newest : undefined;
 }

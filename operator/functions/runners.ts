@@ -4,7 +4,7 @@ import { functionUnitName } from '#proxy/contract/function-unit.ts';
 import type { AckState } from '#operator/status/acks.ts';
 import type { Instances } from './backend.ts';
 
-/** `workers`: how many run the revision, or null if the runners have not said. */
+/** `workers`: how many workers run the revision, or null if the runners have not reported it. */
 export function runnerInstances(
   { namespace, revision, workers }: { namespace: string; revision: string; workers: number | null },
   acks: AckState,
@@ -13,7 +13,7 @@ export function runnerInstances(
   const runners = acks.sessions.filter((session) => !session.quarantined && session.holds(unit));
   const [rejection] = runners.flatMap(({ rejected }) => rejected.get(unit) ?? []);
   const isLoaded = runners.every((runner) => runner.applied(unit) !== undefined && !runner.rejected.has(unit));
-  // The last report of a runner that has ended is still there.
+  // The last report of a runner is still present after the runner has exited.
   const running = runners.length === 0 ? 0 : (workers ?? 0);
   return {
     isUp: runners.length > 0 && isLoaded,

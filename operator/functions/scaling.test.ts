@@ -28,7 +28,7 @@ function scaled(start: number, changes: Partial<ScalePolicy> = {}) {
   const labels = { namespace: 'shop', function: 'f', revision: 'f-00001' };
   const replicas = () => scaling.plan('f', [{ labels, policy: { ...usual, ...changes }, start }]).get('f-00001');
   replicas();
-  /** Reports for that long, and returns the replicas afterwards. */
+  /** Sends reports for `seconds`, and returns the number of replicas afterwards. */
   const after = (seconds: number, { demand, proxies = 2, heartbeatMs = 0, fleet = 'default' }: Reports = {}) => {
     const own = demand === undefined ? {} : { 'shop/f-00001': { ...noDemand, ...demand } };
     for (let ms = 0; ms < seconds * 1000; ms += 200) {
@@ -50,18 +50,18 @@ describe('the autoscaler', () => {
     expect(scaling.decisions.down).toBeGreaterThan(0);
   });
 
-  it('leaves zero with the first report of a waiting request, even if other proxies are silent', () => {
+  it('scales up from zero on the first report of a waiting request, even if other proxies are silent', () => {
     expect(scaled(0).after(0.2, { demand: { load: 1, waiting: 1 }, proxies: 1 })).toBe(1);
   });
 
-  it('starts all that a burst needs at once, up to max', () => {
+  it('starts all replicas that a burst needs at once, up to max', () => {
     const burst = { demand: { load: 50, waiting: 50 } };
     const { after } = scaled(0);
     expect([after(10), after(0.2, burst)]).toEqual([0, 8]);
     expect(scaled(0, { max: 3 }).after(0.2, burst)).toBe(3);
   });
 
-  it('scales by rate, and by the queue behind a limit of concurrency', () => {
+  it('scales by rate, and by the queue behind a concurrency limit', () => {
     expect(scaled(1, { metric: 'rps', target: 100 }).after(4, { demand: { load: 1, rps: 250 } })).toBe(3);
     const queued = { demand: { load: 6, waiting: 5, rps: 6 } };
     expect(scaled(1, { metric: 'rps', target: 100, concurrency: 1 }).after(0.2, queued)).toBe(6);
@@ -90,7 +90,7 @@ describe('the autoscaler', () => {
     expect([after(59), after(2), scaling.blocked()]).toEqual([4, 0, 0]);
   });
 
-  it('does not count a time without any report as idle, as after a change of leader', () => {
+  it('does not count a period without reports as idle, such as after a change of leader', () => {
     const { after, clock } = scaled(4);
     after(50);
     clock.advance(600_000);

@@ -1,5 +1,5 @@
-// Gives the demand that proxies report to the autoscaler of each revision, and knows for how long the reports have been
-// complete. Only the leader has autoscalers. A new one starts with the replicas that exist, and has heard nothing yet.
+// Passes the demand that proxies report to each revision's autoscaler, and tracks how long the reports have been
+// complete. Only the leader has autoscalers. A new leader starts with the existing replicas and no reports.
 
 import { demandOf, type FleetValues } from '#proxy/contract/fleet-topics.ts';
 import { demandKey, joinDemand, silentAfterMs, type Demand } from '#proxy/contract/function-demand.ts';
@@ -18,7 +18,7 @@ export interface DemandReport {
 export interface ScaledRevision {
   readonly labels: { readonly namespace: string; readonly function: string; readonly revision: string };
   readonly policy: ScalePolicy;
-  /** Replicas to begin with. */
+  /** The initial number of replicas. */
   readonly start: number;
 }
 
@@ -33,7 +33,7 @@ export interface ScalingKit {
   readonly clock: Pick<Clock, 'now'>;
   /** How many proxies must report on the function. */
   readonly expected: (key: string) => number;
-  /** Called when a revision of the function needs another number of replicas. */
+  /** Called when a revision of the function needs a different number of replicas. */
   readonly changed: (key: string) => void;
 }
 

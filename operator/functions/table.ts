@@ -1,5 +1,5 @@
-// The functions that this operator serves, each with its revisions. It follows the changes that compile has just taken, not
-// the store, so that what status says about revisions always matches the units that it waits for.
+// The functions that this operator serves, each with its revisions. It follows the changes that compile has just
+// processed rather than the store, so that the revisions in status always match the units that status waits for.
 
 import { allowedFunction, functionsOfFiles } from '#operator/compile/functions/options.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
@@ -17,9 +17,9 @@ import type { ObjectChange } from '#operator/store/store.ts';
 export interface Revision {
   readonly name: string;
   readonly number: number;
-  /** Null if it cannot be read, or asks for something that functions may not have. */
+  /** Null if it cannot be parsed, or requests something that functions are not allowed to have. */
   readonly template: FunctionTemplate | null;
-  /** It has been ready at some time. */
+  /** Whether the revision has ever been ready. */
   readonly ready: boolean;
   readonly raw: RawObject;
 }
@@ -28,9 +28,9 @@ export interface KnownFunction {
   readonly key: string;
   readonly namespace: string;
   readonly name: string;
-  /** Null if nothing of it can run: it is unreadable, or its namespace or runtime is not enabled. */
+  /** Null if the function cannot run at all: it cannot be parsed, or its namespace or runtime is not enabled. */
   readonly spec: FunctionSpec | null;
-  /** What its newest revision should be; null while it has an error. */
+  /** The desired template of its newest revision; null while the function has an error. */
   readonly template: FunctionTemplate | null;
   /** Newest first. */
   readonly revisions: readonly Revision[];
@@ -144,7 +144,7 @@ export class FunctionTable {
     affected.add(owner);
   }
 
-  /** Revisions are checked too: a ServiceAccount may have been taken off the list since. */
+  /** Revisions are checked too, because a ServiceAccount may since have been removed from the allow list. */
   private permits(template: FunctionTemplate): boolean {
     const { serviceAccounts } = this.options.compiling.functions ?? functionsOfFiles;
     return template.runtime === 'inline' || podFaults(template, serviceAccounts).length === 0;

@@ -1,5 +1,6 @@
-// Watches the workloads of functions in the namespaces that run them. Every replica does, so that a new leader can scale at
-// once. Nothing waits for these watches: a missing right or CRD only shows in the status of the functions that need it.
+// Watches the workloads of functions in the namespaces that run them. Every replica does, so that a new leader can
+// scale immediately. Nothing waits for these watches: a missing permission or CRD only shows in the status of the
+// functions that need it.
 
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -16,7 +17,7 @@ export interface WatchKit {
   readonly client: ApiClient;
   readonly namespaces: readonly string[];
   readonly runtimes: readonly string[];
-  /** The workloads of that function have changed; without a key, those of any function may have. */
+  /** Called when a function's workloads have changed. Without a key, any function may be affected. */
   readonly changed: (key?: string) => void;
   readonly clock: Clock;
   readonly random: () => number;
@@ -41,7 +42,7 @@ export class WorkloadWatch implements AsyncDisposable {
 
   constructor(kit: WatchKit) {
     this.kit = kit;
-    // The keys of that table are its type.
+    // The type is derived from the keys of that table.
     const kinds = Object.keys(workloadKinds) as WorkloadKind[];
     for (const kind of kinds.filter((each) => kit.runtimes.includes(workloadKinds[each].runtime))) {
       for (const namespace of kit.namespaces) this.watch({ kind, namespace, listed: false, problem: null });
@@ -52,7 +53,7 @@ export class WorkloadWatch implements AsyncDisposable {
     return [...(this.byFunction.get(key)?.values() ?? [])];
   }
 
-  /** Whether all that a runtime needs has been listed there, or why it cannot be. */
+  /** Whether everything that a runtime needs has been listed in the namespace, or why it cannot be. */
   stateOf(namespace: string, runtime: string): 'listed' | 'listing' | Problem {
     const open = this.watched.filter(
       (each) => !each.listed && each.namespace === namespace && workloadKinds[each.kind].runtime === runtime,
@@ -60,7 +61,7 @@ export class WorkloadWatch implements AsyncDisposable {
     return open.length === 0 ? 'listed' : (open.find(({ problem }) => problem !== null)?.problem ?? 'listing');
   }
 
-  /** Also takes the responses to our writes, which may arrive before or after the watch's event. */
+  /** Also receives the responses to our writes, which may arrive before or after the watch event. */
   put(workload: Workload): void {
     const id = `${workload.kind}/${workload.namespace}/${workload.name}`;
     if (isBefore(workload.version, this.byId.get(id)?.version ?? '')) return;

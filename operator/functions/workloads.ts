@@ -1,7 +1,7 @@
-// The workloads that a function should have, and what those that exist say about a revision.
+// The desired workloads of a function, and what the existing workloads show about a revision.
 //
-// A container function keeps a Deployment and a Service for its newest revision and for each one that has been ready, so that
-// `traffic` can return to it at once. Those that get no requests are scaled to zero.
+// A container function keeps a Deployment and a Service for its newest revision and for each revision that has been
+// ready, so that `traffic` can return to it immediately. Revisions that get no requests are scaled to zero.
 
 import { durationMs } from '#proxy/primitives/duration.ts';
 import type { FunctionSpec } from '#operator/resources/function/spec.ts';
@@ -23,7 +23,7 @@ import type { KnownFunction, Revision } from './table.ts';
 export interface Planning {
   readonly known: KnownFunction;
   readonly spec: FunctionSpec;
-  /** Those that the function owns. */
+  /** The workloads that the function owns. */
   readonly present: readonly Workload[];
   /** Hands revisions to the autoscaler, and returns their replicas by name. */
   readonly scale: (revisions: readonly ScaledRevision[]) => ReadonlyMap<string, number>;

@@ -11,7 +11,10 @@ import { ingressClassAnnotation, type Manifest } from './manifests.ts';
 import { hashLabel, workloadKinds, workloadsPath, type Workload, type WorkloadKind } from './read-workload.ts';
 import type { RevisionStep } from './revisions.ts';
 
-/** Label of a revision with the uid of its function, which tells it from those of an earlier function of that name. */
+/**
+ * The revision label that holds the function's uid. It distinguishes revisions from those of an earlier function with
+ * the same name.
+ */
 export const ownerLabel = `${functionKind.group}/function-uid`;
 
 export interface Owner {
@@ -105,7 +108,7 @@ function labelsOf(manifest: Manifest): Readonly<Record<string, string>> {
 }
 
 export function hashOf({ labels, annotations, spec }: Manifest): string {
-  // As it is sent: without undefined fields.
+  // Normalize to what is sent, which has no undefined fields.
   const sent: unknown = JSON.parse(JSON.stringify({ labels, annotations, spec }));
   return shortDigest(canonicalJson(sent));
 }

@@ -1,4 +1,4 @@
-// The Service of a Gateway: what we write, and what we keep of one that exists. Pure.
+// The Service of a Gateway: the manifest that we write, and the fields that we keep from an existing Service. Pure.
 
 import { canonicalJson } from '#proxy/primitives/canonical.ts';
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
@@ -31,9 +31,9 @@ export interface PresentService {
   readonly type: string;
   readonly selector: Texts;
   readonly ports: readonly MappedPort[];
-  /** The addresses that it asks for. */
+  /** The addresses that it requests. */
   readonly requested: readonly string[];
-  /** The addresses that it has. */
+  /** The addresses that it has been assigned. */
   readonly addresses: readonly PublishedAddress[];
 }
 
@@ -111,7 +111,7 @@ interface ApiService {
   };
 }
 
-/** `gateway` is empty if the Service is not the one of the Gateway that it names, such as a copy. */
+/** `gateway` is empty if the Service does not belong to the Gateway that it names, as with a copy. */
 export function readService(object: ApiObject): PresentService {
   const { metadata, spec = {} } = object as ApiService;
   const [namespace = '', name = ''] = (metadata.annotations?.[gatewayAnnotation] ?? '').split('/');

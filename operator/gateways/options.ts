@@ -1,4 +1,4 @@
-// What the administrator decides about the Services of Gateways. The chart passes it as JSON in `--gateway-services`.
+// The administrator's settings for the Services of Gateways. The chart passes them as JSON in `--gateway-services`.
 
 import { z } from 'zod';
 
@@ -21,7 +21,7 @@ export const serviceOptionsSchema = z.strictObject({
   fleets: z.record(z.string(), fleetSchema),
   /** The addresses and networks that `spec.addresses` may name. */
   addresses: z.array(z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()])).default([]),
-  /** The keys that `spec.infrastructure` may set. A final `*` stands for any rest. */
+  /** The keys that `spec.infrastructure` may set. A trailing `*` matches any suffix. */
   infrastructureKeys: z.array(z.string()).default([]),
 });
 

@@ -1,6 +1,7 @@
-// Whether a Gateway may have the Service that it asks for. Pure. A Service can intercept any address in the cluster
-// (CVE-2020-8554), and its annotations configure load balancers and DNS, so the administrator lists what tenants may set.
-// A Service is never written without a part that was refused: that part may be what keeps it private.
+// Decides whether a Gateway may have the Service that it requests. Pure. A Service can intercept any address in the
+// cluster (CVE-2020-8554), and its annotations configure load balancers and DNS, so the administrator lists what
+// tenants may set. A Service is never written with a refused part left out, because that part may be what keeps it
+// private.
 
 import { CidrSet, ipVersion } from '#proxy/primitives/ip.ts';
 import type { Fault, WantedService } from '#operator/compile/gateway-facts.ts';

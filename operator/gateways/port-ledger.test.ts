@@ -56,7 +56,7 @@ describe('the port ledger', () => {
     expect(targetOf(step(step(new Map(), both).ledger, both, { present }), shop)).toBe(20_001);
   });
 
-  it('bounds a namespace with the ports that it has just freed, and serves the others', () => {
+  it('counts recently freed ports against the limit of a namespace, and still serves other namespaces', () => {
     const churned = step(step(new Map(), { 'Gateway/shop/old': range(1, 256) }).ledger, {}).ledger;
     const settled = step(churned, { [shop]: [80], [blog]: [80] });
     expect([...settled.starved]).toEqual([[shop, expect.stringContaining('namespace shop already use 256 ports')]]);
@@ -64,7 +64,7 @@ describe('the port ledger', () => {
     expect(step(churned, { [shop]: [80] }, { now: quarantineMs }).starved.size).toBe(0);
   });
 
-  it('puts a port with an unreadable entry into quarantine', () => {
+  it('quarantines a port with an unreadable entry', () => {
     expect(step(readLedger({ 20_000: '?', note: 'x' }), {}, { now: 5 }).ledger.get(20_000)?.freedAt).toBe(5);
   });
 });

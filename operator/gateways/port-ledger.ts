@@ -49,7 +49,7 @@ export function settle(stored: Ledger, { wanted, present, now }: Demand): Settle
     ledger.set(target, { gateway, port, freedAt: null });
     known.add(`${gateway}:${port}`);
   };
-  // If the ledger was lost, the Services restore it. Otherwise the ledger wins over an edited Service.
+  // If the ledger was lost, it is restored from the Services. Otherwise the ledger wins over an edited Service.
   const mapped = new Set<number>();
   for (const [gateway, { ports }] of present) {
     for (const { port, targetPort } of ports.filter((each) => isPodPort(each.targetPort))) {
@@ -86,7 +86,7 @@ export function settle(stored: Ledger, { wanted, present, now }: Demand): Settle
   return { ledger, starved };
 }
 
-/** The ports that the ledger has for those of a Gateway, sorted. */
+/** The ledger's mappings for these listener ports of a Gateway, sorted. */
 export function portsOf(ledger: Ledger, gateway: string, ports: readonly number[]): MappedPort[] {
   return [...ledger]
     .filter(([, each]) => each.gateway === gateway && each.freedAt === null && ports.includes(each.port))
@@ -109,7 +109,7 @@ export function ledgerData(ledger: Ledger): Record<string, string> {
   );
 }
 
-/** An entry that cannot be read counts as held by nobody, so its port goes into quarantine. */
+/** An unreadable entry counts as held by no Gateway, so its port goes into quarantine. */
 export function readLedger(data: unknown): Ledger {
   const ledger = new Map<number, Holding>();
   for (const [key, text] of Object.entries(data ?? {})) {

@@ -1,4 +1,5 @@
-// Watches the Services that this release made for Gateways. Every replica does, so that a new leader can go on at once.
+// Watches the Services that this release created for Gateways. Every replica does, so that a new leader can take over
+// immediately.
 
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -9,7 +10,7 @@ import { readService, releaseLabel, type PresentService } from './manifest.ts';
 
 export interface WatchKit {
   readonly client: ApiClient;
-  /** The operator's own. */
+  /** The operator's own namespace. */
   readonly namespace: string;
   readonly release: string;
   readonly clock: Clock;
@@ -61,7 +62,7 @@ export class ServiceWatch implements AsyncDisposable {
     this.running = this.watch.run();
   }
 
-  /** Also takes the responses to our writes, which may arrive before or after the watch's event. */
+  /** Also receives the responses to our writes, which may arrive before or after the watch event. */
   put(service: PresentService): void {
     if (service.gateway === '') return this.remove(service.name);
     if (isBefore(service.version, this.present.get(service.gateway)?.version ?? '')) return;

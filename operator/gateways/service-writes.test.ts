@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ApiError, type ApiRequest } from '#operator/kubernetes/client.ts';
 import { hasLeft } from './service-writes.ts';
 
-/** `specs`: by plural. A number is the status of a refusal. */
+/** `specs` is keyed by the plural of the kind. A number is the status of an error response. */
 function serverWith(specs: Readonly<Record<string, object | number>>, version = 'v1') {
   return {
     request({ path }: ApiRequest): Promise<unknown> {

@@ -25,7 +25,8 @@ export async function applyService(place: Place, manifest: Manifest): Promise<Pr
       message: 'a Service of that name exists and does not belong to this release; delete it',
     });
   }
-  // An owner must be in the same namespace, so it cannot be the Gateway. With this one, no load balancer outlives the release.
+  // An owner must be in the same namespace, so it cannot be the Gateway. This owner ensures that no load balancer
+  // outlives the release.
   const ownerReferences =
     owner === null
       ? []
@@ -50,8 +51,9 @@ export async function deleteService({ client, path }: Place, { name, uid }: Pres
 }
 
 /**
- * Whether the Gateway is gone or has moved to a class of another controller. Compile cannot tell that from a watch that has
- * not started or a class that is missing for a moment, and a deleted load balancer does not get its address back.
+ * Whether the Gateway was deleted or has moved to another controller's class. Compile cannot distinguish that from a
+ * watch that has not started or a class that is briefly missing, and a deleted load balancer does not get its address
+ * back.
  */
 export async function hasLeft(
   client: Requester,
@@ -65,7 +67,7 @@ export async function hasLeft(
   return itsClass !== null && !controllers.includes(specText(itsClass, 'controllerName'));
 }
 
-/** Uses a list, because the operator has no right to `get` these kinds. Older CRDs have only `v1beta1`. */
+/** Uses a list, because the operator has no permission to `get` these kinds. Older CRDs have only `v1beta1`. */
 async function find(client: Requester, collection: string, name: string): Promise<ApiObject | null> {
   for (const version of ['v1', 'v1beta1']) {
     try {

@@ -1,5 +1,5 @@
-// Gives each Gateway of a separate class a Service in the operator's namespace, and tells status its addresses. Only the
-// leader writes. Compile reads the Service like any other, and opens its target ports on the proxies.
+// Gives each Gateway of a separate class a Service in the operator's namespace, and reports its addresses to status.
+// Only the leader writes. Compile reads the Service like any other, and opens its target ports on the proxies.
 //
 //   facts of compile ─▶ ports in the ledger ─▶ Service ─▶ compile ─▶ listeners
 //                                                 └─────▶ addresses in status
@@ -29,7 +29,10 @@ export interface ServicesKit extends WatchKit {
 
 /** The ledger's key in the write queue. All other keys are Gateways. */
 const ledgerKey = 'ConfigMap//ports';
-/** Finds changes without an event: the end of a quarantine, and the deletion of a Gateway that compile does not know. */
+/**
+ * Catches changes that cause no event: the end of a quarantine, and the deletion of a Gateway that compile does not
+ * know.
+ */
 const recheckMs = 30_000;
 
 export class GatewayServices implements AsyncDisposable {
@@ -39,14 +42,14 @@ export class GatewayServices implements AsyncDisposable {
   private readonly place: Place;
   private readonly stored: OwnObject;
   private readonly queue: WriteQueue;
-  /** Our Gateways. `kept`: it is invalid at present, and its Service stays as it is. */
+  /** Our Gateways. `kept`: the Gateway is currently invalid, and its Service is left unchanged. */
   private readonly gateways = new Map<string, WantedService | 'kept' | 'shared'>();
   private starved: ReadonlyMap<string, string> = new Map();
   /** Why the last write failed, by the key in the queue. */
   private readonly refused = new Map<string, string>();
   /** The version that our last write produced. What an admission webhook changed in it is not drift. */
   private readonly written = new Map<string, string>();
-  /** The addresses in writes that are under way. */
+  /** The addresses in in-flight writes. */
   private readonly requesting = new Map<string, readonly string[]>();
   private readonly listeners = new Set<(gateway: string) => void>();
   private readonly stops: readonly (() => void)[];
@@ -102,7 +105,7 @@ export class GatewayServices implements AsyncDisposable {
     return present === undefined || present.terminating ? [] : present.addresses;
   }
 
-  /** Why the Gateway does not have the Service that it asks for. Null if it has, or will in a moment. */
+  /** Why the Gateway does not have the Service that it requests. Null if it has the Service or is about to. */
   faultOf(gateway: string): ServiceFault | null {
     const wanted = this.gateways.get(gateway);
     if (typeof wanted !== 'object') return null;
@@ -133,7 +136,7 @@ export class GatewayServices implements AsyncDisposable {
     await this.watch[Symbol.asyncDispose]();
   }
 
-  /** Without a key, anything may have changed. Gateways that ask for addresses depend on each other. */
+  /** Without a key, anything may have changed. Gateways that request addresses depend on each other. */
   private changed(gateway?: string): void {
     const keys = new Set(gateway === undefined ? [...this.gateways.keys(), ...this.watch.present.keys()] : [gateway]);
     for (const [key, wanted] of this.gateways) {
@@ -191,7 +194,7 @@ export class GatewayServices implements AsyncDisposable {
     const data = ledgerData(ledger);
     if (sameValue(data, ledgerData(this.ledger))) return nothing;
     const write = async (): Promise<void> => {
-      // After a conflict, the watch brings the other version and we settle again.
+      // After a conflict, the watch delivers the other version and we reconcile again.
       await this.stored.write({ annotations: {}, data });
     };
     return {
@@ -226,7 +229,7 @@ export class GatewayServices implements AsyncDisposable {
     log.info({ object: gateway, name }, 'deleted the Service of a Gateway');
   }
 
-  /** Keeps a refusal of the API server for status. The queue retries the write. */
+  /** Records an API server refusal for status. The queue retries the write. */
   private async reporting(key: string, what: string, write: () => Promise<void>): Promise<void> {
     const former = this.refused.get(key);
     try {

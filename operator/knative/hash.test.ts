@@ -60,7 +60,7 @@ const cases = [
 ] as const;
 
 describe('the hash for probes', () => {
-  it.each(cases)('equals that of Knative for %s', (_, spec, hash) => {
+  it.each(cases)("matches Knative's hash for %s", (_, spec, hash) => {
     expect(probeHash(knativeIngressSchema.parse(spec), 'shop', 'web')).toBe(hash);
   });
 });

@@ -5,7 +5,7 @@ export function knativeClassFor(className: string): string {
   return `${className}.ingress.networking.knative.dev`;
 }
 
-/** What the status of an object tells Knative. */
+/** What an object's status reports to Knative. */
 export interface KnativeGateway {
   readonly className: string;
   /** DNS names of the Services of the proxies. */

@@ -1,6 +1,6 @@
-// Translates the spec of a Knative Ingress into rules, paths and weighted backends, with a finding for whatever is invalid.
-// It looks at no other object. An invalid path keeps its place and has no backends, so it answers 503 and its requests do
-// not fall through to a later path.
+// Translates the spec of a Knative Ingress into rules, paths and weighted backends, with a finding for whatever is
+// invalid. It looks at no other object. An invalid path keeps its position and has no backends, so it responds with 503
+// and its requests do not fall through to a later path.
 
 import type { Finding, FieldPath } from '#operator/resources/finding.ts';
 import type { KnativeIngressSpec, KnativePathSpec } from '#operator/resources/knative-ingress.ts';
@@ -14,7 +14,7 @@ export interface KnativeRoutes {
 
 export interface KnativeRule {
   readonly index: number;
-  /** Lower case, with the short forms of names in the cluster. */
+  /** In lower case, including the short forms of in-cluster names. */
   readonly hosts: readonly string[];
   /** Otherwise it is only served by the private gateway. */
   readonly isPublic: boolean;
@@ -23,11 +23,11 @@ export interface KnativeRule {
 }
 
 export interface KnativePath {
-  /** Of the text, not by segments: `/foo` also matches `/foobar`. */
+  /** A string prefix, not a segment prefix: `/foo` also matches `/foobar`. */
   readonly prefix: string;
-  /** Required values of headers, by name in lower case. `` accepts any value. */
+  /** Required header values, by lower-case name. `` accepts any value. */
   readonly conditions: Headers;
-  /** Largest share first, and none without a share. Empty if the path is invalid. */
+  /** Largest share first, omitting backends without a share. Empty if the path is invalid. */
   readonly backends: readonly KnativeBackend[];
 }
 
@@ -37,7 +37,7 @@ export interface KnativeBackend {
   readonly service: string;
   readonly port: number | string;
   readonly percent: number;
-  /** `` keeps the client's. */
+  /** `` keeps the client's host. */
   readonly host: string;
   /** They replace the client's values. Names are in lower case. */
   readonly headers: Headers;
@@ -117,7 +117,7 @@ function hostsOf(stated: readonly string[], at: FieldPath, refuse: Refuse): stri
   return [...new Set(hosts)];
 }
 
-/** Fields of a pool. Knative states the protocol of a revision by the name of its port. */
+/** Fields of a pool. Knative indicates a revision's protocol through the name of its port. */
 export function knativeProtocol(portName: string): { readonly protocol?: 'http2' } {
   return portName === 'http2' || portName === 'h2c' ? { protocol: 'http2' } : {};
 }
@@ -126,7 +126,7 @@ export function hostName(written: string): string {
   return written.toLowerCase().replace(/\.$/, '');
 }
 
-/** Pods also call `shop.team.svc.cluster.local` by the names that their resolver completes. */
+/** Pods also reach `shop.team.svc.cluster.local` by the short names that their resolver expands. */
 function withShortForms(host: string): string[] {
   const service = /^([^.]+\.[^.]+)\.svc\./.exec(host)?.[1];
   if (service === undefined) return [host];

@@ -14,19 +14,19 @@ const verbsOn = (group: string, resource: string): string[] =>
 
 const isWide = ({ scope }: AccessRule): boolean => scope !== 'own';
 
-describe('the rights of the operator', () => {
+describe('the permissions of the operator', () => {
   it.each(kinds.all.map((kind) => [kind.kind, kind] as const))('cover what is read of %s', (_name, kind) => {
     const needed = kind.fetch === 'referenced' ? ['get', 'list', 'watch'] : ['list', 'watch'];
     expect(verbsOn(kind.group, kind.plural)).toEqual(expect.arrayContaining(needed));
   });
 
-  it('are stated one by one', () => {
+  it('use no wildcards', () => {
     for (const { group, resources, verbs } of accessRules) {
       expect([group, ...resources, ...verbs].join()).not.toContain('*');
     }
   });
 
-  it('write to nothing that people wrote but its status', () => {
+  it("allow writing only the status of users' objects", () => {
     const written = accessRules
       .filter((rule) => isWide(rule) && rule.verbs.some((verb) => !['get', 'list', 'watch'].includes(verb)))
       .flatMap(({ resources, verbs }) => resources.map((resource) => `${verbs.join()} ${resource}`));
@@ -37,7 +37,7 @@ describe('the rights of the operator', () => {
     ]);
   });
 
-  it('change Secrets, ConfigMaps and Leases by name only', () => {
+  it('allow changing Secrets, ConfigMaps and Leases only by name', () => {
     const changing = accessRules.filter(({ verbs }) => verbs.includes('update') || verbs.includes('delete'));
     expect(changing.length).toBeGreaterThan(2);
     for (const { names, scope } of changing) expect([scope, names?.length ?? 0]).toEqual(['own', expect.any(Number)]);

@@ -15,7 +15,7 @@ export function backOffMs(failures: number, random: () => number): number {
   return Math.round(full * (0.5 + random() / 2));
 }
 
-/** Milliseconds, or until one of `signals` aborts, which is no error. */
+/** Waits for `ms` milliseconds or until one of `signals` aborts. An abort is not an error. */
 export function pause(clock: Clock, ms: number, ...signals: readonly AbortSignal[]): Promise<void> {
   if (ms === 0 || signals.some(({ aborted }) => aborted)) return Promise.resolve();
   return new Promise((resolve) => {

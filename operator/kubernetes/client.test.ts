@@ -52,7 +52,7 @@ describe('a request to the API server', () => {
     });
   });
 
-  it('is refused in the words of the API server, and as long as it asks', async () => {
+  it("fails with the API server's message and retry delay", async () => {
     const step: ScriptStep = (response) =>
       void response.writeHead(429, { 'retry-after': '3' }).end('{"reason":"TooManyRequests","message":"slow down"}');
     await asking([step, refuses(500)], async (client) => {
@@ -66,7 +66,7 @@ describe('a request to the API server', () => {
     });
   });
 
-  it('makes credentials be read again when they are not known', async () => {
+  it('reloads the credentials after a 401', async () => {
     let forgotten = 0;
     await asking(
       [refuses(401), json],
@@ -79,7 +79,7 @@ describe('a request to the API server', () => {
     expect(forgotten).toBe(1);
   });
 
-  it('fails when the answer is cut off, is no JSON, or does not come', async () => {
+  it('fails if the response is truncated, is not JSON, or never arrives', async () => {
     const cut: ScriptStep = (response) => {
       response.writeHead(200, { 'content-length': '100' });
       response.write('{"a":', () => response.destroy());
@@ -92,7 +92,7 @@ describe('a request to the API server', () => {
     });
   });
 
-  it('is ended when its connection was silent through an outage', async () => {
+  it('is aborted if its connection was silent throughout an outage', async () => {
     const silent: ScriptStep = (response) => {
       response.writeHead(200);
       response.flushHeaders();
@@ -112,7 +112,7 @@ describe('a request to the API server', () => {
     await asking([json, silent, json], ask, undefined, clock);
   });
 
-  it('is not given up for being slow, when another is answered 5xx or waits in vain', async () => {
+  it('is not aborted for being slow when another request gets a 5xx or no response', async () => {
     const held: ServerResponse[] = [];
     const hold: ScriptStep = (response) => void held.push(response);
     const watch: ScriptStep = (response) => {
@@ -136,7 +136,7 @@ describe('a request to the API server', () => {
       await expect(client.request({ path: '/', silenceMs: 20 })).rejects.toThrow('no response');
       clock.advance(3_000);
       await client.request({ path: '/readyz' });
-      // That one is cheap to take up again, and has no bound of its own.
+      // A watch is cheap to resume, and has no timeout of its own.
       expect(await ended).toContain('was silent');
       held[0]?.end('{"slow":true}');
       expect(await slow).toEqual({ slow: true });
@@ -144,7 +144,7 @@ describe('a request to the API server', () => {
     await asking([hold, watch, refuses(503), json, () => undefined, json], ask, undefined, clock);
   });
 
-  it('is not given up for being slow, when everything is, also what asks whether the API server is there', async () => {
+  it('is not aborted for being slow when all requests are slow, including the reachability probe', async () => {
     const held: ServerResponse[] = [];
     const hold: ScriptStep = (response) => void held.push(response);
     const clock = new FakeClock();
@@ -169,7 +169,7 @@ describe('a request to the API server', () => {
     await asking([hold, refuses(503), hold, hold, json], ask, undefined, clock);
   });
 
-  it('says of the API server only what it can know', async () => {
+  it('marks the API server only as reached or doubted', async () => {
     const steps = [refuses(403), refuses(503), json, (response: ServerResponse) => void response.destroy()];
     await asking(steps, async (client) => {
       const after = async (): Promise<string> => {
@@ -202,7 +202,7 @@ describe('a request to the API server', () => {
     });
   });
 
-  it('ends when it is no longer wanted', async () => {
+  it('ends when it is aborted', async () => {
     await asking([() => undefined], async (client, api) => {
       const stop = new AbortController();
       const asked = client.request({ path: '/', signal: stop.signal });
@@ -212,7 +212,7 @@ describe('a request to the API server', () => {
     });
   });
 
-  it('uses new credentials on new connections once the authority has changed', async () => {
+  it('uses new credentials on new connections once the CA has changed', async () => {
     const ports = new Set<number>();
     const step: ScriptStep = (response, request) => {
       ports.add(request.socket.remotePort ?? 0);

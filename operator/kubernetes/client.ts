@@ -12,7 +12,7 @@ import { createServerClock, type ServerClock } from './server-clock.ts';
 
 export interface ApiRequest {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
-  /** Path on the server, such as `/api/v1/services`. Names in it are the caller's to escape. */
+  /** Path on the server, such as `/api/v1/services`. The caller must escape any names in it. */
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: unknown;
@@ -31,7 +31,7 @@ export interface ApiRequest {
 /** An error response from the API server. */
 export class ApiError extends Error {
   readonly status: number;
-  /** `Expired`, `NotFound`, `Forbidden` …; `` when it gave none. */
+  /** `Expired`, `NotFound`, `Forbidden` …; `` if the server gave no reason. */
   readonly reason: string;
   /** From Retry-After; 0 when there is none. */
   readonly retryAfterMs: number;
@@ -70,7 +70,7 @@ export interface ApiClient extends Disposable {
 const longestAnswer = 256 * 1024 * 1024;
 const longestComplaint = 64 * 1024;
 const silenceMs = 30_000;
-/** Until a connection is made, TLS included. */
+/** Connect timeout, including the TLS handshake. */
 const connectMs = 10_000;
 
 export function createApiClient(cluster: Cluster, clock: Pick<Clock, 'now'> = systemClock): ApiClient {
@@ -124,7 +124,7 @@ class Client implements ApiClient {
       }
     };
     try {
-      // Without a token or a certificate the API server cannot be reached either.
+      // A failure to get a token or certificate also counts as an unreachable API server.
       const access = await this.cluster.access();
       request.signal?.throwIfAborted();
       const response = await this.send(request, access, flight);
@@ -243,7 +243,7 @@ interface Bounds {
 function answerTo(sent: ClientRequest, body: Buffer | null, { silence, flight }: Bounds): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const late = (ms: number): void => void sent.destroy(new SilentError(ms));
-    // Node's own timeout begins with the connection, and a network that swallows packets never makes one.
+    // Node's own timeout starts once connected, which never happens on a network that drops packets.
     const connecting = setTimeout(late, connectMs, connectMs);
     const headMs = silence > 0 ? silence : silenceMs;
     const head = setTimeout(late, headMs, headMs);
@@ -316,8 +316,8 @@ function parse(text: string): unknown {
 }
 
 /**
- * Escapes what Go escapes. The API server keeps the `data` of a ControllerRevision as bytes and encodes it again for a patch.
- * With a plain `=>` in it, it would refuse every patch as a change of that immutable field.
+ * Escapes the same characters as Go. The API server stores the `data` of a ControllerRevision as bytes and re-encodes
+ * it for a patch. With an unescaped `=>` in it, every patch would be rejected as a change to that immutable field.
  */
 function jsonOf(body: unknown): string {
   const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;

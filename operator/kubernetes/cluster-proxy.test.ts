@@ -23,7 +23,7 @@ it.each([
   expect(clusterProxy(url, stated, env)).toBe(expected);
 });
 
-it('requests go through it', async () => {
+it('sends requests through the proxy', async () => {
   const asked: (string | undefined)[] = [];
   const proxy = createServer(({ url }, response) => {
     asked.push(url);

@@ -1,5 +1,5 @@
-// The HTTP proxy that leads to an API server, as kubectl chooses it: `proxy-url` of the cluster, else HTTPS_PROXY (for a
-// server in cleartext HTTP_PROXY) unless NO_PROXY has the server.
+// Selects the HTTP proxy for an API server as kubectl does: the cluster's `proxy-url`, else HTTPS_PROXY (HTTP_PROXY for
+// a cleartext server) unless NO_PROXY lists the server.
 
 import { isIP } from 'node:net';
 import { CidrSet, unmapped } from '#proxy/primitives/ip.ts';
@@ -23,12 +23,12 @@ function valueOf(env: Environment, name: string): string {
 
 function checked(proxy: string, whence: string): string {
   if (URL.canParse(proxy) && /^https?:$/.test(new URL(proxy).protocol)) return proxy;
-  // It may hold a password.
+  // The proxy URL may contain a password.
   const scheme = /^[a-z][a-z0-9+.-]*:/i.exec(proxy)?.[0] ?? '(none)';
   throw new ClusterError(`${whence} has the scheme ${scheme}; only http:// and https:// proxies are supported`);
 }
 
-/** Entries of NO_PROXY: `*`, an address, a network, or a domain with all below it; each may have a port. */
+/** NO_PROXY entries can be `*`, an address, a network, or a domain including its subdomains. Each may have a port. */
 function isExempt({ hostname, port, protocol }: URL, list: string): boolean {
   const host = hostname.replace(/^\[|\]$/g, '').toLowerCase();
   const address = isIP(host) === 0 ? '' : unmapped(host);

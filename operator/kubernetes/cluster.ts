@@ -3,7 +3,7 @@
 /** The cluster configuration is unusable. The message is for the user. */
 export class ClusterError extends Error {}
 
-/** PEM and text; `` where there is none. */
+/** Values are PEM or plain text; `` if absent. */
 export interface Access {
   readonly ca: string;
   readonly certificate: string;
@@ -12,15 +12,15 @@ export interface Access {
 }
 
 export interface Cluster {
-  /** Without a slash at the end. */
+  /** Without a trailing slash. */
   readonly server: string;
-  /** Name that the server's certificate must bear; `` = the host of `server`. */
+  /** The name that the server's certificate must have; `` = the host of `server`. */
   readonly serverName: string;
   /** Skips verification of the server's certificate. Only a kubeconfig can enable it. */
   readonly insecure: boolean;
-  /** Fields of every request, such as whom to act as. */
+  /** Headers for every request, such as those for impersonation. */
   readonly headers?: Readonly<Record<string, string | string[]>>;
-  /** URL of the HTTP proxy that leads to the server; `` = none. */
+  /** URL of the HTTP proxy for the server; `` = none. */
   readonly proxy?: string;
   /** The namespace of the context or the Pod; `default` if neither has one. */
   readonly namespace: string;

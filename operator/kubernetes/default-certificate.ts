@@ -13,7 +13,7 @@ export interface DefaultCertificateOptions extends Omit<OwnObjectOptions, 'kind'
   readonly leadership: Leadership;
   /** Milliseconds since 1970. */
   readonly wallClock: () => number;
-  /** Ends a start that waits for the API server. */
+  /** Aborts a startup that is waiting for the API server. */
   readonly signal?: AbortSignal;
 }
 
@@ -65,7 +65,7 @@ class CertificateKeeper implements DefaultCertificate {
     return this.known ?? (this.makeshift ??= selfMadeCertificate(this.options.wallClock()));
   }
 
-  /** Resolves when it is there, or cannot be had for a while. */
+  /** Resolves when the certificate is available, or after a short timeout. */
   async open(): Promise<void> {
     const { clock, log, signal } = this.options;
     const late = Promise.withResolvers<void>();
@@ -113,7 +113,7 @@ class CertificateKeeper implements DefaultCertificate {
     if (this.writing || this.object.current === undefined) return;
     const read = this.read();
     const ends = read !== null && read.notAfter - wallClock() < certificateTimes.renewBefore;
-    // Any replica may create a missing one, because there is no leader at the first start.
+    // Any replica may create a missing certificate, because there is no leader at the first start.
     if (read !== null && !(ends && leadership.mayWrite())) return;
     this.writing = true;
     try {
@@ -129,7 +129,7 @@ class CertificateKeeper implements DefaultCertificate {
     }
   }
 
-  /** Null for what cannot be served. */
+  /** Null if the stored certificate cannot be served. */
   private read(): (KeyedCertificate & { readonly notAfter: number }) | null {
     const [certificate, key] = [this.object.text('tls.crt'), this.object.text('tls.key')];
     const judged = readKeyPair(certificate, key);

@@ -5,16 +5,16 @@ import { logTo } from '#proxy/process/log.ts';
 import { ApiError } from './client.ts';
 import { joinElection, type Election } from './election.ts';
 
-/** Two or more replicas at one Lease; all share the clock unless one is given its own. */
+/** Two or more replicas that compete for one Lease. They share a clock unless one is given its own. */
 class Candidates implements AsyncDisposable {
   readonly api = new LeaseApi();
   readonly clock = new FakeClock();
   readonly logged: string[] = [];
   private readonly all: Election[] = [];
 
-  /** Pods that have ended. */
+  /** Pods that have terminated. */
   readonly ended = new Set<string>();
-  /** Pods that were asked for. */
+  /** Pods that were looked up. */
   readonly asked: string[] = [];
 
   async join(identity: string, clock = this.clock, random = 0): Promise<Election> {
@@ -50,7 +50,7 @@ class Candidates implements AsyncDisposable {
   }
 }
 
-/** Lets what was asked be answered: everything here is in memory. */
+/** Lets pending requests complete. Everything here is in memory. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 3; turn++) await new Promise((resolve) => setImmediate(resolve));
 }
@@ -73,7 +73,7 @@ describe('an election', () => {
     });
   });
 
-  it('keeps its leader for as long as that renews', async () => {
+  it('keeps its leader for as long as the leader renews the lease', async () => {
     await using candidates = new Candidates();
     const first = await candidates.join('a');
     const second = await candidates.join('b');
@@ -82,7 +82,7 @@ describe('an election', () => {
     expect(first.counts.renewals).toBe(31);
   });
 
-  it('gives the lease to another 15 s after the last renewal was seen, not before', async () => {
+  it('passes the lease on 15 s after the last renewal was seen, and not before', async () => {
     await using candidates = new Candidates();
     const stopped = new FakeClock();
     await candidates.join('a', stopped);
@@ -94,7 +94,7 @@ describe('an election', () => {
     expect(candidates.api.lease?.spec).toMatchObject({ holderIdentity: 'b', leaseTransitions: 1 });
   });
 
-  it('gives the lease to another at once when the Pod of its holder has ended', async () => {
+  it("passes the lease on at once when the holder's Pod has terminated", async () => {
     await using candidates = new Candidates();
     const stopped = new FakeClock();
     await candidates.join('a', stopped);
@@ -103,7 +103,7 @@ describe('an election', () => {
     expect(candidates.api.lease?.metadata['annotations']).toEqual({ 'easegress.megaease.com/holder': 'b pod-of-b' });
   });
 
-  it('asks for the Pod of a holder once, and again when it has missed a renewal', async () => {
+  it("looks up the holder's Pod once, and again after a missed renewal", async () => {
     await using candidates = new Candidates();
     const lazy = new FakeClock();
     await candidates.join('a', lazy);
@@ -118,7 +118,7 @@ describe('an election', () => {
     expect(second.leading).toBe(true);
   });
 
-  it('believes nothing of the Pod that a holder of an older release left there', async () => {
+  it('ignores a stale Pod reference if the holder is from an older release', async () => {
     await using candidates = new Candidates();
     candidates.ended.add('pod-of-a');
     await candidates.join('a');
@@ -128,7 +128,7 @@ describe('an election', () => {
     expect(candidates.asked).toEqual([]);
   });
 
-  it('has a candidate there at the moment at which the lease runs out', async () => {
+  it('lets a candidate take over at the moment the lease expires', async () => {
     await using candidates = new Candidates();
     await candidates.join('a', new FakeClock());
     const patient = await candidates.join('b', candidates.clock, 1);
@@ -138,7 +138,7 @@ describe('an election', () => {
     expect(patient.leading).toBe(true);
   });
 
-  it('counts from when a candidate began to look: how old a renewal says it is means nothing', async () => {
+  it('counts from when a candidate began to observe the lease, and ignores the timestamp of the renewal', async () => {
     await using candidates = new Candidates();
     await candidates.join('a', new FakeClock());
     await candidates.pass(20_000);
@@ -147,7 +147,7 @@ describe('an election', () => {
     expect(late.leading).toBe(false);
   });
 
-  it('may not write from the moment at which 10 s have passed, also before any timer has run', async () => {
+  it('forbids writes as soon as 10 s have passed, even before any timer has run', async () => {
     await using candidates = new Candidates();
     let now = 0;
     const stopped = new FakeClock();
@@ -158,7 +158,7 @@ describe('an election', () => {
     expect([election.leading, election.mayWrite()]).toEqual([true, false]);
   });
 
-  it('ends a term 10 s after the last renewal, tells so, and goes on as a candidate', async () => {
+  it('ends a term 10 s after the last renewal, reports it, and continues as a candidate', async () => {
     await using candidates = new Candidates();
     const election = await candidates.join('a');
     const told: boolean[] = [];
@@ -174,7 +174,7 @@ describe('an election', () => {
     expect([election.leading, told, election.term.aborted]).toEqual([true, [false, true], false]);
   });
 
-  it('counts a term from when its renewal was begun, not from when the answer came', async () => {
+  it('counts a term from when the renewal was sent, not from when the response arrived', async () => {
     await using candidates = new Candidates();
     const election = await candidates.join('a');
     candidates.api.silent = true;
@@ -183,7 +183,7 @@ describe('an election', () => {
     expect(election.counts.failures).toBeGreaterThan(0);
   });
 
-  it('ends a term at once when another has taken the lease', async () => {
+  it('ends a term at once when another candidate has taken the lease', async () => {
     await using candidates = new Candidates();
     const election = await candidates.join('a');
     const { lease } = candidates.api;
@@ -196,7 +196,7 @@ describe('an election', () => {
     expect([election.leading, election.holder, election.former]).toEqual([false, 'b', 'a']);
   });
 
-  it('waits for a minute, not for years, when somebody has written rubbish into the lease', async () => {
+  it('waits for a minute, not for years, if the lease contains garbage', async () => {
     await using candidates = new Candidates();
     const first = await candidates.join('a');
     const { api } = candidates;
@@ -209,7 +209,7 @@ describe('an election', () => {
     expect(api.lease?.spec).toMatchObject({ holderIdentity: 'a', leaseDurationSeconds: 15 });
   });
 
-  it('takes a lease that nobody holds at the next look', async () => {
+  it('takes an unheld lease at the next poll', async () => {
     await using candidates = new Candidates();
     const first = await candidates.join('a');
     const second = await candidates.join('b');
@@ -220,7 +220,7 @@ describe('an election', () => {
     expect([second.leading, candidates.api.holder]).toEqual([true, 'b']);
   });
 
-  it('is left to the others by one that resigns, and taken again when there is none', async () => {
+  it('lets a leader resign in favour of the others, and lead again if there are none', async () => {
     await using candidates = new Candidates();
     const first = await candidates.join('a');
     const second = await candidates.join('b');
@@ -237,7 +237,7 @@ describe('an election', () => {
     expect(first.leading).toBe(true);
   });
 
-  it('gives back only what it holds', async () => {
+  it('releases only a lease that it holds', async () => {
     await using candidates = new Candidates();
     await candidates.join('a');
     const second = await candidates.join('b');
@@ -245,7 +245,7 @@ describe('an election', () => {
     expect(candidates.api.holder).toBe('a');
   });
 
-  it('looks again after 2 to 4.4 s, so that replicas do not look together', async () => {
+  it('polls again after 2 to 4.4 s, so that replicas do not poll in step', async () => {
     await using candidates = new Candidates();
     await candidates.join('a', new FakeClock());
     const api = candidates.api;
@@ -257,7 +257,7 @@ describe('an election', () => {
     expect(api.asked.length).toBe(before + 1);
   });
 
-  it('says once what right it lacks', async () => {
+  it('reports a missing permission once', async () => {
     await using candidates = new Candidates();
     candidates.api.refuse = new ApiError(403, { message: 'leases is forbidden' });
     const election = await candidates.join('a');

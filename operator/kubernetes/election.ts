@@ -1,5 +1,5 @@
-// Which replica writes: leader election by a Lease, with the rules of Kubernetes' own client (client-go), so that an
-// administrator finds what is known from every controller.
+// Decides which replica writes: leader election with a Lease, following the rules of Kubernetes' own client
+// (client-go), so that it behaves like the controllers that administrators already know.
 //
 //   candidate ──nobody holds it, its holder's Pod has ended, or nothing was renewed for 15 s──▶ leader ──10 s without a renewal──▶ candidate
 //             looks every 2 … 4.4 s, and when it runs out             renews every 2 s
@@ -24,10 +24,10 @@ export interface ElectionOptions {
   readonly identity: string;
   /** This process's Pod; `` = unknown. */
   readonly pod?: string;
-  /** Whether the Pod of a holder has ended, so that nobody renews the Lease any more. */
+  /** Whether a holder's Pod has terminated, so that the Lease is no longer being renewed. */
   readonly hasEnded?: (pod: string, holder: string, signal: AbortSignal) => Promise<boolean>;
   readonly clock: Clock;
-  /** Milliseconds since 1970, only to be read by people. */
+  /** Milliseconds since 1970, for human readers only. */
   readonly wallClock: () => number;
   readonly random: () => number;
   readonly log: Log;
@@ -41,7 +41,7 @@ export interface ElectionTimes {
   readonly retry: number;
 }
 
-/** client-go's, as kube-controller-manager has them. */
+/** client-go's timings, as used by kube-controller-manager. */
 const electionTimes: ElectionTimes = { lease: 15_000, renew: 10_000, retry: 2_000 };
 const jitter = 1.2;
 /** Caps a Lease's duration at this multiple of ours. A much longer one must have been written by hand. */
@@ -53,7 +53,7 @@ const enough = 3;
 export interface Election extends Leadership, AsyncDisposable {
   /** Aborted when this term ends; already aborted while another replica leads. */
   readonly term: AbortSignal;
-  /** Identity of the holder as it was seen last, `` = nobody. */
+  /** Identity of the last observed holder; `` = none. */
   readonly holder: string;
   /** Identity of the previous holder. */
   readonly former: string;
@@ -64,7 +64,7 @@ export interface Election extends Leadership, AsyncDisposable {
   onHolder(listener: (holder: string) => void): () => void;
   /** Releases the Lease and stays out for one lease duration. Reacquires it if no other replica has. */
   resign(): void;
-  /** Resolves when the Lease was seen, or could not be read, for the first time. */
+  /** Resolves after the first attempt to read the Lease, successful or not. */
   readonly looked: Promise<void>;
 }
 
@@ -102,11 +102,11 @@ class LeaseElection implements Election {
   private seen: LeaseRecord | null = null;
   /** When we last saw the record change. */
   private observedAt = 0;
-  /** When the last renewal that succeeded was begun. */
+  /** When the last successful renewal started. */
   private renewedAt = Number.NEGATIVE_INFINITY;
-  /** The holder whose Pod was asked for last. */
+  /** The holder whose Pod was last checked. */
   private askedAbout = '';
-  /** Until when the Lease is left to the others. */
+  /** Until this time, the Lease is left to other replicas. */
   private resignedUntil = Number.NEGATIVE_INFINITY;
   private toldTrouble = '';
   /** Consecutive attempts without a response while other requests got one. */
@@ -142,7 +142,7 @@ class LeaseElection implements Election {
     if (this.leading) this.resignedUntil = this.options.clock.now() + this.times.lease;
   }
 
-  /** Gives the Lease back, so that the next one need not wait for it to run out. */
+  /** Releases the Lease, so that the next leader need not wait for it to expire. */
   async [Symbol.asyncDispose](): Promise<void> {
     const held = this.mayWrite() ? this.stored : null;
     this.ended.abort();
@@ -165,7 +165,7 @@ class LeaseElection implements Election {
     this.firstLook.resolve();
   }
 
-  /** One look at the Lease, and its acquisition or renewal when that is our turn. Never rejects. */
+  /** Reads the Lease once, and acquires or renews it if possible. Never rejects. */
   private async attempt(signal: AbortSignal): Promise<void> {
     // A later response is useless, because the next attempt is due by then.
     using limit = new Limit(this.options.clock, this.times.renew / 2);
@@ -210,7 +210,7 @@ class LeaseElection implements Election {
     this.held(await this.lease.update(current, { ...this.ours, acquired, renewed: now, transitions }, signal), begun);
   }
 
-  /** Asked when a holder is seen first, and when it has missed a renewal. */
+  /** Checked when a holder is first seen, and when it has missed a renewal. */
   private async isOrphaned({ holder, pod, renewed }: LeaseRecord, signal: AbortSignal): Promise<boolean> {
     const { hasEnded, clock } = this.options;
     const { observedAt, askedAbout } = this;
@@ -222,7 +222,7 @@ class LeaseElection implements Election {
     return ended;
   }
 
-  /** A leader need not look first. False when someone else has written. */
+  /** A leader can renew without reading first. Returns false if another writer has changed the Lease. */
   private async renewKnown(known: StoredLease, begun: number, signal: AbortSignal): Promise<boolean> {
     try {
       this.held(await this.lease.update(known, { ...known.record, renewed: this.now() }, signal), begun);
@@ -233,7 +233,7 @@ class LeaseElection implements Election {
     }
   }
 
-  /** When others may take the Lease that was seen last. */
+  /** When the last observed Lease expires, so that other replicas may acquire it. */
   private get runsOutAt(): number {
     const seconds = this.seen?.durationSeconds ?? 0;
     return this.observedAt + Math.min(seconds * 1000, longestLease * this.times.lease);
@@ -307,7 +307,7 @@ class LeaseElection implements Election {
     }
   }
 
-  /** MicroTime. */
+  /** The current time in Kubernetes' MicroTime format. */
   private now(): string {
     return new Date(this.options.wallClock()).toISOString().replace('Z', '000Z');
   }
@@ -334,7 +334,7 @@ class LeaseElection implements Election {
   }
 }
 
-/** Aborts after a time. */
+/** Aborts after a timeout. */
 class Limit implements Disposable {
   readonly signal: AbortSignal;
   private readonly cancel: () => void;

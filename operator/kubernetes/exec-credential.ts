@@ -10,7 +10,7 @@ export interface ExecPlugin {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   readonly installHint: string;
-  /** Whether it may, or has to, ask the person at the terminal. */
+  /** Whether the plugin may, or must, prompt the user at the terminal. */
   readonly interactive: 'never' | 'may' | 'always';
   /** The cluster information passed to the plugin; null = none. */
   readonly cluster: (() => Promise<Readonly<Record<string, unknown>>>) | null;
@@ -20,7 +20,7 @@ type Credential = Omit<Access, 'ca'>;
 
 const limitMs = 60_000;
 const longestAnswer = 1 << 20;
-/** A credential is not used in its last moments. */
+/** A credential is not used this close to its expiry. */
 const marginMs = 10_000;
 
 export function execCredential(
@@ -62,11 +62,11 @@ async function run(plugin: ExecPlugin): Promise<string> {
     // An interactive user may have to log in first.
     ...(interactive ? {} : { timeout: limitMs }),
   });
-  // What it has to say to a person, such as where to log in.
+  // Forward the plugin's messages for the user, such as where to log in.
   child.stderr?.on('data', (data: Buffer) => process.stderr.write(data));
   return new Promise((resolve, reject) => {
     const failed = (cause: Error): void => {
-      // Not what the command printed: that may hold a credential.
+      // Omit the command's output, because it may contain a credential.
       const hint = plugin.installHint === '' ? '' : `; ${plugin.installHint.trim()}`;
       reject(new ClusterError(`the kubeconfig's command ${plugin.command} ${troubleOf(cause)}${hint}`, { cause }));
     };

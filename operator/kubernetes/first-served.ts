@@ -2,7 +2,7 @@
 
 import { ApiError } from './client.ts';
 
-/** Asks for each path in turn, until one does not answer 404. */
+/** Requests each path in turn, until one does not return 404. */
 export async function firstServed<T>(
   path: string,
   others: readonly string[],

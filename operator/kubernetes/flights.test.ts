@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { Flights } from './flights.ts';
 
-it('requests that were silent through an outage are ended: not those that were heard, nor those that just began', () => {
+it('aborts requests that were silent throughout an outage, but not those that received data or have just started', () => {
   const clock = new FakeClock();
   const flights = new Flights(clock);
   const lost: string[] = [];

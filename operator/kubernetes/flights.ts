@@ -5,7 +5,7 @@ import type { Clock } from '#proxy/process/clock.ts';
 export interface Flight extends Disposable {
   /** When data last arrived, or the request started. */
   readonly heardAt: number;
-  /** A connection was made for it. */
+  /** Whether the request has established a connection. */
   readonly connected: boolean;
   /** Records that data arrived. */
   heard(): void;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { hostOf, newHolderIdentity, readHolder } from './holder.ts';
 
 describe('the identity of a holder', () => {
-  it('is another one for each process of a Pod, and says where it is', () => {
+  it("differs for each process of a Pod, and includes the Pod's address", () => {
     const pod = { uid: '7c1f', address: '[fd00::7]:9443' };
     const [one, two] = [newHolderIdentity(pod), newHolderIdentity(pod)];
     expect(one).not.toBe(two);

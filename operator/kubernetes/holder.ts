@@ -1,5 +1,5 @@
-// Who holds a Lease, as its `holderIdentity` says: the Pod, one process of it, and the address at which the other
-// replicas reach that process.
+// The holder of a Lease, as encoded in its `holderIdentity`: the Pod, one process in it, and the address at which the
+// other replicas reach that process.
 //
 //   4f0c…-uid_9be21c07@10.244.0.7:9443
 //
@@ -19,13 +19,13 @@ export function newHolderIdentity({ uid, address }: Holder): string {
   return `${uid}_${randomBytes(4).toString('hex')}@${address}`;
 }
 
-/** Returns null if the identity is not one of our operators'. */
+/** Returns null if the identity does not belong to one of our operators. */
 export function readHolder(identity: string): Holder | null {
   const [, uid = '', address = ''] = /^([^@]+)_[0-9a-f]{8}@([^@]*)$/.exec(identity) ?? [];
   return uid === '' ? null : { uid, address };
 }
 
-/** Without the port and the brackets of IPv6. */
+/** Strips the port and any IPv6 brackets. */
 export function hostOf(address: string): string {
   return address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
 }

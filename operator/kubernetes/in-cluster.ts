@@ -1,5 +1,5 @@
-// The cluster that a Pod runs in, from what the kubelet mounts. Token and authority are replaced on disk while the
-// Pod lives, so they are read again once a minute.
+// The cluster that a Pod runs in, configured from the files that the kubelet mounts. The token and CA are rotated on
+// disk while the Pod runs, so they are reread once a minute.
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

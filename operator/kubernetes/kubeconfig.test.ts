@@ -44,7 +44,7 @@ function config(user: Fields, cluster: Fields = {}, context: Fields = {}): Promi
 const open = (path: string) => clusterFromKubeconfig(path, () => now);
 
 describe('a kubeconfig', () => {
-  it('gives server, authority, certificate and namespace of its current context', async () => {
+  it('provides the server, CA, certificate and namespace of its current context', async () => {
     const user = { 'client-certificate-data': base64('CERT'), 'client-key-data': base64('KEY') };
     const cluster = await open(await config(user, { 'tls-server-name': 'api.test' }, { namespace: 'team' }));
     expect(cluster).toMatchObject({
@@ -56,7 +56,7 @@ describe('a kubeconfig', () => {
     expect(await cluster.access()).toEqual({ ca: 'CA', certificate: 'CERT', key: 'KEY', token: '' });
   });
 
-  it('reads files beside it, and a token anew each time', async () => {
+  it('reads files relative to its own location, and rereads a token each time', async () => {
     await file('ca.pem', 'CA of a file');
     await file('token', 'first\n');
     const cluster = await open(
@@ -73,13 +73,13 @@ describe('a kubeconfig', () => {
     expect((await cluster.access()).token).toBe('a token');
   });
 
-  it('is merged with others, the first that names something winning', async () => {
+  it('is merged with other files, and the first definition of a name wins', async () => {
     const first = await file('first', JSON.stringify({ users: [{ name: 'u', user: { token: 'of the first' } }] }));
     const cluster = await open(`${first}:${await config({ token: 'of the second' })}`);
     expect((await cluster.access()).token).toBe('of the first');
   });
 
-  it('asks a plugin, keeps its answer until it expires, and asks again when it was refused', async () => {
+  it('runs a plugin, caches its credentials until they expire, and runs it again if they are refused', async () => {
     const asked = join(dir, 'asked');
     const plugin = await file(
       'plugin',
@@ -101,7 +101,7 @@ describe('a kubeconfig', () => {
     expect(await tokens()).toBe('token-3');
   });
 
-  it('tells that a plugin failed, and not what it printed', async () => {
+  it('reports that a plugin failed without quoting its output', async () => {
     const plugin = await file('plugin', '#!/bin/sh\necho secret-output\nexit 1\n', 0o700);
     const exec = { apiVersion: 'client.authentication.k8s.io/v1', command: plugin, installHint: 'install it with x' };
     const cluster = await open(await config({ exec }));
@@ -109,13 +109,13 @@ describe('a kubeconfig', () => {
     await expect(cluster.access()).rejects.not.toThrow('secret-output');
   });
 
-  it('tells a plugin that is missing from one that fails', async () => {
+  it('distinguishes a missing plugin from a failing one', async () => {
     const cluster = await open(await config({ exec: { command: 'no-such-plugin', installHint: 'install it with x' } }));
     const told = 'no-such-plugin is not installed, or not in PATH; install it with x';
     await expect(cluster.access()).rejects.toThrow(told);
   });
 
-  it('tells a plugin of the cluster, finds it beside the file, and shows what it says to people', async () => {
+  it('passes cluster information to a plugin, finds the plugin beside the file, and shows its messages to the user', async () => {
     const plugin =
       '#!/bin/sh\necho log in at https://id.test >&2\nprintf \'{"status": {"token": "%s"}}\' "$(printf %s "$KUBERNETES_EXEC_INFO" | base64 -w0)"\n';
     await file('plugin', plugin, 0o700);
@@ -139,7 +139,7 @@ describe('a kubeconfig', () => {
     });
   });
 
-  it('acts as whom it names, and logs in by name', async () => {
+  it('supports impersonation, and logs in with a username and password', async () => {
     const user = {
       username: 'me',
       password: 'x',
@@ -157,7 +157,7 @@ describe('a kubeconfig', () => {
     });
   });
 
-  it('gives another context than its current one', async () => {
+  it('can provide a context other than the current one', async () => {
     const text = {
       clusters: ['a', 'b'].map((name) => ({ name, cluster: { server: `https://${name}.test` } })),
       contexts: ['a', 'b'].map((name) => ({ name, context: { cluster: name } })),
@@ -172,7 +172,7 @@ describe('a kubeconfig', () => {
     ['a proxy of another kind', {}, { 'proxy-url': 'socks5://proxy' }, 'has the scheme socks5:; only http'],
     ['groups of nobody', { 'as-groups': ['root'] }, {}, 'without `as`'],
     ['an auth-provider', { 'auth-provider': { name: 'gcp' } }, {}, 'auth-provider'],
-  ])('is refused with %s, which would make us someone else or somewhere else', async (_, user, cluster, message) => {
+  ])('is refused with %s, which would change the identity or the destination', async (_, user, cluster, message) => {
     await expect(open(await config(user, cluster))).rejects.toThrow(message);
   });
 
@@ -185,7 +185,7 @@ describe('a kubeconfig', () => {
     await expect(open(await file('broken', text))).rejects.toThrow(message);
   });
 
-  it('that is not there says so, who named it and what to do', async () => {
+  it('is reported if it is missing, with where it was named and what to do', async () => {
     await expect(open(join(dir, 'none'))).rejects.toThrow(
       /none cannot be read \(it does not exist\); .*none comes from --kubeconfig; correct the file, or use another/,
     );
@@ -194,15 +194,15 @@ describe('a kubeconfig', () => {
     );
   });
 
-  it('is passed over when it is not there and there are others, as kubectl does', async () => {
+  it('is skipped if it is missing and there are others, as in kubectl', async () => {
     const there = await config({ token: 't' });
     expect(await open(`${join(dir, 'none')}:${there}`)).toMatchObject({ server: 'https://10.0.0.1:6443' });
     await expect(open(`${join(dir, 'none')}:${join(dir, 'neither')}`)).rejects.toThrow('there is no kubeconfig at');
   });
 });
 
-describe('which cluster is meant', () => {
-  it('is that of the Pod, whose token and authority are read anew after a minute', async () => {
+describe('the selected cluster', () => {
+  it("is the Pod's own, and its token and CA are reread after a minute", async () => {
     const { inCluster } = await import('./in-cluster.ts');
     await file('ca.crt', 'CA');
     await file('token', 'one');
@@ -220,7 +220,7 @@ describe('which cluster is meant', () => {
     expect((await cluster.access()).token).toBe('three');
   });
 
-  it('is the one that is named, also in a Pod; an empty file names none', async () => {
+  it('comes from a named kubeconfig even inside a Pod, unless that file is empty', async () => {
     const named = await config({ token: 'named' });
     const inside = { KUBERNETES_SERVICE_HOST: '10.96.0.1' };
     expect((await openCluster(named, inside, () => 0)).server).toBe('https://10.0.0.1:6443');

@@ -21,13 +21,13 @@ interface Config {
 export interface KubeconfigChoice {
   /** Where the file name came from, for error messages. */
   readonly whence?: string;
-  /** `` = the current one. */
+  /** `` = the current context. */
   readonly context?: string;
-  /** For the proxy that leads to the server. */
+  /** Used to select the HTTP proxy for the server. */
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
-/** The files are not there, or name nothing at all: kubectl then looks elsewhere. */
+/** The files are missing or empty. In that case kubectl falls back to other sources. */
 export class EmptyKubeconfigError extends ClusterError {}
 
 export async function clusterFromKubeconfig(
@@ -49,7 +49,7 @@ export async function clusterFromKubeconfig(
 async function clusterIn(paths: string, now: () => number, choice: KubeconfigChoice): Promise<Cluster> {
   const config: Config = { clusters: new Map(), users: new Map(), contexts: new Map(), current: '' };
   const several = paths.split(':').filter((one) => one !== '');
-  // As kubectl does: of several, those that are not there are passed over.
+  // As in kubectl, missing files in a list are skipped.
   const absent: string[] = [];
   for (const path of several) if (!(await readInto(config, path, several.length > 1))) absent.push(path);
   if (absent.length === several.length) {
@@ -96,7 +96,7 @@ async function clusterIn(paths: string, now: () => number, choice: KubeconfigCho
   };
 }
 
-/** False when there is none and none is needed. */
+/** Returns false if the file is missing and optional. */
 async function readInto(config: Config, path: string, optional: boolean): Promise<boolean> {
   let bytes: Buffer;
   try {
@@ -144,7 +144,7 @@ function collect(into: Map<string, Mapping>, list: unknown, field: string, folde
   }
 }
 
-/** Where the entry stands, for what else is relative to it. */
+/** The key under which an entry stores its kubeconfig's folder, for resolving other relative paths. */
 const folderOf = ' folder';
 
 function named(from: ReadonlyMap<string, Mapping>, what: string, name: string): Mapping {
@@ -180,7 +180,7 @@ function impersonation(user: Mapping): Record<string, string | string[]> {
   return fields;
 }
 
-/** Base64 in the file, or a file of its own that may be replaced while we run. */
+/** Either inline base64, or a separate file that may be replaced at runtime. */
 async function contents(from: Mapping, field: string): Promise<string> {
   const inline = textOf(from[`${field}-data`]);
   if (inline !== '') return Buffer.from(inline, 'base64').toString('utf8');
@@ -200,7 +200,7 @@ function pluginOf(user: Mapping, clusterOf: () => Promise<Mapping>): ExecPlugin 
   const env = Array.isArray(exec['env']) ? exec['env'].filter(isMapping) : [];
   return {
     apiVersion: textOf(exec['apiVersion']),
-    // A bare name is looked for in PATH; a path is relative to the file.
+    // A bare name is looked up in PATH; a path is relative to the file.
     command: command.includes('/') ? resolve(textOf(user[folderOf]), command) : command,
     args: textsOf(exec['args']),
     env: Object.fromEntries(env.map((one) => [textOf(one['name']), textOf(one['value'])])),

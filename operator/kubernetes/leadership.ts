@@ -1,5 +1,5 @@
-// Who may write to the cluster. Every replica compiles and serves; one at a time writes status and Events. A writer asks
-// mayWrite() before each request, because being leader is true only up to a moment on the clock.
+// Which replica may write to the cluster. Every replica compiles and serves, but only one at a time writes status and
+// Events. A writer calls mayWrite() before each request, because leadership only lasts until a deadline.
 
 export interface Leadership {
   readonly leading: boolean;
@@ -9,5 +9,5 @@ export interface Leadership {
   onChange(listener: (leading: boolean) => void): () => void;
 }
 
-/** A single replica: nobody else writes. */
+/** For a single replica, which is the only writer. */
 export const soleLeadership: Leadership = { leading: true, mayWrite: () => true, onChange: () => () => undefined };

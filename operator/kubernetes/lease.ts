@@ -5,7 +5,7 @@ import type { ApiClient } from './client.ts';
 import { ApiError } from './client.ts';
 import { readApiObject } from './watch-lines.ts';
 
-/** The fields of a Lease that an election reads. Two equal ones are the same moment of the same holder. */
+/** The fields of a Lease that an election reads. Two equal records are the same renewal by the same holder. */
 export interface LeaseRecord {
   /** `` = nobody. */
   readonly holder: string;
@@ -20,7 +20,7 @@ export interface LeaseRecord {
 export interface StoredLease {
   readonly record: LeaseRecord;
   readonly uid: string;
-  /** As it was read: what others wrote into it stays. */
+  /** The metadata as read, so that fields written by others are preserved. */
   readonly metadata: Readonly<Record<string, unknown>>;
 }
 
@@ -30,8 +30,8 @@ export interface LeasePlace {
 }
 
 /**
- * `IDENTITY POD`. The identity is repeated, because a holder that knows nothing of this annotation leaves that of the one
- * before it.
+ * `IDENTITY POD`. The identity is repeated, because a holder that does not know this annotation leaves its
+ * predecessor's value in place.
  */
 const podAnnotation = 'easegress.megaease.com/holder';
 
@@ -60,7 +60,7 @@ export class Lease {
     return readLease(await this.client.request({ method: 'POST', path: this.collection, body, signal }));
   }
 
-  /** Refused with 409 when another has written since `stored` was read. */
+  /** Fails with 409 if another writer has changed the Lease since `stored` was read. */
   async update(stored: StoredLease, record: LeaseRecord, signal: AbortSignal): Promise<StoredLease> {
     const body = leaseObject(stored.metadata, record);
     return readLease(await this.client.request({ method: 'PUT', path: this.path, body, signal }));

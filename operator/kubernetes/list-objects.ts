@@ -10,7 +10,7 @@ import { readApiObject, readPage, type ApiObject } from './watch-lines.ts';
 
 const pageSize = 500;
 
-/** `namespace` `` = all. */
+/** An empty `namespace` means all namespaces. */
 export function listObjects(client: ApiClient, kind: ResourceKind, namespace: string): Promise<ApiObject[]> {
   const selector = kind.label === undefined ? {} : { labelSelector: kind.label };
   return firstServed(collectionPath(kind, namespace), otherCollectionPaths(kind, namespace), (path) =>

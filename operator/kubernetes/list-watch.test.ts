@@ -5,7 +5,7 @@ import { ListWatch, type Change } from './list-watch.ts';
 import { stallMs } from './silence.ts';
 import type { Trouble } from './trouble.ts';
 
-/** Waits are over at once and written down; that for a silent watch ends when a test says so. */
+/** Waits are recorded and end at once. The timeout of a silent watch fires only when a test triggers it. */
 class ListWatchRun implements AsyncDisposable {
   readonly told: string[][] = [];
   readonly troubles: (Trouble['kind'] | 'none')[] = [];
@@ -47,7 +47,7 @@ class ListWatchRun implements AsyncDisposable {
     return searchParams.has('watch') ? searchParams.get('resourceVersion') : null;
   }
 
-  /** The API server was away and answers again. */
+  /** Simulates an outage of the API server, and its recovery. */
   outage(meanwhile?: () => void): void {
     this.client.reach.failed(new Error('gone'));
     this.client.reach.lost();
@@ -55,7 +55,7 @@ class ListWatchRun implements AsyncDisposable {
     this.client.reach.answered();
   }
 
-  /** The watch that runs is silent for too long. */
+  /** Makes the running watch time out for silence. */
   silent(): void {
     this.time += stallMs;
     for (const look of this.silences.splice(0)) look();
@@ -93,7 +93,7 @@ const bookmark = (version: string): object => ({
 const error = (code: number): object => ({ type: 'ERROR', object: { code, message: 'no' } });
 
 describe('a list-watch', () => {
-  it('lists page by page, tells each of the first list, and watches from the version of the list', async () => {
+  it('lists page by page, emits each page of the first list, and watches from the version of the list', async () => {
     await using run = await ListWatchRun.start([
       listOf('7', [apiObject('a', '1'), apiObject('b', '2')], 'more'),
       listOf('7', [apiObject('c', '3')]),
@@ -106,7 +106,7 @@ describe('a list-watch', () => {
     expect(run.lists).toBe(1);
   });
 
-  it('tells all pages of a later list at once, with what went', async () => {
+  it('emits all pages of a later list at once, together with the deletions', async () => {
     await using run = await ListWatchRun.start([
       listOf('7', [apiObject('a', '1')]),
       watchOf([error(410)]),
@@ -118,7 +118,7 @@ describe('a list-watch', () => {
     expect(run.told).toEqual([['+a@1'], ['+b@20', '+c@21', '-default/a']]);
   });
 
-  it('goes on after a cut from the last version it saw, a bookmark counting', async () => {
+  it('resumes after a disconnect from the last version it saw, including bookmarks', async () => {
     await using run = await ListWatchRun.start([
       listOf('7', []),
       watchOf([added('a', '8'), bookmark('20')], 'cut'),
@@ -128,7 +128,7 @@ describe('a list-watch', () => {
     expect(run.waits).toEqual([100]);
   });
 
-  it('lists again after 410 at once, and tells what went meanwhile and nothing twice', async () => {
+  it('relists at once after a 410, and emits the deletions that it missed, without duplicates', async () => {
     await using run = await ListWatchRun.start([
       listOf('7', [apiObject('a', '1'), apiObject('b', '2'), apiObject('c', '3')]),
       watchOf([error(410)]),
@@ -150,7 +150,7 @@ describe('a list-watch', () => {
     expect(run.waits).toEqual([200, 400, 800]);
   });
 
-  it('asks for everything in one piece when pages have become too old', async () => {
+  it('lists without pagination when the continue token has expired', async () => {
     await using run = await ListWatchRun.start([
       listOf('7', [apiObject('a', '1')], 'more'),
       refuses(410, 'the continue parameter is too old'),
@@ -167,7 +167,7 @@ describe('a list-watch', () => {
     ['an object without a name', { type: 'ADDED', object: { metadata: { resourceVersion: '9' } } }],
     ['an unknown type', { type: 'CHANGED', object: apiObject('a', '9') }],
     ['an event before one that was told', added('a', '6')],
-  ])('lists again after %s, because what it said is unknown', async (_, line) => {
+  ])('relists after %s, because an event may have been lost', async (_, line) => {
     await using run = await ListWatchRun.start([
       listOf('7', []),
       watchOf([added('b', '8'), line]),
@@ -180,7 +180,7 @@ describe('a list-watch', () => {
     expect(run.watch.counts.malformed + run.watch.counts.disordered).toBe(1);
   });
 
-  it('goes on where it was after another error, once it has waited', async () => {
+  it('resumes from its version after any other error, following a delay', async () => {
     await using run = await ListWatchRun.start([
       listOf('7', []),
       watchOf([added('a', '8')], 'cut'),
@@ -189,7 +189,7 @@ describe('a list-watch', () => {
     ]);
     expect(await run.from(4)).toBe('8');
     expect(run.watch.counts.failures).toBe(2);
-    // Whether the API server is there at all is found out meanwhile.
+    // Meanwhile, a probe checks whether the API server is reachable at all.
     expect(run.troubles).toEqual([]);
   });
 
@@ -198,7 +198,7 @@ describe('a list-watch', () => {
     ['are refused', Array<ScriptStep>(3).fill(refuses(500, 'etcd event received with PrevKv=nil'))],
     ['begin with an error', Array<ScriptStep>(3).fill(watchOf([error(500)]))],
     ['end at once', [watchOf([], 'end'), watchOf([], 'end'), compared, watchOf([], 'end')]],
-  ])('lists again when three watches in a row %s: its version may be what nobody can serve', async (_, steps) => {
+  ])('relists when three watches in a row %s, because its version may be impossible to serve', async (_, steps) => {
     const later = listOf('30', [apiObject('b', '20')]);
     await using run = await ListWatchRun.start([listOf('7', [apiObject('a', '1')]), ...steps, later, watchOf([])]);
     const last = steps.length + 1;
@@ -206,7 +206,7 @@ describe('a list-watch', () => {
     expect(run.told).toEqual([['+a@1'], ['+b@20', '-default/a']]);
   });
 
-  it('makes no trouble of a watch that was cut once', async () => {
+  it('reports no problem if a watch is cut off once', async () => {
     await using run = await ListWatchRun.start([
       listOf('7', []),
       watchOf([added('a', '8')], 'cut'),
@@ -217,7 +217,7 @@ describe('a list-watch', () => {
     expect([run.watch.counts.failures, run.troubles]).toEqual([1, []]);
   });
 
-  it('takes no notice of events that come twice', async () => {
+  it('ignores duplicate events', async () => {
     await using run = await ListWatchRun.start([
       listOf('7', [apiObject('a', '5')]),
       watchOf([
@@ -237,7 +237,7 @@ describe('a list-watch', () => {
     expect(run.watch.counts).toMatchObject({ repeated: 5, lists: 1, failures: 0 });
   });
 
-  it('watches on from its version when a watch is silent: of a kind at rest not every API server sends bookmarks', async () => {
+  it('resumes a silent watch from its version, because not every API server sends bookmarks for an idle kind', async () => {
     await using run = await ListWatchRun.start([
       listOf('7', [apiObject('a', '1')]),
       watchOf([]),
@@ -252,7 +252,7 @@ describe('a list-watch', () => {
     expect(run.troubles).toEqual([]);
   });
 
-  it('may be behind when the API server then answers and fails to list the kind, until it does', async () => {
+  it('is stalled after a silent watch while the API server responds but fails to list the kind', async () => {
     const failing = [listOf('7', []), watchOf([]), refuses(500)];
     await using behind = await ListWatchRun.start(failing);
     await behind.api.request(2);
@@ -265,7 +265,7 @@ describe('a list-watch', () => {
     await expect.poll(() => run.watch.stalled).toBe(false);
   });
 
-  it('may be behind as well when its watch ended and the kind has failed for so long', async () => {
+  it('is also stalled if its watch ended and the kind has been failing for as long', async () => {
     let [pass, mend] = [(): void => undefined, (): void => undefined];
     const later: ScriptStep = (...asked) => {
       pass();
@@ -284,7 +284,7 @@ describe('a list-watch', () => {
     await expect.poll(() => run.watch.stalled).toBe(false);
   });
 
-  it('is not behind while the API server is away, nor before it fails again: no other replica knows more', async () => {
+  it('is not stalled during an outage, or until it fails again, because no other replica knows more', async () => {
     await using run = await ListWatchRun.start([listOf('7', []), watchOf([]), refuses(500)]);
     await run.api.request(2);
     run.silent();
@@ -294,7 +294,7 @@ describe('a list-watch', () => {
     expect([...seen, run.watch.stalled]).toEqual([false, false]);
   });
 
-  it('is not behind when a right was taken away', async () => {
+  it('is not stalled if a permission was revoked', async () => {
     await using run = await ListWatchRun.start([listOf('7', []), watchOf([]), refuses(403)]);
     await run.api.request(2);
     run.silent();
@@ -302,7 +302,7 @@ describe('a list-watch', () => {
     expect(run.watch.stalled).toBe(false);
   });
 
-  it('waits longer with each failure, and as long as it is asked to', async () => {
+  it('backs off further with each failure, and waits as long as the server requests', async () => {
     await using run = await ListWatchRun.start([
       refuses(500),
       refuses(500),
@@ -326,7 +326,7 @@ describe('a list-watch', () => {
       ...rest,
     ]);
     await run.api.request(2);
-    // Also the watch that was the first to be answered.
+    // This also applies to the watch that got the first response.
     run.outage();
     expect((await run.api.request(3)).searchParams.get('limit')).toBe('1');
     expect(await run.from(4)).toBe(from);
@@ -335,7 +335,7 @@ describe('a list-watch', () => {
     expect(run.told.at(-1)).toEqual(['+b@20', '-default/a']);
   });
 
-  it('asks for the time of the store also when the API server was away too briefly for anybody to say so', async () => {
+  it('checks the version of the store even after an outage too short to be reported', async () => {
     const gone: ScriptStep = (response) => void response.destroy();
     await using run = await ListWatchRun.start([
       listOf('40', [apiObject('a', '30')]),
@@ -356,30 +356,33 @@ describe('a list-watch', () => {
   it.each<readonly [string, (run: ListWatchRun) => void, readonly ScriptStep[]]>([
     ['in which the cluster is younger', (run) => run.outage(), [listOf('20', []), listOf('20', restoredTo)]],
     ['that has moved on since', (run) => run.silent(), [first, ...inPages, listOf('50', restoredTo)]],
-  ])('begins anew with a store restored from a backup, %s: equal versions mean nothing', async (_, notice, steps) => {
-    const before = [apiObject('a', '30'), apiObject('b', '9'), apiObject('c', '10')];
-    await using run = await ListWatchRun.start([
-      listOf('40', before),
-      watchOf([bookmark('40')]),
-      ...steps,
-      watchOf([]),
-    ]);
-    await run.api.request(2);
-    await expect.poll(() => run.watch.told).toBe('30');
-    notice(run);
-    await run.api.request(steps.length + 3);
-    expect([run.told.at(-1), run.restored]).toEqual([['+a@12', '+c@10', '-default/b'], 1]);
-    expect(run.watch.told).toBe(run.watch.version);
-    expect(Number(run.watch.version)).toBeLessThan(51);
-  });
+  ])(
+    'starts over if the store was restored from a backup, %s, because equal versions prove nothing',
+    async (_, notice, steps) => {
+      const before = [apiObject('a', '30'), apiObject('b', '9'), apiObject('c', '10')];
+      await using run = await ListWatchRun.start([
+        listOf('40', before),
+        watchOf([bookmark('40')]),
+        ...steps,
+        watchOf([]),
+      ]);
+      await run.api.request(2);
+      await expect.poll(() => run.watch.told).toBe('30');
+      notice(run);
+      await run.api.request(steps.length + 3);
+      expect([run.told.at(-1), run.restored]).toEqual([['+a@12', '+c@10', '-default/b'], 1]);
+      expect(run.watch.told).toBe(run.watch.version);
+      expect(Number(run.watch.version)).toBeLessThan(51);
+    },
+  );
 
-  it('finds a kind that comes later', async () => {
+  it('finds a kind that is installed later', async () => {
     await using run = await ListWatchRun.start([refuses(404), refuses(404), listOf('7', [apiObject('a', '1')])]);
     await run.from(4);
     expect([run.troubles, run.told]).toEqual([['absent', 'none'], [['+a@1']]]);
   });
 
-  it('tells nothing as gone because it may not be read any more', async () => {
+  it('emits no deletions when it loses permission to read', async () => {
     await using run = await ListWatchRun.start([
       listOf('7', [apiObject('a', '1')]),
       watchOf([error(410)]),
@@ -391,7 +394,7 @@ describe('a list-watch', () => {
     expect([run.troubles, run.told]).toEqual([['forbidden', 'absent', 'none'], [['+a@1']]]);
   });
 
-  it('asks for metadata alone, in small pages, where nothing else is wanted', async () => {
+  it('requests only metadata, in small pages, if nothing else is needed', async () => {
     let accepted = '';
     const first: ScriptStep = (response, request) => {
       accepted = String(request.headers.accept);

@@ -1,4 +1,4 @@
-// One kind (in one namespace, or in all) kept in step with the API server:
+// Keeps one kind (in one namespace, or in all) in sync with the API server:
 //
 //   list, page by page ──▶ watch from its version ──cut, end──▶ watch from the last version seen
 //        ▲                         │
@@ -25,13 +25,16 @@ export interface ListWatchOptions<T> {
   readonly path: string;
   /** The same collection in other versions, for an API server that does not know `path`. */
   readonly otherPaths?: readonly string[];
-  /** Metadata alone is listed and watched (PartialObjectMetadata). */
+  /** List and watch only metadata (PartialObjectMetadata). */
   readonly metadataOnly: boolean;
-  /** Name of the one object that is meant; default: all of the collection. */
+  /** The name of a single object to watch. Default: the whole collection. */
   readonly name?: string;
-  /** A selector such as `a=b,c`: the objects that bear these labels. */
+  /** A label selector such as `a=b,c`. */
   readonly labels?: string;
-  /** What is kept of an object; the rest is garbage at once. Throws AnswerError for what is no object of the kind. */
+  /**
+   * Extracts the part of an object to keep; the rest is discarded immediately. Throws AnswerError if the value is not
+   * an object of this kind.
+   */
   readonly keep: (object: ApiObject) => T;
   /** Receives the changes of one list or batch of events; for the first list, those of each page. Never empty. */
   readonly tell: (changes: readonly Change<T>[]) => void;
@@ -41,7 +44,7 @@ export interface ListWatchOptions<T> {
   readonly restored?: () => void;
   /** Called when the problem changes, and with null when it is resolved. */
   readonly troubled: (trouble: Trouble | null) => void;
-  /** Called each time that the API server does not know the kind, or forbids it. */
+  /** Called whenever the API server does not know the kind or forbids access to it. */
   readonly refused?: (trouble: Trouble) => void;
   readonly clock: Clock;
   readonly random: () => number;
@@ -57,28 +60,30 @@ export interface ListWatchCounts {
   events: number;
   /** Duplicate events. */
   repeated: number;
-  /** Lists because of 410, by cause. */
+  /** Relists caused by a 410. */
   expired: number;
   /** Detected restores from a backup. */
   restored: number;
   malformed: number;
   disordered: number;
-  /** Watches cut because nothing came for 90 s. */
+  /** Watches aborted after 90 s without data. */
   stalled: number;
   failures: number;
 }
 
 const pageSize = 500;
-/** Metadata may hold 256 KiB of annotations: the last-applied copy of a Secret, for one. */
+/** Metadata may hold 256 KiB of annotations, such as the last-applied copy of a Secret. */
 const metadataPageSize = 50;
-/** The API server ends a watch after this; spread, so that they do not all end together. */
+/**
+ * The minimum time after which the API server ends a watch. It is jittered, so that watches do not all end together.
+ */
 const shortestWatchSeconds = 300;
-/** A watch that lasted so long has worked. */
+/** A watch that lasted this long counts as successful. */
 const steadyMs = 5_000;
 const tombstones = 1_000;
-/** Watches in a row that fail at the API server before it is asked for a list: the version may be what it cannot serve. */
+/** Consecutive watches that the API server rejects before a relist. The server may be unable to serve that version. */
 const watchesUntilList = 3;
-/** How often a kind that is not there is looked for. */
+/** The polling interval for a kind that does not exist. */
 const absentMs = 5_000;
 const longestAskedMs = 60_000;
 /**
@@ -117,7 +122,7 @@ export class ListWatch<T> implements Disposable {
     return this.silence === 'refused' && this.options.client.reach.state !== 'away';
   }
 
-  /** Latest resourceVersion seen; `` = to be listed. */
+  /** Latest resourceVersion seen; `` = a list is needed. */
   version = '';
   /** Version of the last reported change. Deletions before the first list are unknown. */
   told = '';
@@ -129,7 +134,7 @@ export class ListWatch<T> implements Disposable {
   /** Versions at which objects were deleted, to distinguish repeated events from new ones. Bounded. */
   private readonly gone = new Map<string, string>();
   private readonly ended = new AbortController();
-  /** The path that the API server last knew. */
+  /** The path that the API server last accepted. */
   private path: string;
   private failures = 0;
   private paged = true;
@@ -140,9 +145,9 @@ export class ListWatch<T> implements Disposable {
   private running: Silence | null = null;
   /** Whether to check that `version` is not ahead of the API server. */
   private doubtful = false;
-  /** Failures of the kind of `trouble`, in a row. */
+  /** Consecutive failures of the same kind as `trouble`. */
   private alike = 0;
-  /** Watches in a row that the API server refused or ended at once. */
+  /** Consecutive watches that the API server refused or ended immediately. */
   private refusedWatches = 0;
   /** Ends the wait before the next attempt. */
   private waiting = new AbortController();
@@ -152,7 +157,7 @@ export class ListWatch<T> implements Disposable {
     this.path = options.path;
   }
 
-  /** Resolves when it was disposed. */
+  /** Resolves after disposal. */
   async run(): Promise<void> {
     const { signal } = this.ended;
     const { clock, random, client } = this.options;
@@ -180,7 +185,7 @@ export class ListWatch<T> implements Disposable {
     stop();
   }
 
-  /** Tries again now what failed. */
+  /** Retries a failed request immediately. */
   retry(): void {
     this.waiting.abort();
   }
@@ -212,7 +217,7 @@ export class ListWatch<T> implements Disposable {
       const page = await this.page(next, signal);
       if (this.isOlder(page)) {
         this.forget();
-        // What was equal on the pages before this one was left out.
+        // Unchanged objects on earlier pages were skipped, so start over.
         if (seen.size > 0) return this.list(signal);
       }
       for (const item of page.items) {
@@ -271,7 +276,7 @@ export class ListWatch<T> implements Disposable {
     try {
       return await this.ask(query, signal);
     } catch (error) {
-      // A list that took so long that its version was compacted away is asked for in one piece.
+      // If a list took so long that its version was compacted away, retry it without pagination.
       if (isExpired(error) && next !== '') this.paged = false;
       throw error;
     }
@@ -322,8 +327,8 @@ export class ListWatch<T> implements Disposable {
       if (timer.tooLong && !signal.aborted) {
         this.counts.stalled++;
         this.silence = 'cut';
-        // An API server sends no bookmarks of a kind of which it has seen no event since it was started, so silence proves
-        // nothing. The next watch tells what a dead connection kept back.
+        // An API server sends no bookmarks for a kind that has had no event since the server started, so silence proves
+        // nothing. The next watch delivers any events that a dead connection lost.
         this.doubtful = true;
         throw new AnswerError(`no data for ${stallMs / 1000} s`, { cause: error });
       }
@@ -410,7 +415,7 @@ export class ListWatch<T> implements Disposable {
     this.tellTrouble(null);
   }
 
-  /** Milliseconds to wait. */
+  /** Returns the milliseconds to wait. */
   private failed(error: unknown): number {
     this.failures++;
     this.counts.failures++;
@@ -451,7 +456,7 @@ export class ListWatch<T> implements Disposable {
   }
 }
 
-/** By the API server, and not for want of time. */
+/** Whether the API server rejected the request for a reason other than throttling. */
 function isRefusal(error: unknown): boolean {
   return error instanceof ApiError && error.status !== 429;
 }
@@ -462,7 +467,7 @@ class DisorderError extends MalformedError {
   }
 }
 
-/** `namespace/name`; of an object of the cluster `/name`. */
+/** `namespace/name`, or `/name` for a cluster-scoped object. */
 function keyIn({ metadata }: ApiObject): string {
   return `${metadata.namespace ?? ''}/${metadata.name}`;
 }

@@ -5,7 +5,9 @@ import type { ApiClient } from './client.ts';
 
 export interface ReadyReplica {
   readonly host: string;
-  /** Its push port, which differs between replicas while it is being changed; null = the Service does not say. */
+  /**
+   * Its push port, which differs between replicas while it is being changed; null if the Service does not specify it.
+   */
   readonly port: number | null;
 }
 
@@ -18,7 +20,7 @@ export async function readyAddresses(client: Pick<ApiClient, 'request'>, service
   return (await readyReplicas(client, service)).map(({ host }) => host);
 }
 
-/** Ordered by address, each once. */
+/** Sorted by address, without duplicates. */
 export async function readyReplicas(
   client: Pick<ApiClient, 'request'>,
   { namespace, name }: Service,

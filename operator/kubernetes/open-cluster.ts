@@ -1,5 +1,5 @@
-// Which cluster is meant, in kubectl's order: the kubeconfig that was named, that of the variable KUBECONFIG, the one in
-// the home folder, else the cluster that we run in.
+// Selects the cluster in kubectl's order: the named kubeconfig, the KUBECONFIG variable, the kubeconfig in the home
+// folder, and finally the cluster that we run in.
 
 import { access } from 'node:fs/promises';
 import { homedir } from 'node:os';

@@ -22,7 +22,7 @@ function ownObject(client: ApiClient): OwnObject {
   });
 }
 
-it('an object of our own is what the API server has, also when that was restored from before our last write', async () => {
+it('an object of our own follows the API server, even after a restore to a state before our last write', async () => {
   await using api = await ScriptedApi.start(
     listOf('40', [stored('30', 'old')]),
     watchOf([{ type: 'BOOKMARK', object: { metadata: { resourceVersion: '46' } } }]),

@@ -30,7 +30,7 @@ export interface OwnContent {
 const plurals = { Secret: 'secrets', ConfigMap: 'configmaps' } as const;
 
 export class OwnObject implements Disposable {
-  /** As it is on the API server, null = there is none. Undefined until that is known. */
+  /** The object as stored in the API server; null if it does not exist, and undefined until that is known. */
   current: ApiObject | null | undefined = undefined;
   /** The API server does not allow reading it. */
   forbidden = false;
@@ -38,7 +38,7 @@ export class OwnObject implements Disposable {
   private readonly options: OwnObjectOptions;
   private readonly watch: ListWatch<ApiObject>;
   private readonly listeners = new Set<() => void>();
-  /** Version of what we wrote last. */
+  /** The version of our last write. */
   private written = '';
 
   constructor(options: OwnObjectOptions) {
@@ -78,13 +78,13 @@ export class OwnObject implements Disposable {
     });
   }
 
-  /** Begins, and resolves when it is known whether there is one. */
+  /** Starts watching, and resolves once it is known whether the object exists. */
   async open(signal?: AbortSignal): Promise<void> {
     void this.watch.run();
     await this.until(() => this.current !== undefined, signal);
   }
 
-  /** Resolves when that holds of `current`. */
+  /** Resolves once the predicate holds for `current`. */
   until(holds: () => boolean, signal?: AbortSignal): Promise<void> {
     if (holds()) return Promise.resolve();
     const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -101,7 +101,7 @@ export class OwnObject implements Disposable {
     });
   }
 
-  /** What stands under that key of its data; `` when nothing does. */
+  /** The value under this key of the object's data; `` if there is none. */
   text(key: string): string {
     const value = mappingOf(this.current?.['data'])[key];
     if (typeof value !== 'string') return '';

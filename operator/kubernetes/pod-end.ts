@@ -1,4 +1,4 @@
-// Whether a Pod has ended for good, by its name and its uid.
+// Checks whether a Pod, identified by name and uid, has terminated permanently.
 
 import { ApiError, type ApiClient } from './client.ts';
 import { readApiObject } from './watch-lines.ts';
@@ -9,7 +9,7 @@ export interface PodPlace {
   readonly uid: string;
 }
 
-/** False also when that cannot be known. */
+/** Also returns false if this cannot be determined. */
 export async function podHasEnded(
   client: Pick<ApiClient, 'request'>,
   { namespace, name, uid }: PodPlace,

@@ -17,7 +17,7 @@ export interface ReachOptions {
 
 /** Milliseconds. */
 export const reachTimes = { answer: 3_000, doubted: 300, away: 1_000 };
-/** Unanswered requests that make an outage. A restart behind a load balancer may lose one. */
+/** The number of unanswered requests that counts as an outage. A restart behind a load balancer may lose one. */
 const enough = 2;
 /**
  * Milliseconds before 5xx responses count as an outage, long enough for a Lease request to succeed. An API server whose
@@ -27,7 +27,7 @@ const unreadyMs = 6_000;
 /** A starting API server forbids everything until it has loaded its roles. If that persists, it counts as reachable. */
 const refusals = 4;
 
-/** Clock skew from which a warning is logged. */
+/** The clock skew at which a warning is logged. */
 const clockSeconds = 60;
 
 export function keepReach(options: ReachOptions): Disposable {
@@ -41,7 +41,7 @@ class ReachKeeper implements Disposable {
   private asking = false;
   /** Aborts the wait for the next probe when anything changes. */
   private waiting = new AbortController();
-  /** When the current doubt began. */
+  /** When reachability came into doubt. */
   private doubtedAt: number | null = null;
   private failed = 0;
   private refused = 0;
@@ -109,7 +109,7 @@ class ReachKeeper implements Disposable {
     });
     const signal = AbortSignal.any([late.signal, this.ended.signal]);
     try {
-      // It says `ok`, once everything in it has been started.
+      // The endpoint returns `ok` once all parts of the API server have started.
       await client.stream({ path: '/readyz', accept: '*/*', signal, alone: true }, () => undefined);
       return 'answered';
     } catch (error) {

@@ -7,12 +7,12 @@ import { createReach } from './reach.ts';
 import { keepReach, reachTimes } from './reach-keeper.ts';
 import { createServerClock } from './server-clock.ts';
 
-/** An API server that answers what the test says, and whoever watches over it. */
+/** An API server whose responses the test controls, and the code that monitors it. */
 class World implements Disposable {
   readonly clock = new FakeClock();
   readonly reach = createReach(this.clock);
   readonly lines: string[] = [];
-  /** What probes are answered; null = yes, undefined = nothing at all. */
+  /** The result of probes: null for success, undefined for no response at all. */
   answer: Error | null | undefined = null;
   probes = 0;
   private readonly keeper: Disposable;
@@ -33,7 +33,7 @@ class World implements Disposable {
     }
   }
 
-  /** A request of somebody else failed. */
+  /** Reports that an unrelated request failed. */
   async fail(error: Error): Promise<void> {
     this.reach.failed(error);
     await settle();
@@ -74,7 +74,7 @@ const away =
 const back = 'the Kubernetes API is reachable again';
 
 describe('an API server', () => {
-  it('is asked for when a request failed, and nothing is told when it is there', async () => {
+  it('is probed after a request fails, and nothing is logged if it responds', async () => {
     using world = new World();
     await world.fail(refused);
     expect([world.probes, world.reach.state, world.lines]).toEqual([1, 'reached', []]);
@@ -82,7 +82,7 @@ describe('an API server', () => {
     expect(world.probes).toBe(1);
   });
 
-  it('that failed once more and then answers was not away', async () => {
+  it('is not considered down if it fails once more and then responds', async () => {
     using world = new World();
     world.answer = refused;
     await world.fail(refused);
@@ -91,7 +91,7 @@ describe('an API server', () => {
     expect([world.probes, world.reach.state, world.lines]).toEqual([2, 'reached', []]);
   });
 
-  it('that is away is told once, and once that it is back, however many requests fail', async () => {
+  it('is logged once as down and once as recovered, however many requests fail', async () => {
     using world = new World();
     world.answer = refused;
     for (let n = 0; n < 20; n++) await world.fail(refused);
@@ -103,7 +103,7 @@ describe('an API server', () => {
     expect([world.lines, world.reach.state, world.reach.outages]).toEqual([[away, back], 'reached', 1]);
   });
 
-  it('that is away is asked every one to two seconds, no matter for how long', async () => {
+  it('is probed every one to two seconds while it is down, however long that lasts', async () => {
     using world = new World();
     world.answer = refused;
     await world.fail(refused);
@@ -114,7 +114,7 @@ describe('an API server', () => {
     expect(world.probes - before).toBeLessThanOrEqual(600);
   });
 
-  it('that ends again right after it was back is asked at once, not when the last wait is over', async () => {
+  it('is probed at once if it fails again right after recovering, without waiting out the last delay', async () => {
     using world = new World();
     world.answer = refused;
     await world.fail(refused);
@@ -128,7 +128,7 @@ describe('an API server', () => {
     expect([world.reach.state, world.reach.outages]).toEqual(['away', 2]);
   });
 
-  it('that does not answer at all is away as well', async () => {
+  it('is also considered down if it does not respond at all', async () => {
     using world = new World();
     world.answer = undefined;
     await world.fail(refused);
@@ -136,12 +136,12 @@ describe('an API server', () => {
     expect(world.reach.state).toBe('away');
   });
 
-  it('that says it is not ready is not away while others are answered, as when the etcd of Events alone is', async () => {
+  it('is not considered down if it reports not ready but answers other requests, as when only the etcd for Events is down', async () => {
     using world = new World();
     world.answer = new ApiError(500, { message: 'readyz check failed' });
     for (let turn = 0; turn < 20; turn++) {
       await world.fail(new ApiError(500, {}));
-      // As often as a Lease is looked at.
+      // The polling interval of a Lease.
       await world.pass(4_400);
       world.reach.answered();
     }
@@ -151,7 +151,7 @@ describe('an API server', () => {
     expect([world.reach.state, world.lines.length]).toEqual(['away', 1]);
   });
 
-  it('that was just started and forbids everything is not back yet; one that goes on so is', async () => {
+  it('has not recovered if it forbids everything just after starting, unless it keeps doing so', async () => {
     using world = new World();
     world.answer = refused;
     await world.fail(refused);
@@ -163,7 +163,7 @@ describe('an API server', () => {
     expect(world.reach.state).toBe('reached');
   });
 
-  it('is back with the first answer that anybody gets', async () => {
+  it('has recovered as soon as any request gets a response', async () => {
     using world = new World();
     world.answer = refused;
     await world.fail(refused);
@@ -173,8 +173,8 @@ describe('an API server', () => {
   });
 });
 
-describe('whoever waits for the API server', () => {
-  it('is woken when it is back, each at another moment, and not before', async () => {
+describe('a caller that waits for the API server', () => {
+  it('is woken only after the recovery, at a different moment from other callers', async () => {
     using world = new World();
     world.answer = refused;
     await world.fail(refused);
@@ -189,7 +189,7 @@ describe('whoever waits for the API server', () => {
     expect([first.over, second.over]).toEqual([true, true]);
   });
 
-  it('waits on when there was only a doubt: one kind that fails must not be asked again and again', async () => {
+  it('keeps waiting after a mere doubt, so that one failing kind is not retried constantly', async () => {
     using world = new World();
     const waits = world.waiting(30_000, 0);
     await world.fail(new ApiError(500, {}));
@@ -197,7 +197,7 @@ describe('whoever waits for the API server', () => {
     expect([world.reach.state, waits.over]).toEqual(['reached', false]);
   });
 
-  it('is called once, and not after it has ended', async () => {
+  it('is called once, and not after its wait has ended', async () => {
     using world = new World();
     let calls = 0;
     const stop = onceBack(() => calls++, { clock: world.clock, random: () => 1, reach: world.reach });
@@ -215,7 +215,7 @@ describe('whoever waits for the API server', () => {
 });
 
 describe('connections that were silent', () => {
-  it('are not believed after an outage, nor after a doubt of two seconds', async () => {
+  it('are distrusted after an outage, or after two seconds of doubt', async () => {
     using world = new World();
     const told: number[] = [];
     world.reach.onSilence((since) => void told.push(since));
@@ -229,7 +229,7 @@ describe('connections that were silent', () => {
     expect(told).toEqual([since]);
   });
 
-  it('are not believed from when a request began to wait in vain, if nobody was answered meanwhile', async () => {
+  it('are distrusted from the start of an unanswered request, if no other request got a response meanwhile', async () => {
     using world = new World();
     const told: number[] = [];
     world.reach.onSilence((since) => void told.push(since));

@@ -45,10 +45,10 @@ class SharedReach implements Reach {
   error: unknown = null;
   outages = 0;
   private readonly clock: Pick<Clock, 'now'>;
-  /** When the silence of the current doubt began; null = data has arrived. */
+  /** When the current period without data began; null = data has arrived. */
   private silentSince: number | null = null;
   private answeredAt = Number.NEGATIVE_INFINITY;
-  /** Connections are made, as far as the last request that failed could tell. */
+  /** Whether connections can be established, judging by the last failed request. */
   private carries = false;
   private readonly changes = new Set<() => void>();
   private readonly backs = new Set<() => void>();
@@ -105,7 +105,7 @@ class SharedReach implements Reach {
   }
 
   private unanswered(error: unknown, since: number): void {
-    // Where others were answered meanwhile, it is that request which was slow, and not the network that is silent.
+    // If other requests got responses in the meantime, this request was slow and the network was not silent.
     this.silentSince ??= this.answeredAt < since ? since : this.clock.now();
     this.doubt(error);
   }

@@ -4,7 +4,7 @@ import { pipelineKind } from '#operator/resources/pipeline.ts';
 import { serviceKind } from '#operator/resources/service.ts';
 import { readKept } from './read-object.ts';
 
-it('of an object that gets a status the managers of this product that own some of it are kept, and no other fields', () => {
+it("keeps only this product's status managers from the managed fields of an object that gets a status", () => {
   const managedFields = [
     { manager: 'kubectl', operation: 'Apply', fieldsV1: { 'f:spec': {} } },
     { manager: 'easegress/edge', operation: 'Apply', subresource: 'status', fieldsV1: {} },
@@ -22,7 +22,7 @@ it('of an object that gets a status the managers of this product that own some o
   expect(readKept(serviceKind, { metadata }).observed).toBeNull();
 });
 
-it('what is nested more deeply than any schema is cut off, so that nobody who reads it runs out of stack', () => {
+it('truncates values nested deeper than any schema, so that no reader overflows the stack', () => {
   const metadata = { name: 'deep', namespace: 'default', resourceVersion: '7' };
   const nested = (levels: number): unknown => JSON.parse(`${'{"a":'.repeat(levels)}1${'}'.repeat(levels)}`);
   const { raw } = readKept(pipelineKind, { metadata, spec: { filters: [], deep: nested(9_900) } });

@@ -1,5 +1,5 @@
-// What is kept of an object from the API server: what a stage reads, and nothing else. Memory is counted in objects,
-// and most of one is managedFields, the last-applied copy and status.
+// Reduces an object from the API server to the fields that some stage reads. Objects dominate memory use, and most of
+// an object is managedFields, the last-applied copy and status.
 
 import { isMapping, type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
@@ -18,10 +18,10 @@ export interface KeptObject {
 export interface Observed {
   readonly uid: string;
   readonly version: string;
-  /** Set if the cluster serves the kind in one of its `otherVersions` only. Writes must use that one. */
+  /** Set if the cluster serves the kind only in one of its `otherVersions`. Writes must use that version. */
   readonly servedVersion?: string;
   readonly status: Mapping;
-  /** Field managers of this product (`easegress/…`) that own something of its status. */
+  /** Our field managers (`easegress/…`) that own part of the object's status. */
   readonly managers: readonly string[];
 }
 
@@ -98,7 +98,7 @@ function cut(value: unknown, levels: number): unknown {
 
 function wholeBodyOf(kind: ResourceKind, object: ApiObject): Mapping {
   if (kind.fetch === 'metadata') return {};
-  // What is no mapping has no fields: compile then says which are missing, of this object alone.
+  // A value that is not a mapping has no fields. Compile then reports the missing fields for this object only.
   if (kind.body === 'spec') return mappingOf(object['spec']);
   const { apiVersion: _version, kind: _kind, metadata: _metadata, status: _status, ...body } = object;
   return kind.trim === undefined ? body : kind.trim(body);

@@ -6,7 +6,7 @@ import { ReferencedObjects } from './referenced-objects.ts';
 
 type Fetch = ReturnType<typeof Promise.withResolvers<{ version: string; value: string }>>;
 
-/** Fetches end when a test says so. */
+/** Fetches complete when the test resolves them. */
 function world() {
   const fetches: { key: string; result: Fetch }[] = [];
   const told: string[] = [];
@@ -37,7 +37,7 @@ function world() {
   return { fetches, told, failures, clock, reach, objects, answer, refuse };
 }
 
-describe('objects that others name', () => {
+describe('referenced objects', () => {
   it('are fetched 16 at a time', async () => {
     const { objects, fetches, answer } = world();
     const keys = Array.from({ length: 20 }, (_, n) => `a/${n}`);
@@ -50,7 +50,7 @@ describe('objects that others name', () => {
     expect([fetches.length, objects.isSettled('owner'), objects.allSettled]).toEqual([20, true, true]);
   });
 
-  it('are fetched again when they change, also while they are fetched, but not for what is known', async () => {
+  it('are fetched again when they change, even during a fetch, but not for a known version', async () => {
     const { objects, fetches, told, answer } = world();
     objects.refer('owner', ['a/x']);
     objects.changed('a/x', '1');
@@ -68,7 +68,7 @@ describe('objects that others name', () => {
     ]);
   });
 
-  it('are told as gone when they were removed, also while they were fetched', async () => {
+  it('are reported as deleted when they are removed, even during a fetch', async () => {
     const { objects, told, answer, refuse } = world();
     objects.refer('owner', ['a/x']);
     objects.changed('a/x', null);
@@ -77,7 +77,7 @@ describe('objects that others name', () => {
     expect(told).toEqual(['a/x=1', 'a/x settled', 'a/x=null', 'a/x settled']);
   });
 
-  it('are tried again with back-off while they cannot be read', async () => {
+  it('are retried with back-off while they cannot be read', async () => {
     const { objects, fetches, told, failures, clock, answer, refuse } = world();
     objects.refer('owner', ['a/x']);
     await refuse(0, new Error('cut off'));
@@ -92,7 +92,7 @@ describe('objects that others name', () => {
     expect([told, failures]).toEqual([['a/x=1', 'a/x settled'], ['a/x']]);
   });
 
-  it('are awaited for a moment when they cannot be read, and hold nobody up for longer', async () => {
+  it('are awaited only briefly if they cannot be read', async () => {
     const { objects, fetches, told, clock, refuse } = world();
     objects.refer('owner', ['a/x']);
     await refuse(0, new ApiError(429, {}));
@@ -105,7 +105,7 @@ describe('objects that others name', () => {
     expect([clock.now() - begun, told]).toEqual([3_100, ['a/x settled']]);
   });
 
-  it('are dropped with the last that names them, and what was under way is not told', async () => {
+  it('are dropped with their last reference, and a fetch in flight is discarded', async () => {
     const { objects, told, answer } = world();
     objects.refer('one', ['a/x', 'a/y']);
     objects.refer('two', ['a/x']);

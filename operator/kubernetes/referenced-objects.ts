@@ -13,7 +13,7 @@ export interface ReferencedOptions<T> {
   readonly tell: (key: string, value: T | null) => void;
   /** Called when a key settles: its object was reported, or is currently unavailable. */
   readonly settled: (key: string) => void;
-  /** First failure of a key; it is tried again until it succeeds. */
+  /** Called on the first failure for a key. The fetch is retried until it succeeds. */
   readonly failed: (key: string, error: unknown) => void;
   readonly clock: Clock;
   readonly random: () => number;
@@ -27,7 +27,7 @@ interface Entry<T> {
   /** Version of `value`; `` when there is none. */
   version: string;
   state: 'waiting' | 'fetching' | 'settled';
-  /** What the watch said while it was fetched: a version, `` = gone; null = nothing. */
+  /** What the watch reported during the fetch: a version, `` = deleted, null = nothing. */
   said: string | null;
   failures: number;
   /** When the object was first requested, and whether the wait for it has timed out. */
@@ -38,8 +38,8 @@ interface Entry<T> {
 
 const atOnce = 16;
 /**
- * Milliseconds that a referring object waits for one that cannot be read. A busy API server refuses one request in a
- * thousand, and a host without its certificate would be served with another one.
+ * Milliseconds that a referring object waits for an object that cannot be read. A busy API server refuses one request
+ * in a thousand, and a host without its certificate would be served with a different certificate.
  */
 const patienceMs = 3_000;
 
@@ -71,12 +71,12 @@ export class ReferencedObjects<T> implements Disposable {
     for (const key of before) if (!keys.includes(key)) this.drop(key, owner);
   }
 
-  /** False while something that `owner` names was never asked for. */
+  /** False while the first fetch of any object that `owner` refers to is pending. */
   isSettled(owner: string): boolean {
     return (this.byOwner.get(owner) ?? []).every((key) => isSettled(this.entries.get(key)));
   }
 
-  /** True when nothing at all is awaited for the first time. */
+  /** True when no first fetch is pending. */
   get allSettled(): boolean {
     return [...this.entries.values()].every(isSettled);
   }
@@ -85,7 +85,7 @@ export class ReferencedObjects<T> implements Disposable {
     return this.entries.get(key)?.owners ?? [];
   }
 
-  /** The watch says that there is a new version, or (null) none any more. */
+  /** Called when the watch reports a new version, or null for a deletion. */
   changed(key: string, version: string | null): void {
     const entry = this.entries.get(key);
     if (entry === undefined) return;
@@ -183,7 +183,7 @@ export class ReferencedObjects<T> implements Disposable {
     entry.value = found?.value ?? null;
     if (found !== null || told) this.options.tell(key, entry.value);
     this.options.settled(key);
-    // It changed while it was fetched, and this was not that change yet.
+    // The object changed during the fetch, and the result does not include that change.
     if (entry.said !== null && entry.said !== entry.version) this.want(key, entry);
     entry.said = null;
   }

@@ -4,7 +4,7 @@ import { createServerClock } from './server-clock.ts';
 const noon = Date.parse('2026-01-01T12:00:00Z');
 
 describe('the clock of the API server', () => {
-  it('is ours until an answer shows that it is another, and then its own', () => {
+  it('equals the local clock until a response shows an offset, and then follows the API server', () => {
     let now = noon;
     const clock = createServerClock(() => now);
     let changes = 0;

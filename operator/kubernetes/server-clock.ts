@@ -4,7 +4,7 @@
 export interface ServerClock {
   /** Milliseconds since 1970. Uses the local clock until a response shows a skew. */
   now(): number;
-  /** How far it is ahead of ours; 0 = they agree but for a moment. */
+  /** How far the server's clock is ahead of ours; 0 if they agree within the tolerance. */
   readonly offsetMs: number;
   /** Records a response's Date header. */
   saw(date: string | undefined): void;

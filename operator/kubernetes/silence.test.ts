@@ -23,7 +23,7 @@ function start(): { clock: StoppableClock; silence: Silence } {
   return { clock, silence: new Silence(clock, new AbortController().signal) };
 }
 
-it('a watch ends when nothing came for 90 s, counted from the last that did', () => {
+it('a watch ends 90 s after it last received data', () => {
   const { clock, silence } = start();
   clock.advance(stallMs - 1);
   silence.broken();
@@ -33,7 +33,7 @@ it('a watch ends when nothing came for 90 s, counted from the last that did', ()
   expect([silence.signal.aborted, silence.tooLong]).toEqual([true, true]);
 });
 
-it('a watch of a process that stood still goes on when something had come meanwhile, and ends when nothing had', () => {
+it('a watch in a suspended process continues if data arrived meanwhile, and ends otherwise', () => {
   for (const came of [true, false]) {
     const { clock, silence } = start();
     clock.standStill(stallMs * 2);

@@ -34,7 +34,7 @@ export class Silence implements Disposable {
     this.last = this.clock.now();
   }
 
-  /** Ends it at once. */
+  /** Triggers the timeout immediately. */
   cut(): void {
     this.end();
   }

@@ -1,4 +1,4 @@
-// What keeps a kind from being in step with the API server, in words that a person can act on.
+// Describes why a kind is out of sync with the API server, in terms that a user can act on.
 
 import { ApiError } from './client.ts';
 import { MalformedError } from './watch-lines.ts';
@@ -21,13 +21,13 @@ export function troubleOf(error: unknown): Trouble {
   return { kind: 'unreachable', message: error instanceof Error ? reasonOf(error) : String(error) };
 }
 
-/** 410, as a status or in a watch: what was asked for is older than what the API server still has. */
+/** 410, as a status or in a watch: the requested version is older than the API server's history. */
 export function isExpired(error: unknown): boolean {
   return error instanceof ApiError && (error.status === 410 || error.reason === 'Expired' || error.reason === 'Gone');
 }
 
 function reasonOf(error: Error): string {
   const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
-  // The messages of refused connections name a port that changes; the code is the same every time.
+  // Messages for refused connections include a port that varies, while the code is stable.
   return code === '' || error.message.includes(code) ? error.message || code : `${error.message} (${code})`;
 }

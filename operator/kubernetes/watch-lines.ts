@@ -1,5 +1,5 @@
-// The lines of a watch: one JSON object each, `{type, object}`. Cuts the bytes and checks the frame; what an object
-// is, the caller judges. A line that cannot be read throws: what it said is unknown, so the caller must list again.
+// Parses the lines of a watch: one JSON object each, `{type, object}`. It splits the bytes and checks the envelope; the
+// caller validates the object. An unreadable line throws: its event is lost, so the caller must relist.
 
 import { AnswerError, ApiError } from './client.ts';
 
@@ -22,14 +22,14 @@ export interface ApiObject {
   readonly [field: string]: unknown;
 }
 
-/** etcd takes objects of 1.5 MiB by default. */
+/** etcd accepts objects of up to 1.5 MiB by default. */
 const longestLine = 16 * 1024 * 1024;
 
 export class WatchLines {
   private pending: Buffer[] = [];
   private length = 0;
 
-  /** Lines that are complete with this chunk. */
+  /** Returns the lines that this chunk completes. */
   take(chunk: Buffer): WatchLine[] {
     const lines: WatchLine[] = [];
     let start = 0;
@@ -42,7 +42,7 @@ export class WatchLines {
       if (text !== '') lines.push(readLine(text));
     }
     if (start === chunk.length) return lines;
-    // Copied: the chunk may be a small part of a large buffer that would live on.
+    // Copy the chunk, because it may be a small slice of a large buffer that would otherwise stay in memory.
     this.pending.push(Buffer.from(chunk.subarray(start)));
     this.length += chunk.length - start;
     if (this.length > longestLine) throw new MalformedError('a line of the watch is too long');

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { datedReader } from './dated.ts';
 import type { ObjectVersions } from '#operator/sources/kubernetes.ts';
 
-describe('how recent the compiled objects are', () => {
-  it('is what was seen when nothing waited to be compiled', () => {
+describe('the version of the compiled objects', () => {
+  it('is the version that was seen when nothing was waiting to be compiled', () => {
     const now = { quiet: true, cluster: '', versions: null as ObjectVersions | null };
     const read = datedReader({ versions: () => now.versions, quiet: () => now.quiet, cluster: () => now.cluster });
     now.versions = { seen: { Ingress: '10' }, told: { Ingress: '8' } };
@@ -24,7 +24,7 @@ describe('how recent the compiled objects are', () => {
     expect(read()?.seen.versions).toEqual({ Ingress: '20' });
   });
 
-  it('is not told when it would not fit beside a unit', () => {
+  it('is omitted if it would not fit beside a unit', () => {
     const seen = Object.fromEntries(Array.from({ length: 1000 }, (_, n) => [`Ingress/namespace-${n}`, '1']));
     expect(datedReader({ versions: () => ({ seen, told: {} }), quiet: () => true, cluster: () => 'c' })()).toBe(null);
   });

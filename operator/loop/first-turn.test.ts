@@ -45,14 +45,14 @@ function slice({ armed }: ReturnType<typeof world>): boolean {
 }
 
 describe('the first turn', () => {
-  it('reads what comes before all is there, and runs no step', () => {
+  it('reads objects that arrive before the initial sync ends, and runs no step', () => {
     const one = world(100);
     one.turn.take(changes(0, 30));
     while (slice(one));
     expect(one.state).toMatchObject({ read: changes(0, 30).map(keyOf), steps: 100, done: 0 });
   });
 
-  it('lets others have a word between slices, and is done once', () => {
+  it('yields to other work between slices, and finishes once', () => {
     const one = world(100);
     one.turn.take(changes(0, 30));
     one.state.synced = true;
@@ -63,7 +63,7 @@ describe('the first turn', () => {
     expect(one.state).toMatchObject({ steps: 0, done: 1 });
   });
 
-  it('reads what came meanwhile before it is done', () => {
+  it('reads objects that arrived meanwhile before it finishes', () => {
     const one = world(100);
     one.state.synced = true;
     one.turn.take(changes(0, 30));
@@ -73,7 +73,7 @@ describe('the first turn', () => {
     expect(one.state).toMatchObject({ read: changes(0, 31).map(keyOf), done: 1 });
   });
 
-  it('is over when it is disposed', () => {
+  it('stops when it is disposed', () => {
     const one = world(100);
     one.state.synced = true;
     one.turn.take(changes(0, 30));

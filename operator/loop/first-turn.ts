@@ -7,9 +7,9 @@ import type { Clock } from '#proxy/process/clock.ts';
 
 /** Work that compile can do before the update that it belongs to. */
 export interface Slices {
-  /** Reads what has changed. */
+  /** Reads the changes. */
   prepare(changes: readonly CompileChange[]): void;
-  /** Runs about so many steps; false when none is left. */
+  /** Runs about this many steps. Returns false when none are left. */
   advance(steps: number): boolean;
 }
 
@@ -18,13 +18,13 @@ export interface FirstTurnParts {
   readonly clock: Clock;
   /** Whether the initial sync is complete. */
   readonly synced: () => boolean;
-  /** Called once, when nothing is left but the turn. */
+  /** Called once, when only the first turn of the loop remains. */
   readonly done: () => void;
 }
 
 /** Milliseconds for which a slice may block the event loop. */
 const sliceMs = 20;
-/** Objects or steps between two looks at the clock. */
+/** Objects or steps between two clock checks. */
 const few = 20;
 
 export class FirstTurn implements Disposable {
@@ -70,7 +70,7 @@ export class FirstTurn implements Disposable {
     }
     this.unread = [];
     this.next = 0;
-    // A step that runs before all is known would only run again.
+    // A step that runs before the initial sync completes would only have to run again.
     return synced() && slices.advance(few);
   }
 }

@@ -18,7 +18,7 @@ interface World {
   readonly clock: FakeClock;
   readonly store: Store;
   readonly loop: Loop;
-  /** Names of each compile, in order. */
+  /** The names in each compile, in order. */
   readonly compiled: string[][];
   readonly statuses: StatusChange[];
   change(name: string, value: unknown, kind?: string): void;
@@ -71,7 +71,7 @@ function begin(...first: RawObject[]): World {
 }
 
 describe('the loop', () => {
-  it('compiles nothing before everything that exists was told, then all of it at once', async () => {
+  it('compiles nothing before the initial sync, and then everything at once', async () => {
     const world = begin(object('a', 1), object('b', 1));
     world.clock.advance(1000);
     expect(world.compiled).toEqual([]);
@@ -80,7 +80,7 @@ describe('the loop', () => {
     expect(world.compiled).toEqual([['a', 'b']]);
   });
 
-  it('compiles the first change after quiet at once', async () => {
+  it('compiles the first change after a quiet period immediately', async () => {
     const world = await started(object('a', 1));
     world.change('a', 2);
     expect(world.compiled).toEqual([['a']]);
@@ -106,13 +106,13 @@ describe('the loop', () => {
       world.clock.advance(10);
       world.change('busy', i);
     }
-    // Held off from 10 ms on, so due at 210 ms; again from 210 or 220 ms on.
+    // The hold-off starts at 10 ms, so it is due at 210 ms. The next one starts at 210 or 220 ms.
     expect(world.compiled).toEqual([['first'], ['busy']]);
     world.clock.advance(20);
     expect(world.compiled).toEqual([['first'], ['busy'], ['busy']]);
   });
 
-  it('lets endpoints pass a hold-off, and leaves that as it is', async () => {
+  it('lets endpoints bypass a hold-off without changing its deadline', async () => {
     const world = await started();
     world.change('a', 1);
     world.clock.advance(1);
@@ -124,7 +124,7 @@ describe('the loop', () => {
     expect(world.compiled).toEqual([['a'], ['slice'], ['b']]);
   });
 
-  it('is settled when the last change was published', async () => {
+  it('is settled once the last change is published', async () => {
     const world = await started();
     world.change('a', 1);
     world.change('a', 2);
@@ -137,7 +137,7 @@ describe('the loop', () => {
     expect(world.loop.sequence).toBe(world.store.sequence);
   });
 
-  it('is settled although only a file’s findings changed', async () => {
+  it('is settled even if only the findings of a file changed', async () => {
     const world = await started();
     world.tell({
       type: 'diagnostics',
@@ -156,7 +156,7 @@ describe('the loop', () => {
     expect(world.statuses).toHaveLength(1);
   });
 
-  it('tells status once about a burst of acks, with the units of all of them', async () => {
+  it('notifies status once for a burst of acks, with all their units', async () => {
     const world = await started();
     world.loop.acked(noAcks, ['rule/a']);
     world.loop.acked(noAcks, ['rule/b']);
@@ -169,7 +169,7 @@ describe('the loop', () => {
     expect(world.statuses[1]?.acked).toBe('all');
   });
 
-  it('does nothing more once it was disposed', async () => {
+  it('does nothing after it is disposed', async () => {
     const world = await started();
     world.change('a', 1);
     world.change('a', 2);

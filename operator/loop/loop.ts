@@ -1,5 +1,5 @@
-// The operator's one loop: dirty → hold off → compile → publish → status. Level, not edge: events only mark what is
-// dirty, and whatever is dirty is compiled together.
+// The operator's single loop: dirty → hold off → compile → publish → status. It is level-triggered: events only mark
+// what is dirty, and everything dirty is compiled together.
 //
 //   quiet ──change──▶ compile at once ──change──▶ hold off: 20 ms of quiet, 200 ms at most ──▶ compile ──▶ quiet
 //   EndpointSlice ──▶ compile that alone at once: live units have no hold-off
@@ -24,7 +24,7 @@ export interface LoopParts {
   readonly compile: (changes: readonly CompileChange[]) => CompileDelta;
   /** Changes of these kinds skip the hold-off. */
   readonly isLive: (kind: string) => boolean;
-  /** The first compile, which is of everything, in slices. Absent = at once. */
+  /** Runs the initial full compile in time slices. Absent = in one go. */
   readonly slices?: Slices;
   readonly publish: (delta: CompileDelta) => void;
   readonly status: (change: StatusChange) => void;
@@ -46,7 +46,7 @@ export interface Loop extends Disposable {
   readonly started: Promise<void>;
   /** The store's sequence up to which everything was compiled and published. */
   readonly sequence: number;
-  /** Nothing that the store has waits to be compiled. */
+  /** Nothing in the store is waiting to be compiled. */
   readonly quiet: boolean;
   /** Resolves when `sequence` has caught up with the store and status has received all acks. */
   settled(): Promise<void>;
@@ -73,7 +73,7 @@ class ReconcileLoop implements Loop {
   private cancelAcks: (() => void) | null = null;
   private waiters: (() => void)[] = [];
   private ended = false;
-  /** Null once it is over. */
+  /** Null once the initial compile has finished. */
   private firstTurn: FirstTurn | null = null;
   private readonly begun: number;
   private synced = 0;
@@ -185,7 +185,7 @@ class ReconcileLoop implements Loop {
     this.turn(changes);
   }
 
-  /** One whole turn, after which nothing that was taken is pending. */
+  /** Runs one full turn, after which no received change is pending. */
   private turn(changes: readonly ObjectChange[]): void {
     this.compile(changes);
     this.sequence = this.taken;

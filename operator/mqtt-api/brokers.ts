@@ -1,6 +1,7 @@
-// Passes a request to the proxies of an MQTTProxy. Proxies with a shared store are one broker, so one of them acts.
-// Without a store each proxy has its own clients, so each acts. Nothing is repeated, because a proxy that did not answer
-// may have acted. Status 503 therefore means that nothing was done, and 502 that this is not known.
+// Passes a request to the proxies of an MQTTProxy. Proxies with a shared store form one broker, so only one of them
+// acts. Without a store each proxy has its own clients, so all of them act. Nothing is retried, because a proxy that
+// did not respond may have acted. Status 503 therefore means that nothing was done, and 502 that the outcome is
+// unknown.
 
 import { randomUUID } from 'node:crypto';
 import { ApiError } from '#operator/admin-api/route.ts';
@@ -29,7 +30,7 @@ export async function askBrokers(questions: Questions, object: string, action: M
     const outcome = answers.find(({ value }) => value?.instance === instance)?.value?.outcome;
     if (outcome !== undefined) return { proxy, outcome };
     const silent = missing.find((one) => (one.proxy === null ? replica !== '' : one.proxy.session === session));
-    // The question is never sent to a proxy that has left this replica.
+    // The request is never sent to a proxy that has left this replica.
     const type = silent === undefined && replica === '' ? 'unavailable' : 'failed';
     return { proxy, outcome: { type, reason: silent?.reason ?? 'it has disconnected' } satisfies MqttOutcome };
   });
@@ -46,7 +47,7 @@ async function choose(questions: Questions, object: string): Promise<Located[]> 
   const locate = async (input: object): Promise<{ running: Located[]; unknown: MissingAnswer[] }> => {
     const { answers, missing } = readAnswers(await questions.askFleet('mqttLocate', input), locateAnswer);
     const running = answers.flatMap(({ value, ...proxy }) => (value === null ? [] : { ...proxy, value }));
-    // A proxy that changes its replica is listed twice for a moment.
+    // A proxy that switches replicas is briefly listed twice.
     return {
       running: [...new Map(running.map((one) => [one.value.instance, one])).values()],
       unknown: missing.filter(mayRunBroker),
@@ -60,7 +61,7 @@ async function choose(questions: Questions, object: string): Promise<Located[]> 
   const alone = running.filter(({ value }) => !value.shared);
   const one = sharing.find(({ replica }) => replica === '') ?? sharing[0];
   if (one !== undefined) return [one, ...alone];
-  // A silent proxy may have clients that nobody else reaches.
+  // An unresponsive proxy may have clients that no other proxy can reach.
   if (unknown.length > 0) throw nothingDone(unknown.map(({ who, reason }) => `${who}: ${reason}`));
   if (alone.length === 0) throw nothingDone([`no proxy runs MQTTProxy ${object} (\`easegress status\` says why)`]);
   return alone;

@@ -21,7 +21,7 @@ function newStore(maxQueuedMessages = 100): MemoryStore {
   return store;
 }
 
-/** Returns what the client gets. It acknowledges nothing. */
+/** Returns the messages that the client receives. The client acknowledges none of them. */
 function subscribe(store: MemoryStore, clientId: string, filter = '#'): Message[] {
   const got: Message[] = [];
   const session = store.open(
@@ -103,7 +103,7 @@ describe('publishing over HTTP', () => {
     expect(got).toHaveLength(2);
   });
 
-  it('reaches each proxy without a shared store once, also one that two replicas know', async () => {
+  it('reaches each proxy without a shared store once, even if two replicas know it', async () => {
     const { own, other, connect, call } = world();
     const [a, b] = [newStore(), newStore()];
     const got = [subscribe(a, 'one'), subscribe(b, 'two')];
@@ -130,7 +130,7 @@ describe('publishing over HTTP', () => {
     expect(got).toHaveLength(1);
   });
 
-  it('does not repeat a message at another proxy when its fate is unknown', async () => {
+  it('does not retry a message on another proxy if its outcome is unknown', async () => {
     const { own, connect, call } = world();
     const store = newStore();
     const got = subscribe(store, 'one');
@@ -140,7 +140,7 @@ describe('publishing over HTTP', () => {
     expect([await call('POST', message), got]).toEqual([expect.stringMatching(/^502 .* may have taken effect/), []]);
   });
 
-  it('says when nobody has subscribed, and when a queue is full', async () => {
+  it('reports when there is no subscriber, and when a queue is full', async () => {
     const { own, connect, call } = world();
     const store = newStore(1);
     connect(own, newProxy(store));

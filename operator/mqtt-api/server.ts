@@ -1,5 +1,6 @@
-// The port of the HTTP interface for MQTT in a cluster. The caller's token goes to the API server, which says whether they
-// may update the MQTTProxy. That happens before the body is read, and before the caller learns whether the object exists.
+// The server of the HTTP interface for MQTT in a cluster. The caller's token goes to the API server, which decides
+// whether they may update the MQTTProxy. That happens before the body is read, and before the caller learns whether the
+// object exists.
 
 import { ApiError } from '#operator/admin-api/route.ts';
 import { startApiServer, type ApiServer, type ApiServerOptions, type Guard } from '#operator/admin-api/server.ts';

@@ -13,7 +13,7 @@ const refuse: Action = { respond: { status: 403, reason: 'the client address is 
 /** Snippets cannot set a variable with a hyphen. */
 const admitted = 'access-granted';
 
-/** What authentication needs to know about a path. What it does not need is absent, so that paths share pipelines. */
+/** What authentication needs to know about a path. Everything else is omitted, so that paths can share pipelines. */
 export interface AccessPlace {
   /** `no-auth-locations` lists the path. */
   readonly isPublic?: true;
@@ -35,14 +35,14 @@ interface Where {
   readonly variables: Readonly<Record<string, string>>;
 }
 
-/** Admitted requests go on with the steps called `next`. The caller adds them, starting with the returned actions. */
+/** Admitted requests continue with the steps named `next`. The caller adds them, starting with the returned actions. */
 export function addAccess(flow: Flow, route: Readonly<Route>, place: Where, next: string): Action[] {
   const { addressRules, authentication, satisfyAny } = route;
   const stated = authentication.find(isExternal);
   const copied = Array.isArray(stated?.['copyHeaders']) ? stated['copyHeaders'].map(String) : [];
   if (authentication.length === 0 || place.access?.isPublic === true) {
     flow.steps('addresses', addressSteps(addressRules, false, refuse));
-    // Credentials are for the backend to check here, but it may trust the other headers.
+    // On these paths the backend checks credentials itself, but it may trust the other headers.
     const identity = copied.filter((name) => !/^(authorization|cookie)$/i.test(name));
     return identity.flatMap((name) => [requestHeader(name, ''), requestHeader(name.replaceAll('-', '_'), '')]);
   }
@@ -52,7 +52,7 @@ export function addAccess(flow: Flow, route: Readonly<Route>, place: Where, next
   if (satisfyAny) addAlternatives(flow, addressRules, { basic, external, needsUser }, next);
   else {
     flow.steps('addresses', addressSteps(addressRules, false, refuse));
-    // The name outlives the header that it comes from.
+    // Save the user name, because it must outlive the header that it comes from.
     if (needsUser) flow.steps('user', [{ do: [assign('remote_user', '$remote_user')] }]);
     for (const filter of [basic, external]) if (filter !== undefined) flow.filter(filter);
   }
@@ -67,7 +67,7 @@ interface Alternatives {
   readonly needsUser: boolean;
 }
 
-/** Every request goes through the external filter, which removes forged identity headers even if it asks nobody. */
+/** Every request goes through the external filter, which removes forged identity headers even if it calls no server. */
 function addAlternatives(flow: Flow, rules: Route['addressRules'], alternatives: Alternatives, next: string): void {
   const { basic, external, needsUser } = alternatives;
   const admit = assign(admitted, '1');

@@ -1,5 +1,5 @@
-// Variables in the host of `auth-url`. nginx takes `$host` from the request, so on a wildcard rule a client can name a server
-// of its own that admits it. Here they are replaced at compile time, by what the Ingress states.
+// Variables in the host of `auth-url`. nginx takes `$host` from the request, so on a wildcard rule a client can name
+// its own authentication server. Here the variables are replaced at compile time with values from the Ingress.
 
 const hostNames = /^(host|http_host|best_http_host|server_name)$/;
 

@@ -1,4 +1,4 @@
-// All annotations of ingress-nginx. Features are read in this order, which is that of its nginx.conf.
+// All annotations of ingress-nginx. Features are read in this order, which follows its nginx.conf.
 
 import type { Feature } from './feature.ts';
 import { addresses } from './features/addresses.ts';

@@ -1,5 +1,5 @@
-// The `auth-tls-*` annotations. As in nginx, the handshake succeeds with any certificate or none, and each request is judged
-// by its result.
+// The `auth-tls-*` annotations. As in nginx, the handshake succeeds with any certificate or none, and the verification
+// result is checked on each request.
 
 import type { ClientPolicy } from '#proxy/contract/host-tls.ts';
 import type { Action, Condition, Step } from '#proxy/filters/schemas.ts';
@@ -53,7 +53,7 @@ export function readClientCertificates(keys: Keys, route: Route): void {
   }
 }
 
-/** For ingress-nginx, every unknown value means `on`, also `false` and `Off`. */
+/** For ingress-nginx, every unknown value means `on`, even `false` and `Off`. */
 function readMode(keys: Keys): Mode {
   const text = keys.text(modeKey) ?? 'on';
   const mode = modes.find((one) => one === text);
@@ -105,7 +105,8 @@ function verificationSteps(mode: Mode, policy: ClientPolicy | undefined, page: s
   const failed: Condition[] = [{ value: verify, equals: 'SUCCESS', not: true }, hasCertificate];
   if (mode === 'optional_no_ca') failed.push({ value: verify, matches: unknownAuthority, not: true });
   const steps: Step[] = [
-    // The host may have another CA than this Ingress: that of another namespace, or of a unit that a proxy has kept.
+    // The host may use a different CA than this Ingress: one from another namespace, or from a unit that a proxy has
+    // kept.
     {
       when: [{ value: '$ssl_client_policy', equals: policy?.id ?? 'unknown', not: true }, hasCertificate],
       do: [{ respond: { status: 503, reason: 'the host verifies clients with other settings than this Ingress' } }],

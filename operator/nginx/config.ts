@@ -11,7 +11,7 @@ export const configOptions: ReadonlySet<string> = new Set(
   ].toSorted(),
 );
 
-/** What these options cause on an Ingress without annotations. */
+/** The verdicts that these options produce on an Ingress without annotations. */
 export function configVerdicts(config: Annotations, snippets: boolean): readonly Verdict[] {
   return translate({}, { options: { className: 'nginx', classless: false, snippets, config }, isNginxClass: true })
     .verdicts;

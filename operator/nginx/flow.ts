@@ -11,7 +11,7 @@ export class Flow {
   private readonly nodes: { readonly filter: string; readonly jumpIf: Jumps }[] = [];
   /** The last filter, if it is a Rewriter that further steps may join. */
   private open: { readonly steps: Step[]; readonly jumpIf: Jumps } | null = null;
-  /** Names that jumps use for steps which are empty, and so mean the next node. */
+  /** Jump targets that name empty steps, and therefore resolve to the next node. */
   private readonly skipped = new Map<string, number>();
 
   /** `name` is only used if the steps get a filter of their own, as they do if an earlier node jumps to it. */
@@ -31,11 +31,11 @@ export class Flow {
     }
     this.open.steps.push(...steps);
     Object.assign(this.open.jumpIf, jumps);
-    // A result must only skip the steps that it came with.
+    // A result must only skip the steps that were added with it.
     if (steps.some((step) => step.do.some(({ result }) => result !== undefined))) this.open = null;
   }
 
-  /** Further steps get a new filter, so they see the request headers that earlier ones have set. */
+  /** Later steps get a new filter, so they see the request headers that earlier steps have set. */
   separate(): void {
     this.open = null;
   }
@@ -66,7 +66,7 @@ export class Flow {
   }
 }
 
-/** The results with which a filter has answered or refused a request. */
+/** The results that mean that a filter has responded to or refused a request. */
 function resultsOf(filter: FilterFields | undefined): string[] {
   return (filterSchemas.get(filter?.kind ?? '')?.results ?? []).filter((result) => !/^result\d$/.test(result));
 }

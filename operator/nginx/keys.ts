@@ -13,9 +13,9 @@ export type Support = 'works' | 'differs' | 'meaningless' | 'unsupported';
 export interface KeyFacts {
   /** The verdict, unless `read` gives another one for the value. */
   readonly support: Support;
-  /** For the reference page, and for the finding unless the key works. Without a capital or a full stop. */
+  /** For the reference page, and for the finding unless the key works. Has no initial capital and no full stop. */
   readonly note: string;
-  /** If the key or its value is not understood, the paths answer 503. */
+  /** If the key or its value is not understood, the paths respond with 503. */
   readonly protects?: true;
   /** An option of the same name in the controller's ConfigMap is its default. */
   readonly global?: true;
@@ -27,7 +27,7 @@ export interface Verdict {
   readonly key: string;
   readonly verdict: Support | 'invalid';
   readonly message: string;
-  /** The paths answer 503. */
+  /** The paths respond with 503. */
   readonly closes: boolean;
   /** For an object that the key names and that is not available. */
   readonly code?: DiagnosticCode;
@@ -102,7 +102,7 @@ export class Keys {
     return this.matching(key, /^[\t\P{Cc}]{1,4096}$/u, 'one line of at most 4,096 characters');
   }
 
-  /** In any letter case. */
+  /** Case-insensitive. */
   choice<const T extends string>(key: string, choices: readonly T[]): T | undefined {
     const find = (text: string): T | null => choices.find((one) => one.toLowerCase() === text.toLowerCase()) ?? null;
     return this.parsed(key, find, `one of ${choices.map((one) => `\`${one}\``).join(', ')}`);
@@ -162,8 +162,8 @@ export class Keys {
   }
 
   /**
-   * The entries of the object that the key names. If it is not available, the paths answer 503, as in ingress-nginx, unless
-   * it is `optional`.
+   * The entries of the object that the key names. If it is not available and not `optional`, the paths respond with
+   * 503, as in ingress-nginx.
    */
   entries(key: string, kind: 'Secret' | 'ConfigMap', { optional = false } = {}): Annotations | undefined {
     const name = this.objectName(key);
@@ -180,7 +180,7 @@ export class Keys {
     this.judge(key, 'invalid', `is ${quoted(withoutSecrets(this.text(key) ?? ''))}; expected ${expected}`);
   }
 
-  /** For keys that have no effect in this combination, in ingress-nginx as here. */
+  /** For keys that have no effect in this combination, either in ingress-nginx or here. */
   unused(keys: readonly string[], why: string): void {
     for (const key of keys) if (this.has(key)) this.judge(key, 'meaningless', why);
   }

@@ -31,7 +31,7 @@ export interface Place {
   readonly variables: Readonly<Partial<Record<PlaceVariable, string>>>;
   /** False for requests to the host that no path matches. */
   readonly matched: boolean;
-  /** Such requests get the redirect and the snippet of the route before their 404. */
+  /** Whether unmatched requests get the route's redirect and snippet before their 404. */
   readonly isRoot?: true | undefined;
   /** Fields of pools, by the name of their Proxy filter. A backend that does not exist has none. */
   readonly pools: Readonly<Partial<Record<'proxy' | 'canary' | 'default-backend' | `pass-${number}`, Fields>>>;
@@ -129,7 +129,7 @@ function proxyFilter(name: string, pool: Fields, fields: Fields): FilterFields {
   return { name, kind: 'Proxy', ...fields, pools: [{ ...rest, servers: external }] };
 }
 
-/** They come before any step that responds. */
+/** These steps come before any step that responds. */
 function responseSteps(route: Readonly<Route>, { matched, isRoot }: Place): Step[] {
   const hasRules = matched || isRoot === true || (route.snippets?.locations.length ?? 0) > 0;
   return [{ do: hasRules ? route.responseHeaders : [] }, ...route.hostResponseSteps];

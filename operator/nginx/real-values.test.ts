@@ -32,7 +32,7 @@ const fetches = (name: string) => ({ fetched: [name] });
 const rate = (limitRefreshPeriod: string) => (text: string) =>
   text === '0' ? { limits: [] } : { limitRefreshPeriod, limitForPeriod: Number(text), burst: 5 * Number(text) };
 
-/** Fields that some part of the route must have, by `key: value` or else by key. */
+/** Fields that some part of the route must have. Key: `key: value`, or else the key alone. */
 const settings: Readonly<Record<string, (value: string) => object>> = {
   'proxy-body-size': (text) => ({ maxBodySize: Number.parseInt(text, 10) * (/g/i.test(text) ? 2 ** 30 : 2 ** 20) }),
   'rewrite-target': (rewriteTarget) => ({ rewriteTarget }),
@@ -49,7 +49,7 @@ const settings: Readonly<Record<string, (value: string) => object>> = {
   'proxy-http-version: 1.1': () => ({ protocol: 'http1' }),
   'proxy-connect-timeout': (text) => ({ connectTimeout: `${text}000ms` }),
   'proxy-read-timeout': (text) => ({ timeout: `${text}000ms`, idleTimeout: `${text}000ms` }),
-  // As nginx reads it. ingress-nginx would keep its default, and the verdict says so.
+  // This is how nginx reads it. ingress-nginx would keep its default, and the verdict says so.
   'proxy-read-timeout: 20m': () => ({ timeout: '1200000ms' }),
   'proxy-next-upstream': (text) => ({ failureCodes: text.match(/\d+/g)?.map(Number) }),
   'proxy-next-upstream-tries': (text) => ({ maxAttempts: Number(text) || 10 }),

@@ -13,7 +13,7 @@ export interface Rewrite {
 
 export function rewriteSteps({ pattern, replacement, status, afterwards = [] }: Rewrite): Step[] {
   const matches: Condition = { value: '$uri', matches: pattern };
-  // A question mark at the end drops the client's query. Otherwise that follows the new one.
+  // A trailing question mark drops the client's query. Otherwise it is appended to the new query.
   const keepsQuery = !replacement.endsWith('?');
   const target = keepsQuery ? replacement : replacement.slice(0, -1);
   const mark = target.indexOf('?');

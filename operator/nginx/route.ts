@@ -6,7 +6,7 @@ import type { Action, Step } from '#proxy/filters/schemas.ts';
 import type { PathTracing } from '#proxy/contract/tracing.ts';
 import type { Snippets } from './snippets/model.ts';
 
-/** Fields as people write them in a Pipeline. */
+/** Fields as users write them in a Pipeline. */
 export type Fields = Record<string, unknown>;
 export type FilterFields = { name: string; kind: string } & Fields;
 
@@ -27,38 +27,38 @@ export interface Route {
   httpsRedirect: boolean | 'always' | null;
   /** Bytes; 0 for no limit. */
   maxBodySize: number;
-  /** Absent = as the proxies trace all routes. */
+  /** Absent = use the proxies' default for all routes. */
   tracing?: PathTracing;
   hostSettings: HostSetting[];
   tls: Omit<HostTls, 'passthrough'>;
   /** `unprotected`: only if that bypasses no restriction of the host. */
   passthrough: 'never' | 'unprotected' | 'always';
 
-  /** They judge the client certificate of every request for the host. */
+  /** These steps check the client certificate of every request for the host. */
   clientSteps: Step[];
   /** Filters before all other steps. */
   entrance: FilterFields[];
   /** These also see requests for the host that no path matches. */
   serverSteps: Step[];
-  /** These apply to every response for the host, also to refusals and redirects. */
+  /** These apply to every response for the host, including refusals and redirects. */
   hostResponseSteps: Step[];
-  /** They apply to all responses for the path. */
+  /** These apply to all responses for the path. */
   responseHeaders: Action[];
-  /** They only apply to what a backend has sent, before the gateway adds headers. */
+  /** These apply only to a backend's response, before the gateway adds headers. */
   backendHeaders: Action[];
   /** Paths with a NUL byte get 400. Unlike a refusal in `steps`, this does not make the route a restricted one. */
   refusesNul: boolean;
   steps: Step[];
-  /** Comes after `steps`, and is skipped if one of them gives a result. */
+  /** Comes after `steps`, and is skipped if one of them yields a result. */
   redirect: Action | null;
   rewriteTarget: string;
   limits: FilterFields[];
-  /** The first rule with the client's address decides. */
+  /** The first rule that matches the client's address decides. */
   addressRules: { readonly allow: boolean; readonly networks: string[] }[];
   authentication: FilterFields[];
   /** Paths of the Ingress that start with one of these need no authentication. */
   publicPaths: string[];
-  /** One of the address rules and the filters of `authentication` is enough. */
+  /** Passing either the address rules or one of the `authentication` filters is enough. */
   satisfyAny: boolean;
   requestHeaders: Action[];
   /** Filters just before the Proxy, for example those that change the body of the response. */
@@ -70,14 +70,14 @@ export interface Route {
   resilience: Fields[];
   /** Name of the affinity cookie, and the other fields of `stickySession`. */
   affinity: { readonly cookie: string; readonly fields: Fields } | null;
-  /** For a canary: steps that give `result0` for its requests. */
+  /** For a canary: steps that yield `result0` for its requests. */
   canary: { readonly steps: Step[]; readonly sticky: boolean } | null;
-  /** Name of the Service that answers for a backend without endpoints, and for `errorCodes`. */
+  /** Name of the Service that responds for a backend without endpoints, and for `errorCodes`. */
   defaultBackend: string;
   errorCodes: number[];
-  /** They may replace an error. Not together with `errorCodes`. */
+  /** Steps that may replace an error response. Never combined with `errorCodes`. */
   errorSteps: Step[];
-  /** Also responses of the backend with one of `errorCodes` are replaced. */
+  /** Backend responses with one of `errorCodes` are replaced too. */
   interceptsErrors: boolean;
   snippets: Snippets | null;
 }

@@ -62,7 +62,7 @@ function judgeByCatalogue(keys: Keys, key: string): void {
   if ((keys.stated[key] ?? '').trim() === '') return keys.judge(key, 'meaningless', 'its value is empty');
   if (facts !== undefined) return keys.judge(key, facts.support, facts.support === 'works' ? '' : facts.note);
   const near = nearest(key, catalogue.keys.keys());
-  // `proxy-set-headers` is near to `auth-proxy-set-headers`, but is no misspelling of it.
+  // `proxy-set-headers` is similar to `auth-proxy-set-headers`, but is not a misspelling of it.
   const misspelled = near === null || near.endsWith(`-${key}`) ? undefined : catalogue.keys.get(near);
   const protects = !key.endsWith('-status-code') && (restricting.test(key) || misspelled?.protects === true);
   const unknown = 'the last version of ingress-nginx has no such annotation';

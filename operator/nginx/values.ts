@@ -1,4 +1,4 @@
-// Values in the spellings of nginx. Each function returns null for a text that is no such value.
+// Parses values in nginx's syntax. Each function returns null for invalid input.
 
 import { CidrError, CidrSet } from '#proxy/primitives/ip.ts';
 import { compile, RegexpError } from '#proxy/primitives/regexp.ts';
@@ -68,7 +68,7 @@ export function fromPcre(pattern: string): string {
   return pattern.replaceAll(piece, (found) => (found === '$' ? String.raw`\n?$` : found));
 }
 
-/** Why an expression for nginx cannot be used here, as the end of a sentence about it; `` if it can. */
+/** Why an nginx expression cannot be used here, as the end of a sentence about it; `` if it can be used. */
 export function regexpProblem(pattern: string): string {
   try {
     compile(pattern);

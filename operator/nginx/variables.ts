@@ -1,4 +1,5 @@
-// Variables in annotations. Most are those of the proxy; the rest describe the Ingress and are known at compile time.
+// Variables in annotations. Most are the proxy's own variables; the rest describe the Ingress and are known at compile
+// time.
 
 import { isBuiltIn, variablesIn } from '#proxy/filters/schemas.ts';
 import type { Keys } from './keys.ts';
@@ -22,7 +23,7 @@ export function unknownVariable(text: string, own: ReadonlySet<string> = new Set
   );
 }
 
-/** The same, where the snippets of the Ingress may define further variables. */
+/** Like unknownVariable(), but allows for variables that the Ingress's snippets define. */
 export function unknownVariableIn(keys: Keys, text: string): string | undefined {
   const snippets = `${keys.text('configuration-snippet') ?? ''} ${keys.text('server-snippet') ?? ''}`;
   return unknownVariable(text, new Set(variablesIn(snippets)));

@@ -1,4 +1,4 @@
-// What the leader shows of the state that proxies share.
+// The leader's metrics for the state that proxies share.
 
 import type { Metrics, Sample } from '#proxy/process/metrics.ts';
 import type { FleetSharing } from './fleet-sharing.ts';

@@ -1,5 +1,5 @@
-// What proxies report, merged by the leader and returned to all of them: two operators, one of which leads, and two
-// proxies, over real sockets.
+// Reports of proxies are merged by the leader and returned to all proxies. The tests run two operators, one of which
+// leads, and two proxies over real sockets.
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,7 @@ import { peerToken, startReplicas, type Replica } from '#test/support/peer-repli
 import { registerFleetMetrics } from './fleet-metrics.ts';
 import { describeStates } from './fleet-states.ts';
 
-/** Rounds follow each other at once; everything else takes its time. */
+/** Speeds up the rounds. All other timers run in real time. */
 const clock: Clock = {
   now: () => systemClock.now(),
   timer: (ms, run) => systemClock.timer(ms === fleetIntervalMs ? 10 : ms, run),
@@ -61,7 +61,7 @@ async function world(run: AsyncDisposableStack) {
   return { replicas, connect, lead };
 }
 
-it('is the same at every proxy, whichever operator it is connected to, and survives all silence', async () => {
+it('merged reports are the same at every proxy, whichever operator it is connected to, and survive silence', async () => {
   await using run = new AsyncDisposableStack();
   const { replicas, connect, lead } = await world(run);
   const [leader, follower] = replicas;
@@ -83,12 +83,12 @@ it('is the same at every proxy, whichever operator it is connected to, and survi
   q.load = { web: 5 };
   await until('the change has come to the other one', () => same(p.heard, { web: 6, api: 10 }));
 
-  // The other operator leads now, and is told by the former leader.
+  // The other operator takes the lead, and the previous leader reports to it.
   lead(follower);
   p.load = { web: 7 };
   await until('the new leader merges', () => same(q.heard, { web: 12 }));
 
-  // Nobody leads: what was heard last stays.
+  // Without a leader, the last values received are kept.
   for (const each of replicas) each.election.decide('', each.identity);
   await source[Symbol.asyncDispose]();
   p.load = { web: 100 };

@@ -22,26 +22,26 @@ import type { FleetMessage } from './messages.ts';
 /** Rounds in which a new leader only listens. */
 const silentRounds = 2;
 const trailingRounds = 10;
-/** Milliseconds between two rounds that urgent reports cause. */
+/** Minimum milliseconds between two rounds triggered by urgent reports. */
 const urgentGapMs = 20;
 
-/** The way to the other replicas. */
+/** The connection to the other replicas. */
 export interface Replicas {
   readonly leading: boolean;
-  /** As leader. */
+  /** Used by the leader. */
   tellAll(message: FleetMessage): void;
-  /** As one that does not lead. */
+  /** Used by followers. */
   tellLeader(message: FleetMessage): void;
 }
 
 type OwnProxies = Pick<Sessions, 'reported' | 'share'>;
 
 export class FleetSharing implements Disposable {
-  /** Keys that were beyond the bound of their topic in the last round, by topic. */
+  /** Keys that exceeded their topic's limit in the last round, by topic. */
   readonly dropped = new Map<string, number>();
   private readonly sessions: OwnProxies;
   private readonly clock: Clock;
-  /** Null = there are no others. */
+  /** Null if there are no other replicas. */
   private readonly replicas: Replicas | null;
   /** What other replicas reported. */
   private readonly others: FleetParts;
@@ -122,7 +122,7 @@ export class FleetSharing implements Disposable {
     });
   }
 
-  /** Fast rounds only run while reports arrive, and for a moment longer to pass on that a proxy has left. */
+  /** Fast rounds only run while reports arrive, and briefly afterwards to propagate a proxy's departure. */
   private scheduleFast(rounds = trailingRounds): void {
     this.fastRounds = rounds;
     this.cancelFast ??= this.clock.timer(fastIntervalMs, () => {
@@ -152,7 +152,9 @@ export class FleetSharing implements Disposable {
     }
   }
 
-  /** Withdraws the part of a fleet whose last proxy has left this replica; the leader would count it forever. */
+  /**
+   * Withdraws this replica's part of a fleet once its last proxy has left; otherwise the leader would count it forever.
+   */
   private forward(replicas: Replicas, fast: boolean, takes: (topic: TopicName) => boolean): void {
     const states = new Map(this.sessions.reported.merged(undefined, fast).map((state) => [keyOf(state.place), state]));
     for (const [key, { place }] of states) this.forwarded.set(key, place);

@@ -1,5 +1,5 @@
-// The live states of all proxies, for the page /debug/states. An operator that serves all proxies asks them, so the page is
-// current. Otherwise it shows the leader's last result, which every replica has.
+// The live states of all proxies, for the page /debug/states. An operator that serves all proxies queries them
+// directly, so the page is current. Otherwise it shows the leader's last result, which every replica has.
 
 import { fleetTopics, isFull, mergeValues, readValues, type FleetState } from '#proxy/contract/fleet-topics.ts';
 import { reportedState, type StatesPage } from '#proxy/contract/live-state.ts';
@@ -16,7 +16,7 @@ export async function describeStates(sessions: Sessions, fleet: FleetSharing | n
   return pageOf(proxiesOf(shared) > sessions.count ? shared : partsOf(await sessions.askAll('states', null, answerMs)));
 }
 
-/** For pages that many people have open. They share one question to the proxies of all replicas. */
+/** For pages that many users have open. They share one query to the proxies of all replicas. */
 export async function askStates(askFleet: AskFleet): Promise<StatesPage> {
   return pageOf(partsOf((await askFleet('states', null)).answers));
 }
@@ -31,7 +31,7 @@ function pageOf(parts: readonly FleetState[]): StatesPage {
   return { proxies: proxiesOf(parts), states, truncated: isFull(topic, values) };
 }
 
-/** Older proxies do not know the question and are left out. */
+/** Older proxies do not support the query and are left out. */
 function partsOf(answers: readonly { readonly value: unknown }[]): FleetState[] {
   return answers.flatMap(({ value }) => {
     const values = readValues(fleetTopics.states, value);

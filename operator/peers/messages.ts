@@ -1,23 +1,24 @@
-// What a replica tells the leader about its proxies, so that the leader counts all of them when it writes status. The
-// same frames as on the push stream:
+// What a replica reports to the leader about its proxies, so that the leader counts all of them when it writes status.
+// The frames are the same as on the push stream:
 //
 //   hello{identity}        who reports
 //   sessions{…}            its proxies: what each has not applied yet, and what it refused
 //   units{…}               the replica's units by name, with the hash of the specs that they come from (inputs)
-//   complete               all has been told once; from here on differences
-//   bye                    the replica ends; what it told is void
-//   fleet{…}               what its proxies reported, merged (fleet-sharing.ts); only to a leader that said welcome
+//   complete               the full state has been sent; only differences follow
+//   bye                    the replica is shutting down; its reports are void
+//   fleet{…}               what its proxies reported, merged (fleet-sharing.ts); only to a leader that sent welcome
 //
 // The leader answers hello with a welcome, and returns the merged reports of all replicas as `fleet`.
 //
-// Sessions come before the units of the same moment, so that no unit counts as applied by a proxy that has not got it.
-// A replica of another version may compile the same inputs to other bytes: inputs are what is compared.
+// Sessions are sent before the units of the same moment, so that no unit counts as applied by a proxy that has not
+// received it. A replica of another version may compile the same inputs to different bytes, so only inputs are
+// compared.
 
 import { z } from 'zod';
 
 /** Minor: additions that an older side may ignore. */
 export const peerProtocol = { major: 1, minor: 1 } as const;
-/** Minor version from which on a leader understands `fleet`. */
+/** The first minor version in which a leader understands `fleet`. */
 export const fleetSince = 1;
 export const peerPath = '/easegress.peers.v1/stream';
 
@@ -42,7 +43,9 @@ const sessionShape = z.object({
   pod: z.object({ namespace: z.string(), name: z.string(), uid: z.string() }).optional(),
   audiences: z.array(z.string()).max(64),
   quarantined: z.boolean(),
-  /** Units that it has not got, or not in the form that the replica has; null = nothing is known to be applied. */
+  /**
+   * Units that the proxy lacks, or has in a different version than the replica; null = nothing is known to be applied.
+   */
   behind: z.array(z.string()).nullable(),
   rejected: z.array(
     z.object({
@@ -66,11 +69,11 @@ export const toLeader = z.discriminatedUnion('type', [
     type: z.literal('hello'),
     protocol: z.object({ major: z.number().int(), minor: z.number().int() }),
     build: z.string(),
-    /** As it would stand in the Lease: the process, and the address at which it is reached. */
+    /** In the same format as in the Lease: the process and its address. */
     identity: z.string(),
   }),
   z.object({ type: z.literal('sessions'), sessions: z.array(sessionShape), removes: z.array(z.string()) }),
-  /** Inputs of live units are ``: which content they have does not count. */
+  /** Live units have `` as their inputs, because their content is not compared. */
   z.object({ type: z.literal('units'), inputs: z.record(z.string(), z.string()), removes: z.array(z.string()) }),
   z.object({ type: z.literal('complete') }),
   z.object({ type: z.literal('bye') }),

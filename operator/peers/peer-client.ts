@@ -27,7 +27,7 @@ export interface PeerClientOptions {
   readonly identity: string;
   readonly build: string;
   readonly report: FleetReport;
-  /** The leader's result of what all proxies reported. */
+  /** Receives the leader's merged result of all proxies' reports. */
   readonly heard: (message: FleetMessage) => void;
   /** PEM. */
   readonly readCa: () => string;
@@ -47,7 +47,7 @@ const gatherMs = 20;
 
 export class PeerClient implements AsyncDisposable {
   readonly counts = { connections: 0, failures: 0, bytesOut: 0 };
-  /** Address of the leader that listens; `` = none does. */
+  /** Address of the connected leader; `` = not connected. */
   connected = '';
   private readonly options: PeerClientOptions;
   private readonly ended = new AbortController();
@@ -61,7 +61,7 @@ export class PeerClient implements AsyncDisposable {
     this.options = options;
   }
 
-  /** The Lease has another holder. */
+  /** Call when the Lease holder changes. */
   follow(holder: string): void {
     if (holder === this.holder) return;
     this.holder = holder;
@@ -70,7 +70,7 @@ export class PeerClient implements AsyncDisposable {
     this.tryLater(0);
   }
 
-  /** The report has news. */
+  /** Call when the report has changed. */
   poke(): void {
     this.link?.poke();
   }
@@ -141,7 +141,7 @@ class PeerLink {
   private readonly ended = Promise.withResolvers<string>();
   private readonly timers = new Map<'answer' | 'ping' | 'late' | 'gather', () => void>();
   private state: 'waiting' | 'open' | 'full' | 'over' = 'waiting';
-  /** Minor version of the protocol that the leader speaks; an older one says nothing. */
+  /** The leader's minor protocol version. An older leader does not send it. */
   private minor = 0;
 
   constructor(options: PeerClientOptions, address: string, token: string, counts: { bytesOut: number }) {
@@ -190,7 +190,7 @@ class PeerLink {
     this.timers.clear();
     this.options.report.stop();
     if (!this.stream.destroyed) this.stream.end();
-    // What was written may still leave.
+    // Let pending writes flush first.
     setImmediate(() => this.client.destroy());
     this.ended.resolve(reason);
   }
@@ -234,7 +234,7 @@ class PeerLink {
     if (!this.stream.write(bytes) && this.state === 'open') this.state = 'full';
   }
 
-  /** Finds out that the leader is gone although the connection looks open. */
+  /** Detects a dead leader even though the connection looks open. */
   private ping(): void {
     this.timer('ping', pingMs, () => {
       this.timer('late', pingMs, () => this.end('the leader does not answer'));

@@ -1,4 +1,4 @@
-// Where the other replicas report, on the port at which proxies connect. Every replica listens, so that one which becomes
+// Receives the other replicas' reports, on the port that proxies connect to. Every replica listens, so that a new
 // leader need not open anything first.
 
 import type { StreamDoor } from '#operator/publish/door.ts';
@@ -16,7 +16,7 @@ export interface PeerDoorKit {
   readonly clock: Clock;
   readonly log: Log;
   readonly fleet: Pick<FleetSharing, 'reported' | 'left'>;
-  /** Replicas that hear the leader's results: added and removed here. */
+  /** Replicas that receive the leader's results. This module adds and removes them. */
   readonly listeners: Set<(message: FleetMessage) => void>;
 }
 

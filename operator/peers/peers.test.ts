@@ -1,4 +1,5 @@
-// Replicas over real sockets: proxies of one, as another that leads counts them. Who leads is decided by the test.
+// Replicas over real sockets: how the leader counts the proxies of another replica. The test decides which replica
+// leads.
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -25,7 +26,7 @@ function known({ sessions }: Replica): Record<string, string | undefined> {
 }
 
 describe('replicas', () => {
-  it('tell the leader what their proxies run, at once and whenever it changes', async () => {
+  it('report to the leader what their proxies run, at once and on every change', async () => {
     await using run = new AsyncDisposableStack();
     const [a, b] = (await replicas(run, 2)) as [Replica, Replica];
     const ack = b.proxy('p1');
@@ -47,7 +48,7 @@ describe('replicas', () => {
     expect(known(a)['p3']).toBe('edited');
   });
 
-  it('tell of a unit whose bytes are the same that it comes from another spec', async () => {
+  it('report that a unit comes from a new spec even if its bytes are the same', async () => {
     await using run = new AsyncDisposableStack();
     const [a, b] = (await replicas(run, 2)) as [Replica, Replica];
     b.proxy('p1')();
@@ -70,7 +71,7 @@ describe('replicas', () => {
     await until('the addresses are reported', () => applied() !== undefined);
   });
 
-  it('follow the Lease, and the new leader knows when all that are alive have told', async () => {
+  it('follow the Lease, and the new leader knows when all live replicas have reported', async () => {
     await using run = new AsyncDisposableStack();
     const [a, b, c] = (await replicas(run, 3)) as [Replica, Replica, Replica];
     c.proxy('p1')();
@@ -82,14 +83,14 @@ describe('replicas', () => {
     a.election.decide(b.identity, a.identity);
     b.election.decide(b.identity, b.identity);
     await until('the former leader tells the new one', () => b.peers.remote.reported().length === 1);
-    // Of the three it waits for the third, although the former leader, which it need not hear, has told.
+    // The new leader still waits for the third replica. The previous leader has reported, but is not required to.
     expect([b.peers.complete, completed, known(b)]).toEqual([false, 0, {}]);
     c.election.decide(b.identity, c.identity);
     await until('all have', () => b.peers.complete);
     expect([completed, known(b)]).toEqual([1, { p1: pipeline.hash }]);
   });
 
-  it('are heard by their token only, and heard as soon as it is right', async () => {
+  it('need a valid token, and are accepted as soon as they have one', async () => {
     await using run = new AsyncDisposableStack();
     const [a, b] = (await replicas(run, 2)) as [Replica, Replica];
     b.token = 'the-token-of-a-proxy';
@@ -100,7 +101,7 @@ describe('replicas', () => {
     await until('it is heard', () => a.peers.complete);
   });
 
-  it('say when they end, so that nobody waits for their proxies', async () => {
+  it('announce their shutdown, so that the leader does not wait for their proxies', async () => {
     await using run = new AsyncDisposableStack();
     const [a, b] = (await replicas(run, 2)) as [Replica, Replica];
     b.proxy('p1');

@@ -33,7 +33,10 @@ const verifier = {
     Promise.resolve(token === 'peer' ? { name: 'operator', audiences: [], validForMs: null } : null),
 };
 
-/** Connects a proxy. It stays silent where `answer` returns undefined. Returns the inputs that it was asked. */
+/**
+ * Connects a proxy, which stays silent if `answer` returns undefined. Returns the inputs of the queries that it
+ * received.
+ */
 function addProxy(
   sessions: Sessions,
   name: string,
@@ -92,7 +95,7 @@ const values = ({ answers }: FleetAnswers) => Object.fromEntries(answers.map(({ 
 const reasons = ({ missing }: FleetAnswers) => missing.map(({ who, reason }) => `${who}: ${reason}`);
 
 describe('askFleet', () => {
-  it('brings the answers of the proxies of all replicas, also more than one message holds', async () => {
+  it('collects the answers of the proxies of all replicas, even if they exceed one message', async () => {
     await using run = new AsyncDisposableStack();
     const { port, state, own, ask, replica } = await world(run);
     state.live = ['127.0.0.10', '127.0.0.11', '::1'];
@@ -129,7 +132,7 @@ describe('askFleet', () => {
     ]);
   });
 
-  it('asks once for all who ask the same within a second', async () => {
+  it('sends one query for all callers that ask the same question within a second', async () => {
     await using run = new AsyncDisposableStack();
     const { clock, own, ask } = await world(run);
     const asked = addProxy(own, 'a', () => 1);

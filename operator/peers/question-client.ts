@@ -1,5 +1,5 @@
-// Asks the proxies of the other replicas. It connects to a replica at the first question and disconnects when nobody has
-// asked for a while. The protocol is in question-messages.ts.
+// Queries the proxies of the other replicas. It connects to a replica on the first query and disconnects after an idle
+// period. The protocol is in question-messages.ts.
 
 import type { ClientHttp2Stream } from 'node:http2';
 import { hostOf, readHolder } from '#operator/kubernetes/holder.ts';
@@ -13,9 +13,9 @@ import { questionPath, toAsker, type ToAsked, type ToAsker } from './question-me
 import { readMessages } from './read-messages.ts';
 
 export interface QuestionClientOptions {
-  /** This process's identity. Its port also stands for the unknown port of another replica. */
+  /** This process's identity. Its port is also the fallback for a replica whose port is unknown. */
   readonly identity: string;
-  /** Includes this one. */
+  /** Includes this replica. */
   readonly readyReplicas: () => Promise<readonly ReadyReplica[]>;
   /** PEM. */
   readonly readCa: () => string;
@@ -32,7 +32,7 @@ const listWaitMs = 500;
 export class QuestionClient implements Disposable {
   private readonly options: QuestionClientOptions;
   private readonly links = new Map<string, QuestionLink>();
-  /** The last list serves while the API server is unreachable. Null until there is one. */
+  /** The last list is reused while the API server is unreachable. Null until there is one. */
   private replicas: readonly string[] | null = null;
   private listError = 'the API server did not answer in time';
   private listedAt = -Infinity;
@@ -71,7 +71,7 @@ export class QuestionClient implements Disposable {
     const own = hostOf(address);
     const ownPort = address.slice(address.lastIndexOf(':') + 1);
     try {
-      // Without an address of its own, a replica cannot tell itself from the others.
+      // Without its own address, a replica cannot distinguish itself from the others.
       const live = own === '' ? [] : await this.options.readyReplicas();
       this.replicas = live
         // A dual-stack Service lists each replica twice.
@@ -146,7 +146,7 @@ class QuestionLink {
     this.cancelIdle = this.clock.timer(idleMs, () => this.end('the connection was idle'));
     this.stream.write(encodeMessage(message));
     const { promise, resolve } = Promise.withResolvers<FleetAnswers>();
-    // A replica always answers within the time limit of its proxies. Silence means that the connection is dead.
+    // A replica always responds within its proxies' timeout. Silence means that the connection is dead.
     const cancel = this.clock.timer(answerMs, () => this.end(`it did not answer within ${answerMs} ms`));
     const parts: FleetAnswers[] = [];
     const finish = (error: string): void => {

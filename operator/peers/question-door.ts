@@ -1,4 +1,4 @@
-// Where other replicas ask the proxies of this one. A question is never passed on to a third replica.
+// Handles other replicas' queries to this replica's proxies. A query is never forwarded to a third replica.
 
 import type { AskFleet, FleetProxy } from '#operator/publish/ask-fleet.ts';
 import type { StreamDoor, Talk } from '#operator/publish/door.ts';

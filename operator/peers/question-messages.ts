@@ -1,15 +1,15 @@
-// How one replica asks the proxies of another. Any replica may ask, over a stream of its own with the same frames and
-// the same token as reports to the leader:
+// How one replica queries the proxies of another. Any replica may send queries, over a separate stream with the same
+// frames and the same token as reports to the leader:
 //
 //   ask{id} ─▶     ◀─ answer{id} for each proxy     ◀─ done{id}
 //
-// A replica of an older release does not know the path and answers 404.
+// A replica of an older release does not know the path and responds with 404.
 
 import { z } from 'zod';
 
 export const questionPath = '/easegress.peers.v1/questions';
 
-/** Questions of one replica that another works on at the same time. */
+/** The maximum number of concurrent queries from one replica to another. */
 export const maxOpenQuestions = 256;
 
 export const toAsked = z.object({ type: z.literal('ask'), id: z.int(), question: z.string(), input: z.unknown() });
@@ -24,7 +24,7 @@ export const toAsker = z.discriminatedUnion('type', [
     /** Empty if there is a value. */
     error: z.string(),
   }),
-  /** `error` is '' unless the replica did not ask its proxies. */
+  /** `error` is '' unless the replica did not query its proxies. */
   z.object({ type: z.literal('done'), id: z.int(), error: z.string() }),
 ]);
 export type ToAsker = z.infer<typeof toAsker>;

@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream';
 import type { z } from 'zod';
 import { FramingError, MessageDecoder } from '#proxy/contract/framing.ts';
 
-/** `invalid` gets the reason if the bytes are not such messages. The caller then ends the stream. */
+/** `invalid` is called with the reason if the bytes are not valid messages. The caller then ends the stream. */
 export function readMessages<T>(
   stream: Readable,
   schema: z.ZodType<T>,

@@ -53,7 +53,7 @@ const units = (inputs: string): AboutSessions => ({ type: 'units', inputs: { [un
 const complete: AboutSessions = { type: 'complete' };
 
 describe('proxies of another replica', () => {
-  it('count once all of the replica was told', () => {
+  it('count once their replica has sent its complete state', () => {
     const leader = new Leader();
     const { say } = leader.replica('a');
     say(sessions(session('s1'), session('s2', { behind: [unit] })), units('i1'));
@@ -62,14 +62,14 @@ describe('proxies of another replica', () => {
     expect([leader.applied(), leader.remote.reported(), leader.told]).toEqual([['i1', undefined], ['a'], ['all']]);
   });
 
-  it('are meant to have what the leader thinks they are, and have applied what their replica says', () => {
+  it('hold the units that the leader assigns, and have applied what their replica reports', () => {
     const leader = new Leader();
     leader.replica('a').say(sessions(session('s1')), units('older'), complete);
     const [acks] = leader.remote.acks();
     expect([acks?.holds(unit), acks?.holds('pipeline/other'), acks?.applied(unit)]).toEqual([true, false, 'older']);
   });
 
-  it('tell the units about which something changed, and all when they count differently', () => {
+  it('report the units whose state changed, and all units when the set of counted proxies changes', () => {
     const leader = new Leader();
     const { say } = leader.replica('a');
     say(sessions(session('s1'), session('s2', { behind: null })), units('i1'), complete);
@@ -84,7 +84,7 @@ describe('proxies of another replica', () => {
     expect(leader.remote.acks().map(({ id, quarantined }) => [id, quarantined])).toEqual([['s2', true]]);
   });
 
-  it('count for ten seconds after their connection broke, and not after the replica has said that it ends', () => {
+  it('count for ten seconds after the connection breaks, but not after the replica announces its shutdown', () => {
     const leader = new Leader();
     const [a, b] = [leader.replica('a'), leader.replica('b')];
     a.say(sessions(session('s1')), units('i1'), complete);
@@ -100,7 +100,7 @@ describe('proxies of another replica', () => {
     expect(leader.remote.acks()).toEqual([]);
   });
 
-  it('are those of its new connection once that has told all, each once', () => {
+  it('are replaced by those of a new connection once it has sent its complete state, without duplicates', () => {
     const leader = new Leader();
     const first = leader.replica('a');
     first.say(sessions(session('s1'), session('s2')), units('i1'), complete);
@@ -114,7 +114,7 @@ describe('proxies of another replica', () => {
     expect(leader.applied()).toEqual([undefined]);
   });
 
-  it('keep the view that they use, and let it go', () => {
+  it('retain the view that they use, and then release it', () => {
     const leader = new Leader();
     const { say } = leader.replica('a');
     say(sessions(session('s1'), session('s1', { behind: null })), complete);
@@ -124,7 +124,7 @@ describe('proxies of another replica', () => {
     expect(view.users).toBe(0);
   });
 
-  it('are bounded', () => {
+  it('are limited in number', () => {
     const leader = new Leader();
     const { say } = leader.replica('a');
     const behind = Array.from({ length: mostBehind * 2 + 1 }, (_, n) => `u${n}`);

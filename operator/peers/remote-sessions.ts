@@ -17,15 +17,15 @@ export type AboutSessions = Exclude<ToLeader, FleetMessage>;
 export interface RemoteOptions {
   readonly views: Views;
   readonly clock: Clock;
-  /** Units about which a replica said something new; `all` when a proxy joined, left or counts differently. */
+  /** Called with the units whose reported state changed; `all` when a proxy joined, left or is counted differently. */
   readonly changed: (units: readonly string[] | 'all') => void;
 }
 
-/** Bounds; beyond them a replica is refused. */
+/** A replica that exceeds these limits is refused. */
 const mostReplicas = 32;
 const mostSessions = 10_000;
 const mostUnits = 1_000_000;
-/** Milliseconds for which a replica counts whose connection is gone. */
+/** How long a disconnected replica still counts, in milliseconds. */
 export const lingerMs = 10_000;
 
 interface RemoteSession {
@@ -57,7 +57,7 @@ export class RemoteSessions {
     this.options = options;
   }
 
-  /** Null when there are as many as are allowed. */
+  /** Returns null if the replica limit is reached. */
   open(): RemoteReport | null {
     if (this.replicas.size >= mostReplicas) return null;
     const replica = new Replica();
@@ -95,7 +95,7 @@ export class RemoteSessions {
     }));
   }
 
-  /** Of all replicas that count, for metrics. */
+  /** The number of proxies on all counted replicas, for metrics. */
   get count(): number {
     return this.counted().reduce((sum, { sessions }) => sum + proxiesOf(sessions).length, 0);
   }
@@ -125,7 +125,7 @@ export class RemoteSessions {
   private takeSessions(replica: Replica, reports: readonly SessionReport[], removes: readonly string[]): void {
     const units = new Set<string>();
     let all = false;
-    // A runner or a sidecar only concerns the units of its view.
+    // A runner or a sidecar affects only the units of its view.
     const concernsAll = (session: RemoteSession | undefined): boolean => {
       if (session?.acks.noProxy !== true) return true;
       for (const unit of session.view.names()) units.add(unit);
@@ -218,7 +218,7 @@ export class RemoteSessions {
 }
 
 export interface RemoteReport {
-  /** Throws a ReportError for what is beyond the bounds. */
+  /** Throws a ReportError if the message exceeds a limit. */
   take(message: AboutSessions): void;
   closed(): void;
 }
@@ -227,14 +227,14 @@ function proxiesOf(sessions: ReadonlyMap<string, RemoteSession>): RemoteSession[
   return [...sessions.values()].filter(({ acks }) => acks.noProxy !== true);
 }
 
-/** Units about which two reports of a session say something else. */
+/** Units on which two reports of a session differ. */
 function differing(a: RemoteSession, b: RemoteSession): Set<string> {
   const [before, after] = [a.report.behind ?? [], b.report.behind ?? []];
   const moved = [
     ...before.filter((unit) => b.behind?.has(unit) !== true),
     ...after.filter((unit) => a.behind?.has(unit) !== true),
   ];
-  // One that stays refused may have other reasons now.
+  // A unit that is still rejected may have different reasons.
   return new Set([...moved, ...a.acks.rejected.keys(), ...b.acks.rejected.keys()]);
 }
 

@@ -1,7 +1,7 @@
 // Builds this replica's messages to the leader, each only when it can be sent. Only the names of pending units are
 // queued, so a session that changes ten times in between is reported once.
 //
-// It reads the sessions of publish and knows no sockets; peer-client.ts sends what it makes.
+// It reads the sessions in publish and does no I/O; peer-client.ts sends the messages.
 
 import { hasEndpoints, type CompileDelta } from '#operator/compile/result.ts';
 import type { Session } from '#operator/publish/session.ts';
@@ -10,10 +10,10 @@ import type { View } from '#operator/publish/view.ts';
 import { unitKinds } from '#proxy/contract/units.ts';
 import { mostBehind, mostRejected, type SessionReport, type ToLeader } from './messages.ts';
 
-/** Bytes, roughly: a message has to stay below 1 MiB. */
+/** Approximate size in bytes. A message must stay below 1 MiB. */
 const messageBytes = 256 * 1024;
 const longestText = 1_024;
-/** Findings of one refused unit: of the others a condition only says how many there are. */
+/** Maximum findings per rejected unit. A condition shows only the count of the rest. */
 const mostFindings = 8;
 
 export class FleetReport {
@@ -23,7 +23,7 @@ export class FleetReport {
   private readonly owed = new Set<string>();
   /** Endpoints that have, or had, addresses. */
   private readonly reached = new Set<string>();
-  /** Those of them that a session may not have yet: it has them once it acknowledges what came later. */
+  /** The subset of `reached` that a session may still lack. A session has them once it acknowledges a later change. */
   private readonly filled = new Set<string>();
   private active = false;
   private sessionsDirty = false;
@@ -53,7 +53,7 @@ export class FleetReport {
     this.owed.clear();
   }
 
-  /** A session said something, came or went. */
+  /** Called when a session sent a message, joined or left. */
   acked(): void {
     this.sessionsDirty = true;
   }
@@ -127,7 +127,7 @@ export class FleetReport {
   }
 }
 
-/** What sessions have not applied; worked out once for all that stand at the same step of the same view. */
+/** The units that sessions have not applied, computed once for all sessions at the same step of the same view. */
 class Behind {
   private readonly filled: ReadonlySet<string>;
   private readonly known = new Map<View, Map<number, readonly string[] | null>>();

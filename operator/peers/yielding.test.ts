@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { yieldWhenStalled } from './yielding.ts';
 
-/** Replicas at one Lease, which the next one has when its holder resigns. */
+/** Replicas that share one Lease, which passes to the next replica when its holder resigns. */
 function replicas(...names: readonly [string, ...string[]]) {
   const clock = new FakeClock();
   const stalled = new Set<string>();
@@ -29,8 +29,8 @@ function replicas(...names: readonly [string, ...string[]]) {
   return { clock, stalled, ended, lease, serving };
 }
 
-describe('a replica that hears nothing about a kind', () => {
-  it('leaves its proxies to the others, and the lead as well', () => {
+describe('a replica whose watch of a kind is stalled', () => {
+  it('hands its proxies and the lead over to the other replicas', () => {
     const { clock, stalled, ended, lease, serving } = replicas('a', 'b');
     stalled.add('b');
     clock.advance(2_000);
@@ -41,14 +41,14 @@ describe('a replica that hears nothing about a kind', () => {
     expect([serving(), ended, lease.resigned]).toEqual([['b'], ['b', 'a'], 1]);
   });
 
-  it('serves on when all are like that, or it is the only one; and the lead is not handed to and fro', () => {
+  it('keeps serving if all replicas are stalled or it is the only one, and the lead does not flap', () => {
     const { clock, stalled, lease, serving } = replicas('a', 'b', 'c');
     for (const name of ['a', 'b', 'c']) stalled.add(name);
     for (let minute = 0; minute < 10; minute++) {
       clock.advance(60_000);
       expect(serving()).toEqual([lease.holder]);
     }
-    // Once each, then once in five minutes, and ever less often: each time all proxies move.
+    // Each replica resigns once, then once in five minutes, then ever less often, because all proxies move each time.
     expect(lease.resigned).toBeLessThanOrEqual(5);
     clock.advance(24 * 3_600_000);
     expect(lease.resigned).toBeLessThanOrEqual(40);

@@ -9,15 +9,15 @@ export interface YieldOptions {
   readonly election: Pick<Election, 'leading' | 'holder' | 'resign'>;
   /** This replica's identity in the Lease. */
   readonly identity: string;
-  /** Nothing is heard about a kind although the API server answers. */
+  /** Whether the watch of a kind is silent although the API server responds. */
   readonly stalled: () => boolean;
-  /** Sends away the proxies that are connected. */
+  /** Disconnects all connected proxies. */
   readonly endSessions: () => void;
   readonly clock: Clock;
 }
 
 export interface Yielding extends Disposable {
-  /** Takes no proxies. */
+  /** Whether this replica refuses proxies. */
   readonly yields: boolean;
 }
 

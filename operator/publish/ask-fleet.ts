@@ -1,5 +1,5 @@
-// Asks every proxy of the fleet a question, and says who did not answer. Nothing is collected while nobody asks. Callers
-// with the same question and input share one result for a second, so questions with side effects use `askSome`.
+// Sends a question to every proxy of the fleet and reports which did not answer. Data is collected only on demand.
+// Callers with the same question and input share one result for a second, so questions with side effects use `askSome`.
 //
 //   askFleet ─┬─▶ proxies of this replica
 //             └─▶ other replicas (operator/peers/question-client.ts) ─▶ their proxies
@@ -13,11 +13,11 @@ import type { Sessions } from './sessions.ts';
 import { countSidecars, sidecarsQuestion } from './sidecar-counts.ts';
 
 export interface FleetProxy {
-  /** The name that the proxy gives itself; in a cluster, that of its Pod. */
+  /** The proxy's self-reported name; in a cluster, its Pod name. */
   readonly proxy: string;
   /** Unique in the fleet. Changes when the proxy reconnects. */
   readonly session: string;
-  /** Address of the operator replica that it is connected to. Empty for this one. */
+  /** Address of the operator replica that the proxy is connected to. Empty for this replica. */
   readonly replica: string;
   readonly build: string;
   /** Version of the push protocol, such as `1.14`. */
@@ -29,7 +29,7 @@ export interface FleetAnswer<T = unknown> extends FleetProxy {
 }
 
 export interface MissingAnswer {
-  /** For people: `proxy NAME` or `the operator replica at ADDRESS`. */
+  /** Human-readable: `proxy NAME` or `the operator replica at ADDRESS`. */
   readonly who: string;
   readonly reason: string;
   /** Null if a replica did not answer, so its proxies are unknown. */
@@ -44,22 +44,22 @@ export interface FleetAnswers<T = unknown> {
 /** Never rejects. Callers that share a result get the same object and must not change it. Values are unvalidated JSON. */
 export type AskFleet = (question: string, input: unknown) => Promise<FleetAnswers>;
 
-/** How long a proxy may take. People ask most when proxies are overloaded, so it is generous. */
+/** The timeout for a proxy's answer. It is generous, because users query most when proxies are overloaded. */
 export const fleetAnswerMs = 5_000;
-/** A proxy that has missed that limit gets a shorter one for a while, so that it cannot stall every page. */
+/** A proxy that has timed out gets a shorter timeout for a while, so that it cannot stall every page. */
 const hanging = { answerMs: 1_000, forMs: 30_000 };
 const shareMs = 1_000;
-/** Different questions that are running or shared. */
+/** Maximum number of distinct questions that are in flight or shared. */
 export const maxShared = 1_024;
 /** Leaves room for purges, which a proxy counts against the same limit. */
 export const maxPerProxy = mostQuestions - 4;
 
-/** The sender of an answer that comes from no proxy. */
+/** The sender of an answer that this replica gives itself. */
 const thisReplica: FleetProxy = { proxy: 'operator', session: '', replica: '', build: '', protocol: '' };
 
 interface Lane {
   running: number;
-  /** Until when the shorter time limit applies. */
+  /** When the shorter timeout stops applying. */
   hangsUntil: number;
   readonly waiting: Set<() => void>;
 }
@@ -106,8 +106,9 @@ export class FleetQuestions {
   };
 
   /**
-   * For questions with side effects: shares nothing, and asks only the chosen proxies of this replica. If one belongs to
-   * another replica, all proxies of the others are asked, so the input has to say who is meant.
+   * For questions with side effects: shares no results, and asks only the chosen proxies of this replica. If a chosen
+   * proxy belongs to another replica, all proxies of the other replicas are asked, so the input must identify the
+   * target.
    */
   async askSome(chosen: readonly FleetProxy[], question: string, input: unknown): Promise<FleetAnswers> {
     const own = this.sessions.opened().filter(({ id }) => chosen.some(({ session }) => session === id));
@@ -116,7 +117,7 @@ export class FleetQuestions {
     return joinAnswers(await Promise.all(asked));
   }
 
-  /** Null unless the question is one that a replica answers by itself. */
+  /** Returns null unless a replica answers this question itself. */
   private ownAnswer(question: string): unknown {
     if (question === sidecarsQuestion) return countSidecars(this.sessions.opened('sidecars'));
     return question === departuresQuestion ? this.sessions.departures.list() : null;
@@ -148,14 +149,14 @@ export class FleetQuestions {
       if (limit === fleetAnswerMs && session.questions.late > late) lane.hangsUntil = this.clock.now() + hanging.forMs;
       return failedAt(proxy, error instanceof Error ? error.message : String(error));
     } finally {
-      // The place goes straight to the next in line.
+      // The slot passes directly to the next waiter.
       const [next] = lane.waiting;
       if (next === undefined) lane.running--;
       else next();
     }
   }
 
-  /** Resolves with false if the proxy has no room within the time limit. */
+  /** Resolves with false if the proxy has no free slot before the timeout. */
   private enter(lane: Lane, limit: number): Promise<boolean> {
     if (lane.running < maxPerProxy) {
       lane.running++;

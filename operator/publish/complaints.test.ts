@@ -9,8 +9,8 @@ function start(most?: number): { complaints: Complaints; lines: object[]; clock:
   return { complaints: new Complaints(log, () => clock.now, most), lines, clock };
 }
 
-describe('complaints about strangers', () => {
-  it('are one line for an address and minute; the next says how many it stands for', () => {
+describe('warnings about unverified clients', () => {
+  it('are limited to one line per address and minute, and the next line gives the suppressed count', () => {
     const { complaints, lines, clock } = start();
     for (let i = 0; i < 100; i++) complaints.warn('192.0.2.1', 'no');
     complaints.warn('192.0.2.2', 'no');
@@ -23,7 +23,7 @@ describe('complaints about strangers', () => {
     expect(lines[2]).toEqual({ address: '192.0.2.1', reason: 'x', untold: 100 });
   });
 
-  it('are about a bounded number of addresses in a minute', () => {
+  it('cover a limited number of addresses per minute', () => {
     const { complaints, lines, clock } = start(2);
     for (let i = 0; i < 100; i++) complaints.warn(`192.0.2.${i}`, 'no');
     expect(lines).toHaveLength(2);
@@ -32,7 +32,7 @@ describe('complaints about strangers', () => {
     expect(lines).toHaveLength(4);
   });
 
-  it('bear no empty address, and share a line when nobody knows it', () => {
+  it('omit an unknown address, and share one line for such clients', () => {
     const { complaints, lines } = start();
     for (let i = 0; i < 3; i++) complaints.warn('', 'no', { reason: 'x' });
     expect(lines).toEqual([{ reason: 'x' }]);
@@ -43,7 +43,7 @@ describe('complaints about strangers', () => {
     [{ code: 'ERR_SSL_HTTP_REQUEST', message: '80:error:…' }, 'the peer sends plain HTTP to a TLS port'],
     [{ code: 'ERR_SSL_X', reason: 'no shared cipher', message: '80:error:…' }, 'no shared cipher'],
     [{ message: `a\n${'b'.repeat(200)}` }, `a ${'b'.repeat(118)}`],
-  ])('say in a few words why %o came to no TLS', (fields, wanted) => {
+  ])('state briefly why the TLS handshake failed with %o', (fields, wanted) => {
     expect(handshakeReason(Object.assign(new Error(fields.message), fields))).toBe(wanted);
   });
 });

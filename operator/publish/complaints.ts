@@ -16,7 +16,7 @@ export class Complaints {
   private readonly log: Log;
   private readonly now: () => number;
   private readonly most: number;
-  /** By address, the one whose last line is oldest first. */
+  /** Key: the address. Least recently logged first. */
   private readonly complaints = new Map<string, Complaint>();
 
   /** `now`: monotonic milliseconds. */

@@ -1,5 +1,5 @@
-// Proxies whose session has ended lately. Their figures leave with them, so without this list a crashed proxy would leave no
-// trace. Each replica answers the question from its own list, which may have proxies that have connected again.
+// Proxies whose session ended recently. Their stats disappear with them, so without this list a crashed proxy would
+// leave no trace. Each replica answers from its own list, which may include proxies that have since reconnected.
 
 import { z } from 'zod';
 
@@ -9,7 +9,7 @@ const departure = z.object({ proxy: z.string(), secondsAgo: z.number() });
 export type Departure = z.infer<typeof departure>;
 export const departureList = z.array(departure);
 
-/** As long as the figures reach back. */
+/** Matches the length of the stats history. */
 export const keptMs = 15 * 60_000;
 export const maxKept = 100;
 const maxNameLength = 256;

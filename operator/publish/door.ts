@@ -1,5 +1,5 @@
 // Handlers for authenticated streams on the push port: proxy sessions and reports from other replicas (operator/peers).
-// The server only carries bytes; a door decodes them.
+// The server only carries bytes; a handler decodes them.
 
 import { MessageDecoder } from '#proxy/contract/framing.ts';
 import { toOperator } from '#proxy/contract/messages.ts';
@@ -7,16 +7,16 @@ import type { Outlet } from './session.ts';
 import type { Sessions } from './sessions.ts';
 import type { IdentityVerifier, VerifiedIdentity } from './verifier.ts';
 
-/** One stream, from our side. */
+/** The operator's side of one stream. */
 export interface Talk {
   readonly over: boolean;
-  /** Throws a FramingError for what cannot be read. */
+  /** Throws a FramingError if the bytes cannot be decoded. */
   take(chunk: Buffer): void;
-  /** The outlet takes messages again. */
+  /** Called when the outlet accepts messages again. */
   writable(): void;
-  /** The connection is gone. */
+  /** Called when the connection has closed. */
   closed(): void;
-  /** Says goodbye and closes. */
+  /** Sends `goodbye` and closes the stream. */
   end(reason: string): void;
 }
 
@@ -32,7 +32,7 @@ export interface StreamDoor {
   ) => Talk | null;
 }
 
-/** `unready`: a replica that may be behind takes no proxies. */
+/** `unready`: a replica that may be stale refuses proxies. */
 export function proxyDoor(sessions: Sessions, verifier: IdentityVerifier, unready: () => boolean): StreamDoor {
   return {
     verifier,

@@ -13,8 +13,8 @@ function world() {
   return { clock, parts, report, sum };
 }
 
-describe('what proxies of a fleet reported', () => {
-  it('counts as long as they are connected, however long they are silent, and a while longer', () => {
+describe('the report of a proxy in a fleet', () => {
+  it('counts while the proxy is connected, however long it is silent, and for a while afterwards', () => {
     const { clock, parts, report, sum } = world();
     const [a, b] = [{}, {}];
     expect(sum()).toEqual([]);
@@ -29,7 +29,7 @@ describe('what proxies of a fleet reported', () => {
     expect(sum()).toEqual([[2, 1]]);
   });
 
-  it('counts once for a proxy that comes back before its former connection ends', () => {
+  it('counts once if the proxy reconnects before its old connection ends', () => {
     const { clock, parts, report, sum } = world();
     const [former, next] = [{}, {}];
     report('a', former, 1);
@@ -39,7 +39,7 @@ describe('what proxies of a fleet reported', () => {
     expect(sum()).toEqual([[5, 1]]);
   });
 
-  it('is merged for each fleet alone', () => {
+  it('is merged separately for each fleet', () => {
     const { parts, report } = world();
     report('a', {}, 1);
     report('b', {}, 2, { ...web, fleet: fleetOf(['other', 'default']) });

@@ -14,10 +14,10 @@ import {
 } from '#proxy/contract/fleet-topics.ts';
 
 const lingerMs = 10_000;
-/** The share of a limit that a stopped proxy had is lost for so long. */
+/** A stopped proxy's share of a limit is unavailable for this long. */
 const fastLingerMs = fastIntervalMs;
 
-/** One topic of the proxies that serve the same audiences; others hear nothing of it. */
+/** One topic, shared only among the proxies that serve the same audiences. */
 export interface FleetPlace {
   /** Made by fleetOf(). */
   readonly fleet: string;
@@ -42,7 +42,7 @@ interface Sender {
 }
 
 export interface MergedState extends FleetState {
-  /** Keys beyond the bound of the topic. */
+  /** The number of keys over the topic's limit. */
   readonly dropped: number;
 }
 
@@ -57,7 +57,10 @@ export class FleetParts {
     this.now = now;
   }
 
-  /** `connection` is where it came from: a sender that is back on another is not gone when the former one ends. */
+  /**
+   * `connection` identifies the source, so that a sender that has reconnected is not dropped when its old connection
+   * ends.
+   */
   take(from: { readonly name: string; readonly connection: object }, place: FleetPlace, state: FleetState): void {
     const topic: FleetTopic = fleetTopics[place.topic];
     const values = readValues(topic, state.values);
@@ -76,7 +79,10 @@ export class FleetParts {
     if (sender?.connection === connection) sender.leftAt = this.now();
   }
 
-  /** The fast topics or the other ones, together with `others`. Unreported ones are left out: silence is not zero. */
+  /**
+   * Merges either the fast topics or the rest, including those in `others`. Unreported topics are omitted, because
+   * silence does not mean zero.
+   */
   merged(others?: FleetParts, fast = false): (MergedState & { readonly place: FleetPlace })[] {
     const all = [...this.current(fast), ...(others?.current(fast) ?? [])];
     const places = Map.groupBy(all, ({ place }) => keyOf(place));

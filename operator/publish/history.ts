@@ -15,16 +15,16 @@ interface Step {
 
 const maxSteps = 2048;
 const maxNames = 50_000;
-/** ViewVersion of no units at all. */
+/** The ViewVersion of an empty view. */
 export const emptyDigest = '0-0';
 
 export class History {
-  /** The step that was added last; 0 is the empty view. */
+  /** The latest step; 0 is the empty view. */
   last = 0;
   private readonly steps: Step[] = [];
   private names = 0;
   private readonly seqs = new Map<string, number>([[emptyDigest, 0]]);
-  /** Digest before the first step that is remembered. */
+  /** The digest before the oldest retained step. */
   private baseDigest = emptyDigest;
 
   add(step: Step): void {
@@ -35,7 +35,7 @@ export class History {
     while (this.steps.length > maxSteps || this.names > maxNames) this.forgetFirst();
   }
 
-  /** Null when the steps after `seq` are not all remembered. */
+  /** Returns null if some steps after `seq` are no longer retained. */
   after(seq: number): Changed | null {
     const skip = seq - (this.last - this.steps.length);
     if (skip < 0) return null;
@@ -58,7 +58,7 @@ export class History {
     if (first === undefined) return;
     this.names -= size(first);
     const seq = this.last - this.steps.length;
-    // The same content may have come back at a later step: that one is still good.
+    // A later step may have the same content, in which case the entry is still valid.
     if (this.seqs.get(this.baseDigest) === seq - 1) this.seqs.delete(this.baseDigest);
     this.baseDigest = first.digest;
   }

@@ -1,4 +1,4 @@
-// A proxy that has a good token and means ill: it must not end the operator, nor have what others get wait or grow.
+// A malicious proxy with a valid token must not crash the operator, or delay or inflate what other proxies receive.
 
 import { describe, expect, it } from 'vitest';
 import { FakeClock } from '#test/support/fake-clock.ts';
@@ -23,7 +23,7 @@ const byPod: IdentityVerifier = {
     }),
 };
 
-/** That everybody else goes on as if nothing had been. */
+/** Checks that other proxies are served as if nothing had happened. */
 async function serves(operator: PushOperator): Promise<void> {
   const sink = new FakeSink();
   await using source = sourceFor(operator);
@@ -33,7 +33,7 @@ async function serves(operator: PushOperator): Promise<void> {
   await sink.until(() => sink.applied.length === 2);
 }
 
-/** JSON as a frame, whatever it says. */
+/** Wraps any JSON text in a frame, without validating it. */
 function frame(json: string): Buffer {
   const bytes = Buffer.alloc(4 + Buffer.byteLength(json));
   bytes.writeUInt32BE(bytes.length - 4);
@@ -87,7 +87,7 @@ describe('a hostile proxy', () => {
         client.stream.write(Buffer.from([0xff, 0xff, 0xff, 0xff, 1, 2, 3]));
       },
     ],
-  ])('says %s, and the others go on', async (_, say) => {
+  ])('sends %s, and the other proxies are unaffected', async (_, say) => {
     await using operator = await startPushOperator();
     operator.sessions.publish(delta(web));
     await using client = new PushClient({ ...operator, token: tokens.default });
@@ -96,7 +96,7 @@ describe('a hostile proxy', () => {
     await serves(operator);
   });
 
-  it('acknowledges what was never sent, and refuses what it does not get: nobody believes it', async () => {
+  it('is ignored when it acknowledges or rejects what it was never sent', async () => {
     await using operator = await startPushOperator();
     operator.sessions.publish(delta(web));
     await using client = new PushClient({ ...operator, token: tokens.default });
@@ -128,7 +128,7 @@ describe('a hostile proxy', () => {
     expect(told[0]?.[1][0]?.message).toHaveLength(2048);
   });
 
-  it('sends a table without end: it is cut off long before memory is', async () => {
+  it('is disconnected long before memory runs out if it sends an endless table', async () => {
     await using operator = await startPushOperator();
     operator.sessions.publish(delta(web));
     await using client = new PushClient({ ...operator, token: tokens.default });
@@ -142,7 +142,7 @@ describe('a hostile proxy', () => {
     await serves(operator);
   });
 
-  it('floods its session: it is read slowly, and a change is with the others as ever', async () => {
+  it('is throttled if it floods its session, and changes reach other proxies as usual', async () => {
     await using operator = await startPushOperator();
     operator.sessions.publish(delta(web));
     await using client = new PushClient({ ...operator, token: tokens.default });
@@ -161,7 +161,7 @@ describe('a hostile proxy', () => {
     flooding = false;
   });
 
-  it('opens many sessions: a Pod has two, the newest, and others keep theirs', async () => {
+  it('keeps only its two newest sessions if it opens many, and other Pods keep theirs', async () => {
     await using operator = await startPushOperator({
       server: { verifier: byPod },
       sessions: { clock: new FakeClock() },

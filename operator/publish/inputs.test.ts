@@ -3,8 +3,8 @@ import { Sessions } from '#operator/publish/sessions.ts';
 import { silent } from '#test/support/push-operator.ts';
 import { compiled, listenerUnit } from '#test/support/units.ts';
 
-describe('what a session has applied', () => {
-  it('is another at once when only the spec that a unit comes from changed, not its bytes', () => {
+describe('the applied version of a session', () => {
+  it('changes at once if only the spec behind a unit changed, and not its bytes', () => {
     const sessions = new Sessions({ log: silent, build: 'test' });
     const unit = listenerUnit('listener/l');
     const publish = (inputs: string): void =>

@@ -7,23 +7,23 @@ import { contentFor, withoutNewer } from '#proxy/contract/older-units.ts';
 import { unitKinds, unitReferences, type AnyUnit, type UnitKind } from '#proxy/contract/units.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 
-/** A unit with what the views need of it, worked out once. */
+/** A unit with the precomputed data that views need. */
 export interface KnownUnit extends CompiledUnit {
   readonly live: boolean;
-  /** Names it refers to. An owner's listener is in `hangsOn`, because that edge points the other way. */
+  /** The names that the unit refers to. An owner's listener is in `hangsOn`, because that edge points the other way. */
   readonly references: readonly string[];
   /** The listener through which an owner is reached, null for all other kinds. */
   readonly hangsOn: string | null;
 }
 
-/** One unit's step from what it was to what it is. */
+/** A change to one unit: its previous and its current state. */
 export interface UnitStep {
   readonly name: string;
   readonly before: KnownUnit | undefined;
   readonly after: KnownUnit | undefined;
 }
 
-/** What a view may look at. */
+/** The tables that a view may read. */
 export interface UnitTables {
   readonly units: ReadonlyMap<string, KnownUnit>;
   readonly ownersOf: ReadonlyMap<string, ReadonlySet<string>>;
@@ -43,14 +43,14 @@ export function isRootFor(unit: AnyUnit, audiences: readonly string[]): boolean 
 /** The first minor version of the protocol whose proxies need no substitutes. */
 const withoutSubstitutes = 12;
 
-/** The unit as a proxy gets it that speaks an older protocol: the same one when it uses nothing newer. */
+/** The unit as sent to a proxy with an older protocol. Returns the same object if the unit uses no newer fields. */
 export function reducedUnit(known: KnownUnit, minor: number): KnownUnit {
   const { kind, name, origins, content } = known.unit;
   const usable = minor < withoutSubstitutes ? (known.substitute ?? content) : content;
   const kept = contentFor(kind, withOlderFilters(usable, minor), minor);
   if (kept === content) return known;
   const { hash, bytes } = measureUnit(kind, name, kept, origins);
-  // Nothing but the content differs, and that is still one of the kind.
+  // Only the content differs, and it is still valid for the kind.
   return knownUnit({ unit: { ...known.unit, hash, content: kept } as AnyUnit, inputs: known.inputs, bytes });
 }
 
@@ -60,7 +60,7 @@ function withOlderFilters(content: AnyUnit['content'], minor: number): AnyUnit['
   const filters = content.filters.map((filter) => {
     const schema = filterSchemas.get(filter.kind);
     if (schema === undefined) return filter;
-    // Only optional fields are left out, so it is still a spec.
+    // Only optional fields are removed, so the spec is still valid.
     const spec = withoutNewer((schema.expandsTo ?? schema).spec, filter.spec, minor) as typeof filter.spec;
     return spec === filter.spec ? filter : { ...filter, spec };
   });
@@ -79,7 +79,10 @@ export function knownUnit({ unit, inputs, bytes, substitute }: CompiledUnit): Kn
   };
 }
 
-/** By the name alone, for names in a proxy's table that exist no more: a unit's name begins with its kind. */
+/**
+ * Decides by name alone, because a proxy's table may list units that no longer exist. A unit's name begins with its
+ * kind.
+ */
 export function namesLiveUnit(name: string): boolean {
   const kind = name.slice(0, Math.max(0, name.indexOf('/')));
   return Object.hasOwn(unitKinds, kind) && unitKinds[kind as UnitKind].live;

@@ -25,7 +25,10 @@ const route = [
   pipelineUnit('pipeline/small'),
 ];
 
-/** Characters of one, two and three bytes, a pair at every place where pieces may be cut, and some that JSON escapes. */
+/**
+ * Characters of one, two and three bytes, a surrogate pair at every possible split point, and some characters that JSON
+ * escapes.
+ */
 const text = 'aé€\u{1F600}"\\\n'.repeat(400_000);
 
 function large(filler: string, origins?: readonly Origin[]): AnyUnit {
@@ -34,7 +37,7 @@ function large(filler: string, origins?: readonly Origin[]): AnyUnit {
   return { ...unit, origins, hash: unitHash(unit.kind, unit.name, unit.content, origins) };
 }
 
-describe('a unit that no message can hold', () => {
+describe('a unit that is too large for one message', () => {
   it('arrives whole, and is not sent again when only its origins change', async () => {
     await using operator = await startPushOperator();
     operator.sessions.publish(delta([...route, large(text)]));
@@ -69,7 +72,7 @@ describe('a unit that no message can hold', () => {
     expect(finding?.message).toMatch(/older version.*upgrade the proxy/);
   });
 
-  it('is refused for all when it is over the bound of large units', async () => {
+  it('is refused for all proxies if it exceeds the limit for large units', async () => {
     await using operator = await startPushOperator();
     operator.sessions.publish(delta([...route, large('x'.repeat(maxLargeUnitBytes))]));
     const sink = new FakeSink();
@@ -80,7 +83,7 @@ describe('a unit that no message can hold', () => {
     expect(operator.sessions.acks().sessions[0]?.rejected.get('pipeline/large')?.[0]?.code).toBe('BuildFailed');
   });
 
-  it('costs little memory for a proxy that asks and does not read', async () => {
+  it('costs little memory if a proxy requests it and does not read', async () => {
     await using operator = await startPushOperator();
     operator.sessions.publish(delta([...route, large('x'.repeat(8 * maxMessageBytes))]));
     await using client = new PushClient({ ...operator, token: tokens.default });
@@ -96,7 +99,7 @@ describe('a unit that no message can hold', () => {
   });
 });
 
-/** Both halves without a wire, so that it can be cut after any message. */
+/** Connects both halves without a socket, so that the stream can be cut after any message. */
 function halves(sessions: Sessions, conversation: StreamConversation, pieces: number): { readonly said: ToOperator[] } {
   const identity = { name: 'p', audiences: ['default'], validForMs: null };
   const said: ToOperator[] = [];
@@ -132,7 +135,7 @@ function halves(sessions: Sessions, conversation: StreamConversation, pieces: nu
   return { said };
 }
 
-it('is announced and sent as released proxies know it', () => {
+it('a large unit is announced and sent in the format that released proxies know', () => {
   const unit = pipelineUnit('pipeline/a', [], { data: { b: 1, a: '\u{1F600}' } });
   const units = new LargeUnits();
   expect([units.announce(compiled(unit)), ...units.pieces(compiled(unit), 30)]).toMatchInlineSnapshot(`
@@ -165,7 +168,7 @@ it('is announced and sent as released proxies know it', () => {
 });
 
 describe('a proxy that is cut off in the middle of large units', () => {
-  it('goes on where it was, at another operator', async () => {
+  it('resumes where it left off, at another operator', async () => {
     const replicas = [0, 1].map(() => {
       const sessions = new Sessions({ log: silent, build: 'b' });
       sessions.publish(delta([...route, large(text)]));
@@ -191,7 +194,7 @@ describe('a proxy that is cut off in the middle of large units', () => {
   });
 });
 
-it('keeps texts of large units within a bound, and makes them again', () => {
+it('limits the cached texts of large units, and regenerates them on demand', () => {
   const units = new LargeUnits(3_000_000);
   const [a, b] = ['a', 'b'].map((letter) => {
     const unit = large(letter.repeat(2_000_000));

@@ -2,7 +2,8 @@
 // lacks, receiving the JSON in pieces. Every replica serialises a unit identically, so an interrupted transfer can
 // resume at any replica.
 //
-// All proxies ask for a new unit at about the same time: its text is made once and kept for a while, within a bound.
+// All proxies request a new unit at about the same time, so its JSON is built once and kept for a while in a bounded
+// cache.
 
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
@@ -16,7 +17,7 @@ import {
 import { canonicalJson } from '#proxy/primitives/canonical.ts';
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
 
-/** Characters. One takes at most three bytes in a message, so a piece fits. */
+/** In characters. Each takes at most three bytes in a message, so a piece always fits. */
 const pieceLength = 256 * 1024;
 const mostKept = 64 * 1024 * 1024;
 
@@ -24,7 +25,7 @@ export function isLarge({ bytes }: CompiledUnit): boolean {
   return bytes > maxUnitBytes;
 }
 
-/** Why a proxy that speaks this minor version of the protocol cannot have the unit, null = it can. */
+/** Why the unit cannot be sent to a proxy with this minor protocol version; null if it can. */
 export function tooLargeFor(compiled: CompiledUnit, minor: number): Diagnostic | null {
   if (!isLarge(compiled) || minor >= largeUnitsSince) return null;
   const { unit, bytes } = compiled;
@@ -35,13 +36,13 @@ export function tooLargeFor(compiled: CompiledUnit, minor: number): Diagnostic |
 }
 
 export class LargeUnits {
-  /** Characters of texts that are kept. */
+  /** Characters currently cached. */
   kept = 0;
   /** Characters sent. */
   sent = 0;
   private readonly most: number;
   private readonly digests = new WeakMap<object, LargeContent>();
-  /** The one that was used last is last. */
+  /** Least recently used first. */
   private readonly texts = new Map<string, string>();
 
   constructor(most = mostKept) {
@@ -61,11 +62,11 @@ export class LargeUnits {
     return { kind, name, hash, origins: [...origins], content: null, large };
   }
 
-  /** The rest of the content, from that character on. */
+  /** The rest of the content, starting at character `from`. */
   *pieces(unit: CompiledUnit, from: number): Generator<ToProxy, void, void> {
     const { digest, length } = this.announce(unit).large;
     for (let at = from; at < length; at += pieceLength) {
-      // Asked for each time, so that a slow proxy holds on to no text.
+      // Looked up for each piece, so that a slow proxy does not keep the text in memory.
       const text = this.textOf(digest, unit).slice(at, at + pieceLength);
       this.sent += text.length;
       yield { type: 'piece', digest, from: at, text };

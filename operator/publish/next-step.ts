@@ -10,11 +10,11 @@
 import type { Changed } from './history.ts';
 
 export interface Position {
-  /** False before hello and while a table is awaited. */
+  /** False before hello and while waiting for a table. */
   readonly open: boolean;
-  /** The outlet takes no more for now. */
+  /** The outlet is applying backpressure. */
   readonly full: boolean;
-  /** A change was begun and is not acknowledged. */
+  /** A change has started and is not acknowledged yet. */
   readonly changing: boolean;
   /** Nothing was acknowledged on this connection yet, so a change is due even if it is empty. */
   readonly first: boolean;
@@ -27,7 +27,9 @@ export interface Position {
 }
 
 export interface ViewNews {
-  /** What changed in the view since versioned and live units were last sent, null = too long ago. */
+  /**
+   * The view's changes since versioned and live units were last sent; null = the history does not reach back that far.
+   */
   readonly versioned: ReadonlySet<string> | null;
   readonly live: ReadonlySet<string> | null;
 }

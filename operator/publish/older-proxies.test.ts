@@ -1,6 +1,5 @@
-// Proxies that speak an older protocol than the operator. A field of endpoints stands in for one that a later version
-// brings: the schema is told so before anything reads it.
-// Isolated: it changes that schema.
+// Proxies that speak an older protocol than the operator. A field of endpoints stands in for a field from a later
+// version: the schema is marked accordingly before anything reads it. Isolated: it changes that schema.
 
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
@@ -41,12 +40,12 @@ beforeAll(async () => {
 
 interface Proxy {
   readonly session: Session | null;
-  /** Units by name, as they came. */
+  /** Units by name, as they were received. */
   readonly units: Map<string, { readonly hash: string; readonly content: unknown }>;
   readonly sent: ToProxy[];
 }
 
-/** Connects with what it has, and acknowledges every change. */
+/** Connects with the units that it has, and acknowledges every change. */
 function connect(sessions: Sessions, minor: number, units: Proxy['units'] = new Map(), digest = '0-0'): Proxy {
   const identity = { name: 'p', audiences: ['default'], validForMs: null };
   const sent: ToProxy[] = [];
@@ -70,7 +69,7 @@ const older = protocolVersion.minor - 1;
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe('an older proxy', () => {
-  it('gets new addresses without the field that it does not know, others get it', async () => {
+  it('gets new addresses without the field that it does not know, while other proxies get the field', async () => {
     const sessions = makeSessions();
     sessions.publish(delta([...routes, plain]));
     const [old, today] = [connect(sessions, older), connect(sessions, protocolVersion.minor)];
@@ -85,7 +84,7 @@ describe('an older proxy', () => {
     expect(today.units.get('endpoints/a')).toEqual(moved);
   });
 
-  it('lets go of its view when it leaves', () => {
+  it('releases its view when it disconnects', () => {
     const sessions = makeSessions();
     const { session } = connect(sessions, older);
     const views = [...sessions.views.list()];
@@ -94,7 +93,7 @@ describe('an older proxy', () => {
     expect(views.map(({ users }) => users)).toEqual([0, 0]);
   });
 
-  it('hears nothing of an edit that only changes such a field, and counts as up to date', async () => {
+  it('is sent nothing for an edit that only changes such a field, and counts as up to date', async () => {
     const sessions = makeSessions();
     sessions.publish(delta([...routes, plain]));
     const old = connect(sessions, older);
@@ -108,7 +107,7 @@ describe('an older proxy', () => {
     expect(sessions.older).toBe(1);
   });
 
-  it('gets only what it lacked once it speaks the operator’s version, and loses that when it goes back', async () => {
+  it('gets only what it lacked after an upgrade to the operator’s version, and loses that after a downgrade', async () => {
     const sessions = makeSessions();
     sessions.publish(delta([...routes, newer]));
     const old = connect(sessions, older);

@@ -1,8 +1,7 @@
-// What a session sends about its view: where the proxy stands, the one change that is under way, and the messages of
-// it that have not left yet. Nothing is queued: messages are made when the outlet takes them, from units that are only
-// held by reference.
+// Sends a view to one session. Tracks the proxy's position, the single change in flight, and that change's unsent
+// messages. Nothing is queued: messages are built when the outlet accepts them, from units held only by reference.
 //
-// What comes next is decided in next-step.ts; this file carries it out. session.ts feeds it with acks and time.
+// next-step.ts decides what comes next, and this file carries it out. session.ts supplies acks and timing.
 
 import type { AsOf } from '#proxy/contract/as-of.ts';
 import type { ToProxy } from '#proxy/contract/messages.ts';
@@ -17,16 +16,16 @@ import type { View } from './view.ts';
 export interface OutgoingKit {
   readonly view: () => View;
   readonly rejections: Rejections;
-  /** Returns false when it takes no more until writable(). */
+  /** Returns false if the caller must wait for writable(). */
   readonly send: (message: ToProxy) => boolean;
-  /** The history does not reach back to where the proxy stands. */
+  /** Called when the history does not reach back to the proxy's position. */
   readonly askTable: () => void;
   readonly large: LargeUnits;
   /** Minor version of the protocol that the proxy speaks. */
   readonly minor: () => number;
   /** The last object change included in the view; null = not reported. */
   readonly holds: () => AsOf | null;
-  /** A change was begun or goes on, its ack is awaited. */
+  /** Called when a change starts or continues, so its ack is pending. */
   readonly begun: () => void;
 }
 
@@ -34,7 +33,7 @@ interface Changing {
   readonly version: string;
   readonly seq: number;
   readonly names: ReadonlySet<string>;
-  /** Its large units by the digest of their content. */
+  /** The change's large units, by content digest. */
   readonly large: ReadonlyMap<string, CompiledUnit>;
 }
 
@@ -42,12 +41,12 @@ const nothing: Changed = { versioned: new Set(), live: new Set() };
 
 export class Outgoing {
   readonly counts = { changes: 0, live: 0 };
-  /** The step and version that were acknowledged last; -1 and `` before. */
+  /** The last acknowledged step and version; -1 and `` before the first ack. */
   ackedSeq = -1;
   ackedVersion = '';
   private readonly kit: OutgoingKit;
   private open = false;
-  /** The outlet takes no more for now. */
+  /** The outlet is applying backpressure. */
   full = false;
   private versionedSeq = 0;
   private liveSeq = 0;
@@ -65,17 +64,17 @@ export class Outgoing {
     this.kit = kit;
   }
 
-  /** The proxy has what the view was after that step. */
+  /** Starts from a proxy that has the view as of `step`. */
   startAt(step: number, version: string): void {
     this.start(nothing, step, version);
   }
 
-  /** The proxy has this table. */
+  /** Starts from a proxy that has this table. */
   startFrom(table: ReadonlyMap<string, string>, version: string): void {
     this.start(this.kit.view().differs(table), this.kit.view().seq, version);
   }
 
-  /** Sends nothing until the next start. Forgets a change under way. */
+  /** Sends nothing until the next start, and discards any change in flight. */
   stop(): void {
     this.open = false;
     this.changing = null;
@@ -84,7 +83,10 @@ export class Outgoing {
     this.piecesOut = null;
   }
 
-  /** The proxy lacks that content. It asks for one at a time, and only for what the change under way has announced. */
+  /**
+   * Handles a request for missing content. A proxy requests one at a time, and only content that the change in flight
+   * has announced.
+   */
   need(digest: string, from: number): void {
     const unit = this.changing?.large.get(digest);
     if (unit === undefined) return;
@@ -98,7 +100,7 @@ export class Outgoing {
     return this.changing.version === version && this.changeOut === null ? 'change' : 'nothing';
   }
 
-  /** The change under way was applied. Returns the names it was about. */
+  /** Called when the change in flight was applied. Returns the names of the units in it. */
   acked(): ReadonlySet<string> {
     const changing = this.changing;
     if (changing === null) return nothing.versioned;
@@ -130,7 +132,7 @@ export class Outgoing {
       }
       this.piecesOut = null;
       if (this.sendPart(this.changeOut)) {
-        // A change is over when its last message has left, so that no ack can come before its commit.
+        // A change counts as sent only after its last message, so that no ack can precede its commit.
         continue;
       }
       this.changeOut = null;
@@ -242,7 +244,7 @@ export class Outgoing {
     this.kit.begun();
   }
 
-  /** A unit that cannot be sent to this proxy is refused here; the proxy keeps what it had. */
+  /** A unit that cannot be sent to this proxy is rejected here, and the proxy keeps its previous version. */
   private fits(compiled: CompiledUnit): boolean {
     const { name } = compiled.unit;
     const reason = unsendable(compiled) ?? tooLargeFor(compiled, this.kit.minor());

@@ -18,7 +18,7 @@ export class PodSeats<S extends Seated> {
   putOff = 0;
   private readonly bounds: SeatBounds;
   private readonly opens: TimeShares;
-  /** By uid of the Pod, the oldest session first. */
+  /** Key: the Pod's uid. Oldest session first. */
   private readonly seats = new Map<string, Set<S>>();
 
   /** `now`: monotonic milliseconds. */

@@ -43,7 +43,7 @@ function routes(count: number, listener = port1, mark = ''): AnyUnit[] {
 
 const web = [listenerUnit(port1), ...routes(3)];
 
-/** Every session, and a promise of the next time something about them changes. */
+/** Returns a callback for changes to sessions, and a way to wait until a condition holds. */
 function watch(): { onAcks: () => void; changed: (condition: () => boolean) => Promise<void> } {
   let wake = Promise.withResolvers<void>();
   return {
@@ -84,7 +84,7 @@ describe('a proxy on the push stream', () => {
     expect(sink.version).toBe(operator.sessions.views.of(['default']).version);
   });
 
-  it('gets an empty change when there is nothing to serve, so that it can be ready', async () => {
+  it('gets an empty change if there is nothing to serve, so that it can become ready', async () => {
     await using operator = await startPushOperator();
     const sink = new FakeSink();
     await using source = sourceFor(operator);
@@ -119,7 +119,7 @@ describe('a proxy on the push stream', () => {
     expect((await client.next('live', from)).removes).toEqual(['endpoints/0']);
   });
 
-  it('is told what it lacks and nothing else when it comes back', async () => {
+  it('is sent only what it lacks when it reconnects', async () => {
     await using operator = await startPushOperator();
     operator.sessions.publish(delta([listenerUnit(port1), ...routes(300)]));
     const sink = new FakeSink();
@@ -137,11 +137,11 @@ describe('a proxy on the push stream', () => {
     expect(sink.applied[1]?.removes.toSorted()).toEqual(['pipeline/7', 'upstream/7']);
     expect(sink.lives.at(-1)?.upserts.map((unit) => unit.name)).toEqual(['endpoints/9']);
     expect(operator.server.counts.bytesOut - whole).toBeLessThan(whole * 0.02);
-    // It was known where it stood: no table was asked for.
+    // The operator knew the proxy's state, so it did not request a table.
     expect(operator.sessions.rows()[0]?.counts['tables']).toBe(0);
   });
 
-  it('gets under 5 % of the bytes from an operator that restarted, with or without changes meanwhile', async () => {
+  it('gets under 5 % of the bytes from a restarted operator, with or without changes in the meantime', async () => {
     await using home = await startPushOperator();
     const units = [listenerUnit(port1), ...routes(300)];
     home.sessions.publish(delta(units));
@@ -166,7 +166,7 @@ describe('a proxy on the push stream', () => {
     expect(other.server.counts.bytesOut).toBeLessThan(whole * 0.05);
   });
 
-  it('keeps what it has while no operator answers, and comes back by itself', async () => {
+  it('keeps its units while no operator responds, and reconnects by itself', async () => {
     const operator = await startPushOperator();
     operator.sessions.publish(delta(web));
     const sink = new FakeSink();
@@ -200,7 +200,7 @@ describe('a proxy on the push stream', () => {
     expect(sink.applied).toHaveLength(2);
   });
 
-  it('costs the operator no memory while it does not read: nothing is queued but what the socket holds', async () => {
+  it('costs the operator no memory while it does not read, because only the socket buffers data', async () => {
     await using operator = await startPushOperator();
     operator.sessions.publish(delta([listenerUnit(port1), ...routes(2_000)]));
     await using client = new PushClient({ ...operator, token: tokens.default });
@@ -221,7 +221,7 @@ describe('a proxy on the push stream', () => {
     expect(JSON.stringify(last)).toContain('10.49.1.143');
   });
 
-  it('tells which units it refused, and later that it no longer does', async () => {
+  it('reports which units it refused, and later that it no longer refuses them', async () => {
     const { onAcks, changed } = watch();
     await using operator = await startPushOperator({ sessions: { onAcks } });
     operator.sessions.publish(delta(web));
@@ -256,7 +256,7 @@ describe('a proxy on the push stream', () => {
     expect(operator.sessions.acks().sessions[0]?.applied('rule/0')).not.toBe(undefined);
   });
 
-  it('hands over reports: the newest of each topic counts, what is too large is dropped', async () => {
+  it('delivers reports, keeping the newest of each topic and dropping oversized ones', async () => {
     await using operator = await startPushOperator();
     await using client = new PushClient({ ...operator, token: tokens.default });
     client.hello();
@@ -270,20 +270,20 @@ describe('a proxy on the push stream', () => {
     expect([reports.get('health'), reports.taken, reports.dropped]).toEqual([{ up: 2 }, 2, 1]);
   });
 
-  it('comes back after its session has lived its time', async () => {
+  it('reconnects after its session reaches its maximum age', async () => {
     await using operator = await startPushOperator({ sessions: { times: { ...sessionTimes, lifetime: 30 } } });
     operator.sessions.publish(delta(web));
     const sink = new FakeSink();
     await using source = sourceFor(operator);
     await source.start(sink);
     await sink.until(() => sink.applied.length === 3);
-    // Whatever was sent after the first was empty: it had everything.
+    // Every change after the first was empty, because the proxy already had everything.
     expect(sink.applied.slice(1).every((change) => change.upserts.length + change.removes.length === 0)).toBe(true);
   });
 });
 
 describe('two views', () => {
-  it('put not a byte of each other on the wire', async () => {
+  it('never send a byte that belongs to the other view', async () => {
     await using operator = await startPushOperator();
     const side = (audience: string, port: number): AnyUnit[] => {
       const listener = `listener/${audience}/*:${port}`;
@@ -313,7 +313,7 @@ describe('two views', () => {
     expect(Buffer.concat([left.bytes, right.bytes]).includes('nobody')).toBe(false);
   });
 
-  it('do not let a proxy name what it may see: a table with foreign names brings nothing', async () => {
+  it('do not let a proxy obtain foreign units by naming them in its table', async () => {
     await using operator = await startPushOperator();
     operator.sessions.publish(
       delta([listenerUnit('listener/right/*:2', { audience: 'right' }), ...routes(2, 'listener/right/*:2', 'secret-')]),
@@ -341,7 +341,7 @@ describe('the push stream refuses', () => {
     expect(operator.sessions.count).toBe(0);
   });
 
-  it('and says so once for an address and minute, and counts every time', async () => {
+  it('repeated attempts, logs them once per address and minute, and counts each one', async () => {
     const lines: string[] = [];
     const log = logTo((_level, { address }, message) => void lines.push(`${String(address)} ${message}`));
     await using operator = await startPushOperator({ server: { log } });
@@ -362,7 +362,7 @@ describe('the push stream refuses', () => {
     expect(lines.filter((line) => line.startsWith('127.0.0.1 '))).toEqual(['127.0.0.1 a TLS handshake failed']);
   });
 
-  it('a proxy that trusts another authority, from the proxy’s side', async () => {
+  it('a proxy that trusts another CA, as seen from the proxy', async () => {
     await using operator = await startPushOperator();
     const now = Date.now();
     const other = createAuthority('easegress', { from: new Date(now - 1000), to: new Date(now + 86_400_000) });
@@ -373,7 +373,7 @@ describe('the push stream refuses', () => {
     expect(operator.sessions.count).toBe(0);
   });
 
-  it('a protocol of another major version, and says what would be right', async () => {
+  it('a protocol of another major version, and names the expected version', async () => {
     await using operator = await startPushOperator();
     await using client = new PushClient({ ...operator, token: tokens.default });
     client.hello({ protocol: { major: 2, minor: 0 } });
@@ -403,7 +403,7 @@ describe('the push stream refuses', () => {
     await sink.until(() => sink.applied.length === 2);
   });
 
-  it('a table that nobody asked for, and a second hello', async () => {
+  it('an unsolicited table, and a second hello', async () => {
     await using operator = await startPushOperator();
     for (const say of ['table', 'hello'] as const) {
       await using client = new PushClient({ ...operator, token: tokens.default });
@@ -424,7 +424,7 @@ describe('the push stream refuses', () => {
     expect(await second.status).toBe(503);
   });
 
-  it('header lists that are out of all proportion', async () => {
+  it('oversized header lists', async () => {
     await using operator = await startPushOperator();
     const headers = Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`x-${i}`, 'y'.repeat(300)]));
     await using client = new PushClient({ ...operator, token: tokens.default, headers });
@@ -432,15 +432,15 @@ describe('the push stream refuses', () => {
   });
 });
 
-describe('the push stream gives up on', () => {
-  it('a connection that does not say who it is', async () => {
+describe('the push stream drops', () => {
+  it('a connection that does not authenticate', async () => {
     await using operator = await startPushOperator({ server: { times: { ...pushTimes, authenticate: 30 } } });
     const silentTcp = connectTcp(operator.port, '127.0.0.1');
     silentTcp.on('error', () => {});
     await once(silentTcp, 'close');
   });
 
-  it('the oldest of very many that say nothing, so that a proxy always gets in and stays', async () => {
+  it('the oldest of many silent connections, so that a proxy can always connect and stay connected', async () => {
     const { onAcks, changed } = watch();
     await using operator = await startPushOperator({ server: { maxUnauthenticated: 3 }, sessions: { onAcks } });
     await using client = new PushClient({ ...operator, token: tokens.default });
@@ -455,7 +455,7 @@ describe('the push stream gives up on', () => {
     for (const socket of silent) socket.destroy();
   });
 
-  it('a peer that is gone without a word', async () => {
+  it('a peer that disappears without closing the connection', async () => {
     const { onAcks, changed } = watch();
     const times = { ...pushTimes, ping: 300 };
     await using operator = await startPushOperator({ server: { times }, sessions: { onAcks } });
@@ -468,7 +468,7 @@ describe('the push stream gives up on', () => {
     await changed(() => operator.sessions.count === 0);
   });
 
-  it('an operator that is gone without a word, from the proxy’s side, and finds it again', async () => {
+  it('the proxy’s connection to an operator that disappears silently, and reconnects', async () => {
     await using operator = await startPushOperator();
     await using link = await severedLink(operator.port);
     const sink = new FakeSink();
@@ -482,7 +482,7 @@ describe('the push stream gives up on', () => {
     expect(link.made).toBe(2);
   });
 
-  it('a session that says no hello', async () => {
+  it('a session that sends no hello', async () => {
     await using operator = await startPushOperator({ sessions: { times: { ...sessionTimes, answer: 20 } } });
     await using client = new PushClient({ ...operator, token: tokens.default });
     expect((await client.next('goodbye')).reason).toBe('no hello');

@@ -12,7 +12,7 @@ class Member extends FakeSink {
 }
 
 describe('a question to all proxies', () => {
-  it('brings what each of them answers, or why it does not', async () => {
+  it('returns the answer of each proxy, or the reason why there is none', async () => {
     await using operator = await startPushOperator();
     const member = new Member();
     member.fleet.answersTo('double', (input) => Promise.resolve(Number(input) * 2));
@@ -29,7 +29,7 @@ describe('a question to all proxies', () => {
     expect(await ask('nothing')).toBe('this version of the proxy does not know the question nothing');
   });
 
-  it('is not put to proxies of an older protocol', async () => {
+  it('is not sent to proxies with an older protocol', async () => {
     await using operator = await startPushOperator();
     await using client = new PushClient({ ...operator, token: tokens.default });
     client.hello({ protocol: { major: 1, minor: fleetSince - 1 } });
@@ -48,7 +48,7 @@ describe('questions to one proxy', () => {
     return { clock, sent, asked };
   }
 
-  it('end when their time is over or the proxy is gone; a late answer is nobody’s', async () => {
+  it('end when they time out or the proxy disconnects, and a late answer is discarded', async () => {
     const { clock, asked } = questions();
     const late = expect(asked.ask('a', null, 1_000)).rejects.toThrow('did not answer within 1000 ms');
     clock.advance(1_000);
@@ -61,7 +61,7 @@ describe('questions to one proxy', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('are bounded', async () => {
+  it('are limited in number', async () => {
     const { sent, asked } = questions();
     const answers = Array.from({ length: mostQuestions }, () => asked.ask('a', null, 1_000));
     await expect(asked.ask('a', null, 1_000)).rejects.toThrow('has not answered 16 earlier questions');

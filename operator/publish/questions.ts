@@ -1,4 +1,4 @@
-// Questions to one proxy, each with a time limit. A proxy that does not answer, or ends, rejects what was asked.
+// Questions to one proxy, each with a timeout. A question is rejected if the proxy does not answer or disconnects.
 
 import { fleetSince, mostQuestions, type ToOperator, type ToProxy } from '#proxy/contract/messages.ts';
 import type { Clock } from '#proxy/process/clock.ts';
@@ -18,9 +18,9 @@ export interface QuestionsKit {
 
 export class Questions {
   asked = 0;
-  /** Not put, because too many wait for their answer. */
+  /** Questions not sent because too many were pending. */
   refused = 0;
-  /** Not answered in time. */
+  /** Questions that timed out. */
   late = 0;
   private readonly kit: QuestionsKit;
   private readonly waiting = new Map<number, Waiting>();
@@ -61,7 +61,7 @@ export class Questions {
     else waiting.reject(new Error(error));
   }
 
-  /** The proxy is gone. */
+  /** Called when the proxy has disconnected. */
   end(): void {
     for (const { cancel, reject } of this.waiting.values()) {
       cancel();

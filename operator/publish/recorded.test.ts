@@ -1,5 +1,5 @@
-// Sessions as released versions of the protocol held them (proxy/contract/recorded), one file per version. They are
-// never edited: what a released proxy says must still be understood, and what it is sent must still be what it knows.
+// Sessions recorded with released versions of the protocol (proxy/contract/recorded), one file per version. They are
+// never edited: the operator must still understand what a released proxy sends, and send only what that proxy knows.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -31,7 +31,7 @@ describe.each(readdirSync(folder))('the recorded session %s', (file) => {
     }
   });
 
-  it('gets the same answers from today’s operator', () => {
+  it('gets the same responses from the current operator', () => {
     const sessions = new Sessions({ log: silent, build: '0.1.0' });
     sessions.publish(delta(unitsOf(lines)));
     sessions.shareTickets({ epoch: 41_000, bytes: Buffer.alloc(32, 7) });
@@ -55,7 +55,7 @@ function unitsOf(lines: readonly Line[]): AnyUnit[] {
   return [...units.values()] as AnyUnit[];
 }
 
-/** The order of units in a message is nobody's promise, the session's name is chance. */
+/** The order of units in a message is not guaranteed, and the session's name is random. */
 function withoutChance(message: ToProxy): unknown {
   if (message.type === 'welcome') return { ...message, session: '', protocol: { ...message.protocol, minor: 0 } };
   if (message.type !== 'units') return message;

@@ -13,7 +13,7 @@ export class Rejections {
     return this.both;
   }
 
-  /** Takes the whole list of an ack. Returns the units that entered or left it. */
+  /** Takes the complete list from an ack. Returns the units that entered or left it. */
   replace(rejected: readonly Rejection[]): string[] {
     const before = this.byProxy;
     this.byProxy = new Map(
@@ -21,7 +21,7 @@ export class Rejections {
     );
     this.join();
     const after = this.byProxy;
-    // One that stays may have other reasons now, so that those that stay count as changed too.
+    // A unit that is still rejected may have different reasons, so it counts as changed too.
     return [...before.keys(), ...[...after.keys()].filter((unit) => !before.has(unit))];
   }
 
@@ -30,7 +30,7 @@ export class Rejections {
     this.join();
   }
 
-  /** The unit fits now, or is gone. */
+  /** Called when the unit is no longer too large, or has been removed. */
   fits(unit: string): void {
     if (this.tooLarge.delete(unit)) this.join();
   }

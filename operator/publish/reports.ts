@@ -1,5 +1,5 @@
-// What a proxy reports beside its acks: the newest payload of each topic. Lossy by design and never an input of
-// compile; what is too large, or one topic too many, is dropped and counted.
+// What a proxy reports besides its acks: the latest payload of each topic. Reports are lossy by design and never an
+// input to compile. Oversized payloads and topics over the limit are dropped and counted.
 
 import { maxReportBytes } from '#proxy/contract/messages.ts';
 
@@ -10,7 +10,7 @@ export class Reports {
   dropped = 0;
   private readonly newest = new Map<string, unknown>();
 
-  /** False = dropped. */
+  /** Returns false if the report was dropped. */
   take(topic: string, payload: unknown): boolean {
     if (sizeOf(payload) > maxReportBytes || (this.newest.size >= maxTopics && !this.newest.has(topic))) {
       this.dropped++;

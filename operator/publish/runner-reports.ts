@@ -1,11 +1,12 @@
-// What a session may report. A tenant controls the Pod of its runner and can send anything in its name. So a runner is only
-// heard on the topic `runners`, and only about its own namespace: it cannot move a shared limit, a scaler or a state.
+// Restricts what a session may report. A tenant controls its runner's Pod and can send anything in its name. A runner
+// may therefore report only on the topic `runners`, and only about its own namespace, so it cannot affect a shared
+// limit, a scaler or a state.
 
 import { allFunctions, isRunner, runnerAudience } from '#proxy/contract/function-unit.ts';
 
 const runnersTopic = 'runners';
 
-/** The part of the payload that counts; undefined = none. */
+/** The accepted part of the payload; undefined = none. */
 export function admittedReport(audiences: readonly string[], topic: string, payload: unknown): unknown {
   if (isRunner(audiences) !== (topic === runnersTopic)) return undefined;
   if (topic !== runnersTopic || audiences.includes(allFunctions)) return payload;

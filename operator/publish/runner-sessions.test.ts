@@ -1,4 +1,4 @@
-// A tenant controls the Pod of its runner. These tests speak as such a Pod.
+// A tenant controls the Pod of its runner. These tests act as such a Pod.
 
 import { describe, expect, it } from 'vitest';
 import { silent } from '#test/support/push-operator.ts';
@@ -40,7 +40,7 @@ describe('the session of a runner', () => {
     expect(proxy.units.toSorted()).toEqual(['listener/default/*:80', 'owner/a']);
   });
 
-  it('is only heard about the workers of its namespace', () => {
+  it('can only report on the workers of its namespace', () => {
     using world = operator();
     const [runner, proxy] = [world.join(shop, 'r'), world.join('default')];
     runner.session?.receive({ type: 'report', topic: 'requests', payload: { 'listener/default/*:80': 1e9 } });
@@ -54,7 +54,7 @@ describe('the session of a runner', () => {
     ]);
   });
 
-  it('cannot reject the units of others, and only makes status look at its own', () => {
+  it('cannot reject the units of others, and triggers status updates only for its own', () => {
     using world = operator();
     const { session } = world.join(shop, 'r');
     const rejected = ['function/shop/a-00001', 'function/bank/b-00001', 'owner/a'].map((unit) => ({
@@ -67,7 +67,7 @@ describe('the session of a runner', () => {
     expect(new Set(world.changes.flat())).toEqual(new Set(['function/shop/a-00001']));
   });
 
-  it('is no proxy: it is not counted as one, and gets no questions', async () => {
+  it('is not counted as a proxy, and gets no questions', async () => {
     using world = operator();
     world.join(shop, 'r');
     const { sessions } = world;
@@ -80,7 +80,7 @@ describe('the session of a runner', () => {
     expect(sessions.acks().sessions).toMatchObject([{ noProxy: true }]);
   });
 
-  it('cannot take the sessions of others with many Pods', () => {
+  it('cannot crowd out other sessions by using many Pods', () => {
     using world = operator();
     const opened = Array.from({ length: 100 }, (_, index) => world.join(shop, `pod-${index}`).session);
     expect(opened.filter((session) => session !== null).length).toBeLessThanOrEqual(32);

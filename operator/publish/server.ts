@@ -26,7 +26,7 @@ export interface PushServerOptions {
   readonly certificate: () => KeyedCertificate;
   readonly verifier: IdentityVerifier;
   readonly sessions: Sessions;
-  /** True while proxies are to go to another replica. */
+  /** True while proxies should use another replica. */
   readonly unready?: () => boolean;
   /** Other stream handlers on this port, by path. */
   readonly doors?: ReadonlyMap<string, StreamDoor>;
@@ -55,7 +55,7 @@ export interface PushCounts {
   refused: number;
   timedOut: number;
   broken: number;
-  /** Times that a peer was not read from for a while. */
+  /** How often reading from a peer was paused. */
   slowed: number;
 }
 
@@ -72,7 +72,7 @@ const windowBytes = 1024 * 1024;
 /** CPU budget for reading from one proxy: enough for a table of 100,000 units, but not for a flood. */
 const readingShare: TimeShare = { burstMs: 1_000, share: 0.1, leastMs: 0.2 };
 
-/** Resolves when it listens. */
+/** Resolves once the server is listening. */
 export async function startPushServer(options: PushServerOptions): Promise<PushServer> {
   const { sessions, log, certificate, times = pushTimes } = options;
   const counts: PushCounts = {

@@ -33,7 +33,7 @@ interface World {
   readonly clock: FakeClock;
   readonly sent: ToProxy[];
   readonly closed: () => boolean;
-  /** What the outlet answers from now on. */
+  /** Sets whether the outlet accepts further messages. */
   accept: (takes: boolean) => void;
   hello: (digest?: string) => void;
   ack: (rejected?: string[]) => void;
@@ -84,7 +84,7 @@ function types(sent: readonly ToProxy[]): string {
 }
 
 describe('a session', () => {
-  it('welcomes, sends what the proxy lacks, and is applied once that is acknowledged', () => {
+  it('sends a welcome and the units that the proxy lacks, and counts them as applied once they are acknowledged', () => {
     const { session, sent, hello, ack } = world();
     hello();
     expect(types(sent)).toBe('welcome live delta units commit');
@@ -94,7 +94,7 @@ describe('a session', () => {
     expect(session.version).toBe(session.view.version);
   });
 
-  it('asks by an empty change whether first endpoints have arrived, and only of these', () => {
+  it('confirms the delivery of first endpoints with an empty change, but not of later updates', () => {
     const { session, sessions, sent, hello, ack } = world();
     sessions.publish(delta([endpointsUnit('endpoints/a', [])], ['endpoints/a']));
     hello();
@@ -113,7 +113,7 @@ describe('a session', () => {
     expect(types(sent)).toBe('live live live delta commit live live');
   });
 
-  it('asks for the table when it does not know the digest, and sends the difference', () => {
+  it('requests the table if it does not know the digest, and sends the difference', () => {
     const { session, sent, hello } = world();
     hello('5-abc');
     expect(types(sent)).toBe('welcome needTable');
@@ -140,7 +140,7 @@ describe('a session', () => {
     expect(closed()).toBe(true);
   });
 
-  it('removes live units that are gone only after the ack', () => {
+  it('removes deleted live units only after the ack', () => {
     const { session, sent, hello, ack } = world();
     hello('5-abc');
     session.receive({ type: 'table', entries: { 'endpoints/gone': 'y' }, done: true });
@@ -149,7 +149,7 @@ describe('a session', () => {
     expect(sent.at(-1)).toEqual(expect.objectContaining({ type: 'live', upserts: [], removes: ['endpoints/gone'] }));
   });
 
-  it('does not send on while the outlet is full, and then only what is newest', () => {
+  it('stops sending while the outlet is full, and then sends only the newest state', () => {
     const { sessions, session, sent, accept, hello, ack } = world();
     hello();
     ack();
@@ -164,11 +164,11 @@ describe('a session', () => {
     expect(JSON.stringify(sent.at(-1))).toContain('10.0.0.4');
   });
 
-  it('lets live units pass a change that has not wholly left', () => {
+  it('lets live units overtake a change that is only partly sent', () => {
     const { sessions, session, sent, accept, hello } = world();
     accept(false);
     hello();
-    // Hello brought the first one; then one for each time the outlet takes one.
+    // The hello triggered the first message. After that, one is sent each time the outlet becomes writable.
     session.writable();
     expect(types(sent)).toBe('welcome live delta');
     sessions.publish(delta([endpointsUnit('endpoints/a', ['10.0.0.2'])]));
@@ -179,7 +179,7 @@ describe('a session', () => {
     expect(types(sent)).toBe('welcome live delta live units commit');
   });
 
-  it('takes no ack for a change whose commit has not left', () => {
+  it('accepts no ack for a change whose commit has not been sent', () => {
     const { session, accept, hello } = world();
     accept(false);
     hello();
@@ -188,7 +188,7 @@ describe('a session', () => {
     expect(session.version).toBe('');
   });
 
-  it('asks for the table when a proxy was deaf for longer than the history reaches', () => {
+  it('requests the table if a proxy has not read for longer than the history covers', () => {
     const { sessions, sent, hello, ack } = world();
     hello();
     for (let i = 0; i < 2100; i++)
@@ -197,7 +197,7 @@ describe('a session', () => {
     expect(sent.at(-1)?.type).toBe('needTable');
   });
 
-  it('asks for the table after a nack, and after a second one waits until the view is another', () => {
+  it('requests the table after a nack, and after a second nack waits until the view changes', () => {
     const { sessions, session, sent, hello } = world();
     hello();
     session.receive({ type: 'nack', version: 'v', reason: 'unreadable' });
@@ -210,7 +210,7 @@ describe('a session', () => {
     expect(types(sent.slice(from))).toBe('needTable');
   });
 
-  it('tells status the units of an ack, and everything when it joins, leaves or counts again', () => {
+  it('notifies status of the units in an ack, and of all units when it joins, leaves or counts again', () => {
     const { sessions, session, clock, hello, ack, heard } = world();
     hello();
     expect(heard()).toEqual(['all']);
@@ -241,7 +241,7 @@ describe('a session', () => {
     expect(session.rejected.size).toBe(0);
   });
 
-  it('ends after 30 minutes, a fifth more or less', () => {
+  it('ends after 30 minutes, plus or minus a fifth', () => {
     const { clock, sent, hello, ack, closed } = world();
     hello();
     ack();
@@ -252,7 +252,7 @@ describe('a session', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('ends when its token expires, unless a fresh one of the same identity came', async () => {
+  it('ends when its token expires, unless a fresh token for the same identity has arrived', async () => {
     const expiring = { ...identity, validForMs: 60_000 };
     const { clock, session, sent, hello, ack, closed } = world(expiring);
     hello();
@@ -280,7 +280,7 @@ describe('a session', () => {
       { ...identity, audiences: ['default', 'more'] },
       'the new token belongs to another identity',
     ],
-  ])('ends at a token %s', async (_, answer, reason) => {
+  ])('ends when it receives a token %s', async (_, answer, reason) => {
     const { session, sent, hello } = world(identity, () => Promise.resolve(answer));
     hello();
     session.receive({ type: 'token', token: 't' });
@@ -289,7 +289,7 @@ describe('a session', () => {
     expect(sent.at(-1)).toEqual({ type: 'goodbye', reason });
   });
 
-  it('stays when a token could not be verified just now', async () => {
+  it('continues if a token temporarily cannot be verified', async () => {
     const { session, hello, closed } = world(identity, () => Promise.reject(new Error('unreachable')));
     hello();
     session.receive({ type: 'token', token: 't' });
@@ -326,7 +326,7 @@ describe('the secret of session tickets', () => {
   const secretsIn = (sent: readonly ToProxy[]): string[] =>
     sent.flatMap((message) => (message.type === 'tickets' ? [message.secret] : []));
 
-  it('goes to all proxies of a fleet, to those that are there and those that come', () => {
+  it('goes to all proxies of a fleet, including those that connect later', () => {
     const { sessions, join } = fleet();
     const early = join(1);
     expect(secretsIn(early)).toEqual([]);
@@ -340,7 +340,7 @@ describe('the secret of session tickets', () => {
     expect(new Set(secretsIn(late)).size).toBe(2);
   });
 
-  it('is another one for another fleet, and the operator’s own for none', () => {
+  it('differs for each fleet, and is never the operator’s own secret', () => {
     const { sessions, join } = fleet();
     const bytes = Buffer.alloc(32, 1);
     sessions.shareTickets({ epoch: 3, bytes });
@@ -348,7 +348,7 @@ describe('the secret of session tickets', () => {
     expect(new Set(secrets).size).toBe(3);
   });
 
-  it('is not sent to a proxy of a protocol that does not know it', () => {
+  it('is not sent to a proxy whose protocol does not support it', () => {
     const { sessions, join } = fleet();
     sessions.shareTickets({ epoch: 3, bytes: Buffer.alloc(32, 1) });
     const old = join(0);

@@ -1,9 +1,9 @@
-// One proxy's session: the operator's half of the conversation in contract/messages.ts, whatever carries it.
+// One proxy's session: the operator's half of the protocol in contract/messages.ts, independent of the transport.
 //
 //   hello ─▶ (table) ─▶ open ─▶ closed          change begun ─▶ ack within 10 s, else quarantined until the next ack
 //
-// It knows no sockets, no other sessions and not what a token means. What it sends about the view is outgoing.ts's
-// part. sessions.ts makes it; server.ts and the process that holds both halves feed it.
+// It knows nothing about sockets, other sessions or the meaning of a token. outgoing.ts sends the view. sessions.ts
+// creates the session; server.ts feeds it, as does the process that runs both halves.
 
 import type { AsOf } from '#proxy/contract/as-of.ts';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
@@ -31,13 +31,13 @@ import type { View } from './view.ts';
 export interface Outlet<M = ToProxy> {
   /** Returns false when the session should wait for writable(). */
   send(message: M): boolean;
-  /** Ends the connection once everything sent has left. */
+  /** Closes the connection once all messages have been flushed. */
   close(): void;
 }
 
 /** Default timeouts in milliseconds; tests override them. */
 export const sessionTimes = {
-  /** For hello, and for a table that was asked for. */
+  /** For hello, and for a requested table. */
   answer: 10_000,
   ack: 10_000,
   lifetime: 30 * 60_000,
@@ -50,17 +50,19 @@ export interface SessionKit {
   readonly log: Log;
   readonly times: SessionTimes;
   readonly build: string;
-  /** Verifies a token that came in-stream. */
+  /** Verifies a token that arrived on the open stream. */
   readonly renew: (token: string) => Promise<VerifiedIdentity | null>;
   /** The view for a proxy that speaks this minor version of the protocol. */
   readonly viewFor: (minor: number) => View;
-  /** The secret of session tickets for that view; null = there is none. */
+  /** The session ticket secret for that view; null = there is none. */
   readonly tickets: (view: View) => ToProxy | null;
   readonly large: LargeUnits;
   readonly reported: (topic: string, payload: unknown) => void;
   /** How recent the view's objects are; null = no replica can be ahead of this one. */
   readonly dated: () => Dated | null;
-  /** Units about which the proxy said something new; `all` when the session joined, left or counts differently. */
+  /**
+   * Called with the units whose reported state changed; `all` when the session joined, left or is counted differently.
+   */
   readonly changed: (units: readonly string[] | 'all') => void;
 }
 
@@ -85,13 +87,13 @@ const tableBounds = { entries: 100_000, characters: 32 * 1024 * 1024 };
 export class Session {
   readonly id: string;
   readonly identity: VerifiedIdentity;
-  /** Final once the proxy has said hello. */
+  /** Fixed once the proxy has sent hello. */
   view: View;
   readonly reports = new Reports();
   readonly questions: Questions;
   readonly counts = { acks: 0, nacks: 0, tables: 0, quarantines: 0 };
   phase: SessionPhase = 'hello';
-  /** What the proxy calls itself, and its build; only for logs and pages. */
+  /** The proxy's self-reported name and build; only for logs and pages. */
   proxy = '';
   build = '';
   quarantined = false;
@@ -101,15 +103,15 @@ export class Session {
   private readonly timers = new Map<'answer' | 'ack' | 'lifetime' | 'token', () => void>();
   private readonly rejections = new Rejections();
   private readonly outgoing: Outgoing;
-  /** Version that the proxy said it has. */
+  /** The version that the proxy reported. */
   private told = '';
   private table = new Map<string, string>();
   private tableCharacters = 0;
   private nacksInRow = 0;
-  /** After repeated nacks nothing is sent until the view is at another step than this. */
+  /** After repeated nacks, nothing is sent until the view moves past this step. */
   private stalledAt = -1;
   private renewing = false;
-  /** Minor version of the protocol that the proxy speaks; -1 = not said yet. */
+  /** The proxy's minor protocol version; -1 = not reported yet. */
   minor = -1;
 
   constructor(seat: SessionSeat, kit: SessionKit) {
@@ -131,7 +133,7 @@ export class Session {
     const send = (message: ToProxy): void => void seat.outlet.send(message);
     this.questions = new Questions({ clock: kit.clock, send, minor: () => this.minor });
     this.timer('answer', kit.times.answer, () => this.end('no hello'));
-    // ± 20 %, so that the sessions of a restarted replica do not all come back at once.
+    // ± 20 %, so that the sessions of a restarted replica do not all reconnect at once.
     this.timer('lifetime', kit.times.lifetime * (0.8 + 0.4 * kit.random()), () => this.end('session lifetime'));
     this.expire(seat.identity);
   }
@@ -150,13 +152,13 @@ export class Session {
     return this.outgoing.ackedSeq;
   }
 
-  /** Inputs of the unit as it is in the view, when the proxy has acknowledged it; it may still have refused it. */
+  /** The unit's inputs, if the proxy has acknowledged the version in the view. The proxy may still have rejected it. */
   applied(unit: string): string | undefined {
     const since = this.view.since(unit);
     return since !== -1 && since <= this.outgoing.ackedSeq ? this.view.inputs(unit) : undefined;
   }
 
-  /** Unit → why the proxy, or the wire, refused it. */
+  /** Unit → why the proxy rejected it, or why it could not be sent. */
   get rejected(): ReadonlyMap<string, readonly Diagnostic[]> {
     return this.rejections.all;
   }
@@ -187,12 +189,12 @@ export class Session {
     }
   }
 
-  /** The outlet takes messages again. */
+  /** Called when the outlet accepts messages again. */
   writable(): void {
     this.outgoing.writable();
   }
 
-  /** The view has changed. */
+  /** Called when the view has changed. */
   poke(): void {
     if (this.stalledAt !== -1 && this.stalledAt !== this.view.seq && this.phase === 'open') this.askTable();
     this.outgoing.pump();
@@ -205,7 +207,9 @@ export class Session {
     if (message !== null) this.outlet.send(message);
   }
 
-  /** The reports of its whole fleet. Not sent while the outlet is full: the next ones will be newer. */
+  /**
+   * Sends the merged reports of the proxy's fleet. Skipped while the outlet is full, because newer reports will follow.
+   */
   tellFleet(topic: string, { values, proxies }: FleetState): void {
     if (this.phase === 'closed' || this.minor < fleetSince || this.outgoing.full) return;
     this.outlet.send({ type: 'fleet', topic, values: { ...values }, proxies });
@@ -217,7 +221,7 @@ export class Session {
     this.counts.quarantines++;
   }
 
-  /** Says goodbye and closes. */
+  /** Sends `goodbye` and closes the connection. */
   end(reason: string): void {
     if (this.phase === 'closed') return;
     this.kit.log.info({ session: this.id, proxy: this.proxy, reason }, 'session ended');
@@ -226,7 +230,7 @@ export class Session {
     this.outlet.close();
   }
 
-  /** The connection is gone. */
+  /** Called when the connection has closed. */
   closed(): void {
     if (this.phase === 'closed') return;
     this.phase = 'closed';
@@ -290,7 +294,7 @@ export class Session {
     }
     const tooMany = this.table.size > tableBounds.entries + 2 * this.view.size;
     if (tooMany || this.tableCharacters > tableBounds.characters) return this.end('table too large');
-    // A long table takes its time: it is read at a bounded pace.
+    // A long table takes a while, because reading is rate-limited.
     if (!done) return this.awaitTable();
     this.timer('answer', 0, null);
     const table = this.table;

@@ -1,5 +1,5 @@
-// All sessions of this operator. Takes what compile yields, tells the sessions whose view changed, and tells status
-// what the fleet said. Transports (server.ts, and the process that holds both halves) open sessions here.
+// All sessions of this operator. Takes the results of compile, notifies the sessions whose view changed, and passes the
+// fleet's acks to status. Transports (server.ts, and the process that runs both halves) open sessions here.
 
 import { randomBytes } from 'node:crypto';
 import type { CompileDelta } from '#operator/compile/result.ts';
@@ -40,12 +40,12 @@ export interface SessionRow {
   readonly identity: string;
   readonly proxy: string;
   readonly build: string;
-  /** Version of the push protocol that the proxy speaks, `` = it has not said hello yet. */
+  /** The proxy's push protocol version; `` = it has not sent hello yet. */
   readonly protocol: string;
   readonly audiences: readonly string[];
   readonly phase: string;
   readonly version: string;
-  /** Version of its view now. */
+  /** The current version of its view. */
   readonly wanted: string;
   readonly quarantined: boolean;
   readonly rejected: Readonly<Record<string, readonly string[]>>;
@@ -59,7 +59,7 @@ export interface AnswerRow {
   readonly identity: string;
   /** Unvalidated JSON. */
   readonly value: unknown;
-  /** `` = there is an answer. */
+  /** Empty if the proxy answered. */
   readonly error: string;
 }
 
@@ -67,7 +67,7 @@ export interface AnswerRow {
 export interface SessionsObserver {
   /** Proxies of other replicas, which status counts as well. */
   others(): readonly SessionAcks[];
-  /** A session said something, came or went. */
+  /** Called when a session sent a message, joined or left. */
   acked(): void;
   published(delta: CompileDelta): void;
 }
@@ -81,7 +81,7 @@ type Renew = (token: string) => Promise<VerifiedIdentity | null>;
 export class Sessions {
   readonly views = new Views();
   readonly large = new LargeUnits();
-  /** What our proxies report of topics that fleets share. */
+  /** Our proxies' reports on the topics that fleets share. */
   readonly reported: FleetParts;
   readonly sidecars: SidecarSessions;
   readonly departures = new Departures(() => this.options.clock.now());
@@ -92,7 +92,7 @@ export class Sessions {
   readonly seats: PodSeats<Session>;
   private observer: SessionsObserver | null = null;
   private dated: () => Dated | null = () => null;
-  /** Counts of sessions that are over. */
+  /** The counters of sessions that have ended. */
   private readonly ended: Record<string, number> = {};
 
   constructor(options: SessionsOptions) {
@@ -104,12 +104,12 @@ export class Sessions {
     this.sidecars = new SidecarSessions({ ...this.options, acked: (units) => this.tell(units) });
   }
 
-  /** Of proxies. */
+  /** The number of proxies. */
   get count(): number {
     return this.of('proxies').length;
   }
 
-  /** Null when there are as many as are allowed. */
+  /** Returns null if the session limit is reached. */
   open(identity: VerifiedIdentity, outlet: Outlet, renew: Renew): Session | null {
     const { clock, random, log, times, build, maxSessions } = this.options;
     if (this.sessions.size >= maxSessions) return null;
@@ -135,7 +135,7 @@ export class Sessions {
         this.unproven.ended(who, session.counts.acks > 0, { from, now: clock.now() });
       }
       if (role === 'sidecars') return this.sidecars.changed(session, units);
-      // A runner must not make the operator look at all objects again and again.
+      // A runner must not be able to make the operator recheck all objects repeatedly.
       this.tell(role === 'runners' && units === 'all' ? [...session.view.names()] : units);
     };
     const tickets = (of: View): ToProxy | null => (role === 'proxies' ? this.tickets.messageFor(of.audiences) : null);
@@ -165,7 +165,7 @@ export class Sessions {
     return session;
   }
 
-  /** The next result of compile. */
+  /** Publishes the next result of compile. */
   publish(delta: CompileDelta): void {
     const changed = new Set(this.views.update(delta));
     this.observer?.published(delta);
@@ -179,7 +179,7 @@ export class Sessions {
     for (const session of this.sessions.values()) session.tellTickets();
   }
 
-  /** Tells all proxies of a fleet what they reported together. */
+  /** Sends a fleet's merged reports to all of its proxies. */
   share({ fleet, topic }: FleetPlace, state: FleetState): void {
     for (const session of this.sessions.values()) {
       if (fleetOf(session.identity.audiences) === fleet) session.tellFleet(topic, state);
@@ -200,12 +200,12 @@ export class Sessions {
     );
   }
 
-  /** How many proxies speak an older version of the protocol, and lack what came later. */
+  /** The number of proxies that use an older protocol version and lack newer features. */
   get older(): number {
     return this.opened().filter(({ minor }) => minor < protocolVersion.minor).length;
   }
 
-  /** Those that have said hello. Runners and sidecars get no questions and no purges. */
+  /** The sessions that have sent hello. Runners and sidecars get no questions and no purges. */
   opened(who: Who = 'proxies'): Session[] {
     return this.of(who).filter(({ phase }) => phase === 'open' || phase === 'table');
   }
@@ -219,7 +219,7 @@ export class Sessions {
     this.dated = dated;
   }
 
-  /** One at a time. */
+  /** There is only one observer at a time. */
   observe(observer: SessionsObserver | null): void {
     this.observer = observer;
   }
@@ -233,7 +233,7 @@ export class Sessions {
     return this.of(who).map(row);
   }
 
-  /** What all sessions counted, those that are over included. */
+  /** The counters of all sessions, including those that have ended. */
   totals(): Readonly<Record<string, number>> {
     const totals = { ...this.ended };
     for (const session of this.sessions.values()) addTo(totals, session);
@@ -244,7 +244,7 @@ export class Sessions {
     return this.sessions.get(id);
   }
 
-  /** Says goodbye to all: the operator is going away. */
+  /** Sends `goodbye` to all sessions, because the operator is going away. */
   end(reason: string): void {
     for (const session of this.sessions.values()) session.end(reason);
   }
@@ -262,7 +262,7 @@ export class Sessions {
   private hasRoomFor({ audiences, pod }: VerifiedIdentity): boolean {
     const fleet = fleetOf(audiences);
     const others = this.of('runners').filter(({ identity }) => fleetOf(identity.audiences) === fleet);
-    // The Pods of a namespace share one rate of new sessions.
+    // The Pods of a namespace share one rate limit for new sessions.
     return others.length < mostRunnersPerNamespace && (pod === undefined || this.seats.mayOpen(fleet));
   }
 }

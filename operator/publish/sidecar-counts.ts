@@ -10,9 +10,9 @@ const sidecarCount = z.object({
   /** `namespace/name`. */
   service: z.string(),
   connected: z.number(),
-  /** Those that have not acknowledged a change in time. */
+  /** Sidecars that have not acknowledged a change in time. */
   quarantined: z.number(),
-  /** Those that have rejected a part of their configuration. */
+  /** Sidecars that have rejected part of their configuration. */
   rejecting: z.number(),
   /** The first few releases that they run. */
   builds: z.array(z.string()),
@@ -20,7 +20,7 @@ const sidecarCount = z.object({
 export type SidecarCount = z.infer<typeof sidecarCount>;
 export const sidecarCounts = z.array(sidecarCount);
 
-/** Tenants control what a sidecar states about itself. */
+/** Tenants control what a sidecar reports about itself. */
 const builds = { count: 3, length: 40 };
 
 export function countSidecars(sessions: readonly Session[]): SidecarCount[] {

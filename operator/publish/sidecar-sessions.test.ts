@@ -1,4 +1,4 @@
-// A tenant controls the Pods of its sidecars. These tests speak as such a Pod.
+// A tenant controls the Pods of its sidecars. These tests act as such a Pod.
 
 import { describe, expect, it } from 'vitest';
 import { protocolVersion, type ToProxy } from '#proxy/contract/messages.ts';
@@ -32,7 +32,7 @@ function operator(maxSessions = 100) {
 }
 
 describe('the session of a sidecar', () => {
-  it('is no proxy of the gateway, and gets no ticket secret', () => {
+  it('does not count as a proxy of the gateway, and gets no ticket secret', () => {
     const { sessions, join } = operator();
     expect(join(orders).heard.map(({ type }) => type)).toEqual(['welcome', 'delta', 'units', 'commit']);
     expect([sessions.count, sessions.opened(), sessions.opened('sidecars').length]).toEqual([0, [], 1]);
@@ -47,7 +47,7 @@ describe('the session of a sidecar', () => {
     expect([...(acks?.names?.() ?? [])]).toEqual([own, 'owner/foreign']);
   });
 
-  it('is only heard about a valid instance of its own service', () => {
+  it('can only report a valid instance of its own service', () => {
     const { sessions, join } = operator();
     const heard: unknown[] = [];
     sessions.sidecars.onInstance = (service, { port }) => void heard.push([service, port]);

@@ -1,5 +1,5 @@
-// What differs for the sessions of sidecars, of which there are thousands: they leave room for the gateway's proxies, status
-// hears of them in batches, and their only report is the announcement of an instance.
+// Special handling for sidecar sessions, of which there are thousands. They leave room for the gateway's proxies,
+// status is notified of them in batches, and their only report is an instance announcement.
 
 import {
   instanceReport,
@@ -12,7 +12,7 @@ import type { Clock } from '#proxy/process/clock.ts';
 import type { Session } from './session.ts';
 import type { View } from './view.ts';
 
-/** Shares of all sessions that an operator accepts. */
+/** Fractions of the operator's session limit. */
 export const sidecarShares = { all: 0.9, namespace: 0.5 };
 const batchMs = 200;
 

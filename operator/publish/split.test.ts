@@ -10,8 +10,8 @@ function pipelineOf(bytes: number, index = 0): CompiledUnit {
   return compiled(pipelineUnit(`pipeline/${index}`, [], { title: 'x'.repeat(bytes - empty) }));
 }
 
-describe('a change cut into messages', () => {
-  it('keeps every message within the bound and loses nothing', () => {
+describe('a change split into messages', () => {
+  it('keeps every message within the limit and loses nothing', () => {
     const upserts = Array.from({ length: 40 }, (_, i) => pipelineOf(100_000 + i, i));
     const removes = Array.from({ length: 30_000 }, (_, i) => `rule/HTTPServer/default/${'n'.repeat(80)}/${i}`);
     const messages = [...changeMessages({ version: 'v', base: '', upserts, removes })];
@@ -23,12 +23,12 @@ describe('a change cut into messages', () => {
     expect(messages.at(-1)).toEqual({ type: 'commit', version: 'v' });
   });
 
-  it('is a delta and a commit when there is nothing in it', () => {
+  it('is a delta and a commit if it is empty', () => {
     const messages = [...changeMessages({ version: 'v', base: 'v', upserts: [], removes: [] })];
     expect(messages.map(({ type }) => type)).toEqual(['delta', 'commit']);
   });
 
-  it('takes the largest unit there may be', () => {
+  it('can carry a unit of the maximum size', () => {
     const largest = pipelineOf(maxUnitBytes);
     expect(largest.bytes).toBe(maxUnitBytes);
     const messages = [...liveMessages([largest, pipelineOf(500)], [], () => Number.MAX_SAFE_INTEGER)];

@@ -1,5 +1,5 @@
-// Cuts a change into messages that keep within the bound. Units are only held by reference, so that a change that
-// waits for a slow proxy costs no memory of its own; each message is made when the outlet can take it.
+// Splits a change into messages within the size limit. Units are held only by reference, so a change that waits for a
+// slow proxy uses no memory of its own. Each message is built when the outlet can accept it.
 
 import type { AsOf } from '#proxy/contract/as-of.ts';
 import { maxMessageBytes, maxUnitBytes, type ToProxy, type WireUnit } from '#proxy/contract/messages.ts';
@@ -21,12 +21,12 @@ export interface Change {
   readonly asOf?: AsOf | null;
 }
 
-/** Not a single unit may be over `maxUnitBytes`. */
+/** No unit may exceed `maxUnitBytes`. */
 export function* changeMessages(change: Change): Generator<ToProxy, void, void> {
   const { version, base, asOf = null } = change;
   const [removes, ...moreRemoves] = runs(change.removes, nameBytes);
   yield { type: 'delta', version, base, removes: removes ?? [] };
-  // A delta adds to what the one before it opened for the same version.
+  // A further delta for the same version extends the change that the first one opened.
   for (const names of moreRemoves) yield { type: 'delta', version, base, removes: names };
   for (const units of runs(change.upserts, unitBytes)) yield { type: 'units', units: onWire(units) };
   yield { type: 'commit', version, ...(asOf === null ? {} : { asOf }) };

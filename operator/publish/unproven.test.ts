@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Unproven } from './unproven.ts';
 
-/** Sessions of a second each, that begin at those times. */
+/** Sessions of one second each, which begin at the given times. */
 function after(sessions: readonly number[], acknowledged: readonly number[] = []): Unproven {
   const unproven = new Unproven(10_000, 2);
   for (const from of sessions) unproven.ended('p', acknowledged.includes(from), { from, now: from + 1_000 });
@@ -19,10 +19,10 @@ it.each([
   expect(unproven.has('q', 12_000)).toBe(false);
 });
 
-it('a proxy that stayed away for a minute is as good as new, and the oldest of very many is forgotten', () => {
+it('forgets a proxy that stayed away for a minute, and the oldest proxy if there are too many', () => {
   expect(after([0, 4_000, 8_000]).has('p', 69_000)).toBe(true);
   expect(after([0, 4_000, 8_000]).has('p', 69_001)).toBe(false);
-  // What was before it stayed away does not count either.
+  // Sessions before the absence do not count either.
   expect(after([0, 2_000, 70_000]).has('p', 75_000)).toBe(false);
   const crowded = after([0, 4_000, 8_000]);
   for (const name of ['q', 'r']) crowded.ended(name, false, { from: 9_000, now: 9_500 });

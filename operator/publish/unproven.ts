@@ -2,7 +2,7 @@
 // so a few such proxies could keep changes from ever becoming Programmed. After three consecutive sessions without an
 // ack, spanning more than the ack timeout, a proxy's next session counts only once it acknowledges.
 
-/** Sessions in a row. */
+/** Consecutive sessions without an ack. */
 const enough = 3;
 /** Milliseconds of absence after which a proxy's record is forgotten. */
 const forgetMs = 60_000;
@@ -19,13 +19,13 @@ export class Unproven {
   /** By Pod, or by name without one; least recently seen first. */
   private readonly records = new Map<string, Record>();
 
-  /** `most`: as many as there may be sessions. */
+  /** `most`: the maximum number of sessions. */
   constructor(patienceMs: number, most: number) {
     this.patienceMs = patienceMs;
     this.most = most;
   }
 
-  /** A session of it is over. */
+  /** Records that a session of the proxy has ended. */
   ended(proxy: string, acknowledged: boolean, { from, now }: { readonly from: number; readonly now: number }): void {
     const known = this.recent(proxy, from);
     this.records.delete(proxy);
@@ -35,7 +35,7 @@ export class Unproven {
     this.records.set(proxy, { since: known?.since ?? from, seen: now, sessions: (known?.sessions ?? 0) + 1 });
   }
 
-  /** Whether a new session of it is to count only once it acknowledges. */
+  /** Whether a new session of the proxy counts only once it acknowledges. */
   has(proxy: string, now: number): boolean {
     const known = this.recent(proxy, now);
     return known !== undefined && known.sessions >= enough && now - known.since >= this.patienceMs;

@@ -7,7 +7,7 @@ export interface VerifiedIdentity {
   readonly audiences: readonly string[];
   /** How long the identity stays valid; null = for the whole connection. */
   readonly validForMs: number | null;
-  /** Where it runs, in a cluster. */
+  /** The peer's Pod, in a cluster. */
   readonly pod?: PodIdentity;
   /** Only from a verifier that accepts any ServiceAccount. */
   readonly serviceAccount?: string;
@@ -23,11 +23,11 @@ export interface PodIdentity {
 
 export interface TokenPeer {
   readonly address: string;
-  /** `<namespace>/<service>` that a sidecar claims to be of. Unverified. */
+  /** The `<namespace>/<service>` that a sidecar claims to belong to. Unverified. */
   readonly service?: string;
 }
 
 export interface IdentityVerifier {
-  /** Null = refused. Rejects only when it could not find out. */
+  /** Resolves with null if the token is refused. Rejects only if verification could not be completed. */
   verify(token: string, peer: TokenPeer): Promise<VerifiedIdentity | null>;
 }

@@ -1,14 +1,14 @@
-// The units that one audience may see: the closure of what its listeners reach, kept by counting references, and what
-// changed in it lately. Nothing outside it is ever sent to a session of the view.
+// The units that one audience may see, and their recent changes. The view is the closure of what the audience's
+// listeners reach, maintained by reference counting. Nothing outside it is ever sent to a session of the view.
 //
 //   audience ──▶ listener ──▶ owner ──▶ rule ──▶ pipeline ──▶ upstream ──▶ endpoints (live)
 //   audience of a runner ──▶ function
 //
-// A unit is a member while it exists and something counts it: the audience (a listener), or a member that refers to
-// it. Units form a graph without cycles (units.ts), so counting is exact. Every change of the closure is one step of
-// a bounded history; a session that knows where it stands in it gets the difference.
+// A unit is a member while it exists and is referenced, either by the audience (a listener) or by another member. Units
+// form an acyclic graph (units.ts), so counting is exact. Every change of the closure is one step in a bounded history.
+// A session whose position in the history is known gets the difference.
 //
-// Proxies that speak an older protocol have views of their own, whose units lack the fields that those do not know.
+// Proxies with an older protocol have their own views, whose units omit the fields that those proxies do not know.
 
 import { hasEndpoints } from '#operator/compile/result.ts';
 import { ViewVersion } from '#proxy/contract/hash.ts';
@@ -33,16 +33,16 @@ export class View {
   /** The last step with which some endpoints got their first addresses. */
   filledSeq = 0;
   private readonly tables: UnitTables;
-  /** Version of the protocol whose fields its proxies know; null = all. */
+  /** The protocol version whose fields the view's proxies know; null = all fields. */
   private readonly fields: number | null;
-  /** Members that its proxies get in another form than others. */
+  /** Members that this view's proxies get in a reduced form. */
   private readonly reduced = new Map<string, KnownUnit>();
   private readonly counts = new Map<string, number>();
   private readonly members = new Map<string, Member>();
   private readonly roots = new Set<string>();
   /** Owner → the listener that counted it. */
   private readonly hanging = new Map<string, string>();
-  /** What was true before the running update, for each name that it touched. */
+  /** The state before the current update, for each name that the update touched. */
   private readonly touched = new Map<string, Member | undefined>();
   /** Separate sums for live and versioned units, so that each unit is hashed once. */
   private readonly sums = { live: new ViewVersion(), versioned: new ViewVersion() };
@@ -61,7 +61,7 @@ export class View {
     return this.sums.versioned.toString();
   }
 
-  /** The last step. Grows by one with every update that changed something. */
+  /** The latest step. Incremented by every update that changes something. */
   get seq(): number {
     return this.history.last;
   }
@@ -95,12 +95,12 @@ export class View {
     return this.members.get(name)?.since ?? -1;
   }
 
-  /** Names that changed after `seq`, or null when that is too long ago. */
+  /** Names that changed after `seq`, or null if the history does not reach back that far. */
   changedAfter(seq: number): Changed | null {
     return this.history.after(seq);
   }
 
-  /** The step after which the whole view, live units too, had this digest; null when it is not remembered. */
+  /** The step after which the whole view, including live units, had this digest; null if it is not in the history. */
   stepOf(digest: string): number | null {
     return this.history.stepOf(digest);
   }
@@ -118,7 +118,7 @@ export class View {
     return { versioned, live };
   }
 
-  /** Follows the shared tables, which have taken the steps already. Returns whether anything changed. */
+  /** Catches up with the shared tables, which already reflect `steps`. Returns whether anything changed. */
   update(steps: readonly UnitStep[]): boolean {
     for (const { name, before, after } of steps) {
       this.root(name, after);
@@ -140,7 +140,7 @@ export class View {
     }
   }
 
-  /** An owner is counted by its listener while that is a member. */
+  /** An owner is referenced by its listener while the listener is a member. */
   private hang(owner: string): void {
     const listener = this.tables.units.get(owner)?.hangsOn ?? null;
     const wanted = listener !== null && this.members.has(listener) ? listener : undefined;
@@ -168,7 +168,7 @@ export class View {
     this.refresh(name, this.tables.units.get(name));
   }
 
-  /** Makes membership of one name agree with what exists and what counts it. */
+  /** Updates the membership of one name from its existence and its reference count. */
   private refresh(name: string, stated: KnownUnit | undefined): void {
     const before = this.members.get(name);
     const unit = this.counts.has(name) ? this.formOf(name, stated) : undefined;
@@ -187,11 +187,11 @@ export class View {
       this.members.delete(name);
     }
     for (const reference of before?.references ?? []) this.uncount(reference);
-    // Owners that changed themselves are among the steps; these are the others.
+    // `steps` covers the owners that changed themselves. This handles the rest.
     if (wanted !== (before !== undefined)) for (const owner of this.tables.ownersOf.get(name) ?? []) this.hang(owner);
   }
 
-  /** What its proxies get of the unit. */
+  /** The unit in the form that this view's proxies get. */
   private formOf(name: string, stated: KnownUnit | undefined): KnownUnit | undefined {
     if (this.fields === null || stated === undefined) return stated;
     const unit = reducedUnit(stated, this.fields);

@@ -29,7 +29,7 @@ function members(view: View): string[] {
 }
 
 describe('a view', () => {
-  it('holds what its listeners reach, whatever the order in which units came', () => {
+  it('holds what its listeners reach, regardless of the order in which units arrived', () => {
     for (const order of [chain, chain.toReversed()]) {
       const views = new Views();
       const view = views.of(['default']);
@@ -38,7 +38,7 @@ describe('a view', () => {
     }
   });
 
-  it('holds nothing that only another audience reaches, nor what nobody reaches', () => {
+  it('holds no unit that only another audience reaches, or that is unreachable', () => {
     const views = new Views();
     views.update(
       delta([...chain, pipelineUnit('pipeline/loose', ['upstream/loose']), upstreamUnit('upstream/loose', null)]),
@@ -57,7 +57,7 @@ describe('a view', () => {
     expect(members(right)).toEqual(names);
   });
 
-  it('keeps a pipeline that two rules share until the second lets go of it', () => {
+  it('keeps a pipeline that two rules share until the second rule releases it', () => {
     const views = new Views();
     const view = views.of(['default']);
     views.update(delta(chain));
@@ -74,7 +74,7 @@ describe('a view', () => {
     expect(view.has('endpoints/a')).toBe(false);
   });
 
-  it('has a version that live units do not touch, and a digest that they do', () => {
+  it('has a version that ignores live units, and a digest that covers them', () => {
     const views = new Views();
     const view = views.of(['default']);
     views.update(delta(chain));
@@ -94,7 +94,7 @@ describe('a view', () => {
     expect(view.seq).toBe(seq);
   });
 
-  it('knows at which step it had a digest, and forgets it when that is long ago', () => {
+  it('knows at which step it had a digest, and forgets old digests', () => {
     const views = new Views();
     const view = views.of(['default']);
     views.update(delta(chain));
@@ -108,7 +108,7 @@ describe('a view', () => {
     expect(view.changedAfter(at)).toBe(null);
   });
 
-  it('says when each unit got the content it has', () => {
+  it('reports when each unit got its current content', () => {
     const views = new Views();
     const view = views.of(['default']);
     views.update(delta(chain));
@@ -129,7 +129,7 @@ describe('a view', () => {
     expect([view.since('endpoints/a'), view.seq]).toEqual([filled, filled + 3]);
   });
 
-  it('finds what differs from a table, with names that exist no more among the right ones', () => {
+  it('finds the differences from a table, and puts names that no longer exist in the right group', () => {
     const views = new Views();
     const view = views.of(['default']);
     views.update(delta(chain));
@@ -145,8 +145,8 @@ describe('a view', () => {
   });
 });
 
-describe('the views together', () => {
-  it('keep views that someone uses and only a few idle ones', () => {
+describe('the set of views', () => {
+  it('keeps all views in use, and only a few idle ones', () => {
     const views = new Views();
     const used = views.of(['used']);
     used.users++;
@@ -155,7 +155,7 @@ describe('the views together', () => {
     expect(views.of(['used'])).toBe(used);
   });
 
-  it('give every audience the closure from scratch, after any sequence of changes', () => {
+  it('gives every audience the same closure as a fresh computation, after any sequence of changes', () => {
     fc.assert(
       fc.property(fc.array(fc.array(anyStep, { minLength: 1, maxLength: 6 }), { maxLength: 25 }), (batches) => {
         const views = new Views();
@@ -184,7 +184,7 @@ describe('the views together', () => {
             expect(view.changedAfter(before[index] as number)).not.toBe(null);
           }
         }
-        // A view made late equals one that followed from the start.
+        // A view that is created late equals one that has followed all changes.
         expect(members(views.of(['b', 'a', 'a']))).toEqual(members(early[2] as View));
         expect(new Views().of(['a']).version).toBe('0-0');
       }),

@@ -1,6 +1,6 @@
-// All units that compile has yielded, and the views cut out of them. Takes one CompileDelta at a time and hands it to
-// every view; the cost follows the delta and not the number of units. Views are made when the first session asks for
-// one, and the few that nobody uses are kept for a while, because proxies come back.
+// All compiled units, and the views derived from them. Passes each CompileDelta to every view, so the cost depends on
+// the size of the delta and not on the number of units. A view is created when the first session needs it. A few unused
+// views are kept for a while, because proxies reconnect.
 //
 // Views are defined in view.ts. This file only keeps the tables that they share.
 
@@ -106,7 +106,7 @@ export class Views {
 
   private dropIdle(): void {
     const idle = [...this.views].filter(([, view]) => view.users === 0);
-    // The last one is the one that is being handed out.
+    // The last entry is the view that is being returned.
     for (const [key] of idle.slice(0, Math.max(0, idle.length - 1 - idleViews))) this.views.delete(key);
   }
 }

@@ -1,4 +1,5 @@
-// Takes purges on the debug port of an operator that reads a folder. That port only listens on loopback and refuses browsers.
+// Accepts purges on the debug port of an operator that reads a folder. That port listens only on loopback and refuses
+// browsers.
 
 import { nearest } from '#proxy/primitives/nearest.ts';
 import type { Admin } from '#proxy/process/admin.ts';

@@ -50,7 +50,7 @@ export const receiptSchema = z.object({
   purged: z.int(),
   /** Proxies that have confirmed. */
   proxies: z.int(),
-  /** A line for each of the first proxies that have not. */
+  /** One line for each of the first few proxies that have not confirmed. */
   failures: z.array(z.string()),
 });
 export type Receipt = z.infer<typeof receiptSchema>;

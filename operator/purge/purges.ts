@@ -103,7 +103,7 @@ export class Purges implements Disposable {
     return missing.map((session) => this.send(purge, session));
   }
 
-  /** Resolves with the number of purged responses, or with a line that says what failed. */
+  /** Resolves with the number of purged responses, or with a line that describes the failure. */
   private async send(kept: KeptPurge, session: Session): Promise<number | string> {
     const { id, selectors } = kept.purge;
     kept.sent.add(session);

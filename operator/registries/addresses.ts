@@ -55,7 +55,7 @@ export class AddressBook implements Disposable {
     return [...this.unusable.values()].reduce((sum, count) => sum + count, 0);
   }
 
-  /** Services of which no instance can be used, so that their pools keep what they had. */
+  /** Services without any usable instance. Their pools keep their previous addresses. */
   get blocked(): string[] {
     const all = [...this.unusable].filter(([service, count]) => count > 0 && count >= this.listed(service).length);
     return all.map(([service]) => service).filter((service) => this.listed(service).length > 0);
@@ -98,7 +98,7 @@ export class AddressBook implements Disposable {
     for (const { address, port, scheme, weight = 0, tags = [] } of instances) {
       const isName = isIP(address) === 0;
       const ips = isName ? this.resolved.get(address) : [address];
-      // A part of the first list would replace the whole one that proxies have.
+      // A partial first list would replace the complete list that proxies have.
       if (ips === undefined && !this.unusable.has(service)) return null;
       const allowed = ips?.filter(this.options.allows);
       if (allowed?.length === 0) unusable++;

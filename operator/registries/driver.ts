@@ -11,16 +11,16 @@ export interface Instance {
   readonly port: number;
   /** The default is `http`. */
   readonly scheme?: 'http' | 'https' | undefined;
-  /** Relative to the other instances, on any scale. Without it, or with 0, the instance gets the usual share. */
+  /** Relative to the other instances, on any scale. If absent or 0, the instance gets the default share. */
   readonly weight?: number | undefined;
   readonly tags?: readonly string[] | undefined;
-  /** The registry lists it although its lease has run out. It is used all the same, and counted. */
+  /** The registry lists the instance although its lease has expired. It is still used, and is counted. */
   readonly expired?: true;
 }
 
-/** Where a driver delivers what it sees. */
+/** Receives a driver's results. */
 export interface Watch {
-  /** The services that pools name now, as they write them. */
+  /** The services that pools currently name, spelled as in the pools. */
   readonly services: ReadonlySet<string>;
   /** Calls `listener` after `services` has changed, until the link closes. */
   onServices(listener: () => void): void;
@@ -31,7 +31,7 @@ export interface Watch {
   report(service: string, instances: readonly Instance[]): void;
   /** This service cannot be read, but others can. It is stale until its next report. */
   fail(service: string, error: unknown): void;
-  /** The registry has answered properly. A report implies it. */
+  /** Signals that the registry responded correctly. A report implies this. */
   alive(): void;
 }
 
@@ -42,11 +42,11 @@ export interface Announcement extends Instance {
 
 /** `owner` marks what this gateway has written for one ServiceRegistry. Nothing written needs a heartbeat. */
 export interface Announcer {
-  /** Everything that has the mark, in all services. */
+  /** Lists all entries with the mark, in all services. */
   list(link: Link, owner: string): Promise<readonly Announcement[]>;
-  /** Creates or replaces it. */
+  /** Creates or replaces the entry. */
   put(link: Link, owner: string, announcement: Announcement): Promise<void>;
-  /** Succeeds if it is already gone. */
+  /** Succeeds if the entry is already gone. */
   remove(link: Link, owner: string, announcement: Announcement): Promise<void>;
 }
 

@@ -1,5 +1,5 @@
-// What the operator holds for one ServiceRegistry, and how current that is. It outlives the watcher, which is replaced
-// when the object or its Secret changes.
+// The operator's data for one ServiceRegistry, and how current it is. It outlives the watcher, which is replaced when
+// the object or its Secret changes.
 
 import type { Clock } from '#proxy/process/clock.ts';
 import type { AddressBook } from './addresses.ts';
@@ -37,7 +37,7 @@ export class Followed {
     return { state: 'stale', reason: 'InstancesUnusable', message: `${what}; ${remedy}` };
   }
 
-  /** For how long pools have used instances that may be outdated. */
+  /** How long pools have been using instances that may be outdated. */
   get staleMs(): number {
     return this.notLiveSince === null ? 0 : this.clock.now() - this.notLiveSince;
   }

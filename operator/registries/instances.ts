@@ -10,7 +10,7 @@ export const mostTags = 256;
 const noTags: readonly string[] = [];
 
 export interface Checked {
-  /** In a fixed order, and each address and port once. */
+  /** In a fixed order, with no duplicate address and port. */
   readonly instances: readonly Instance[];
   readonly dropped: number;
 }
@@ -42,14 +42,14 @@ export function checkInstances(listed: readonly Instance[]): Checked {
   return { instances: [...byPlace].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, each]) => each), dropped };
 }
 
-/** Both lists in one. An address and port that both have is taken from `current`. */
+/** Merges both lists. If both have the same address and port, `current` wins. */
 export function together(former: readonly Instance[], current: readonly Instance[]): readonly Instance[] {
   const places = new Set(current.map(({ address, port }) => `${address} ${port}`));
   return checkInstances([...current, ...former.filter(({ address, port }) => !places.has(`${address} ${port}`))])
     .instances;
 }
 
-/** The usual spelling, or null if it cannot be the address of a server. */
+/** Returns the normalised address, or null if it cannot be the address of a server. */
 function addressOf(written: string): string | null {
   const bare = written.trim().replace(/^\[(.*)\]$/, '$1');
   const family = isIP(bare);

@@ -6,7 +6,7 @@ import { Link } from './link.ts';
 it('starts with the next address of a name after each failure', async () => {
   await using server = await startJsonServer(() => ({}));
   const spec = serviceRegistrySchema.parse({ type: 'consul', endpoints: [`cluster.test:${server.port}`] });
-  // Two spellings of the server's address, which a socket tells apart.
+  // Two spellings of the server's address, which a socket can distinguish.
   const lookup = () => Promise.resolve([{ address: '127.0.0.1' }, { address: '::ffff:127.0.0.1' }]);
   const used: unknown[] = [];
   for (const turn of [0, 1, 2]) {

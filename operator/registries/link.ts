@@ -31,13 +31,13 @@ export interface LinkOptions {
   /** Closes the link. */
   readonly signal: AbortSignal;
   readonly clock?: Clock;
-  /** Default: the resolver of the system. */
+  /** Default: the system resolver. */
   readonly lookup?: (name: string) => Promise<readonly { readonly address: string }[]>;
 }
 
 export interface Call {
   readonly method?: string;
-  /** Encoded already. It follows the path of the endpoint. */
+  /** Already encoded. It is appended to the endpoint's path. */
   readonly path: string;
   /** Undefined values are left out. */
   readonly query?: Readonly<Record<string, string | readonly string[] | undefined>>;
@@ -45,7 +45,7 @@ export interface Call {
   /** The body, in one of two forms. */
   readonly json?: unknown;
   readonly form?: Readonly<Record<string, string>>;
-  /** How long the registry may hold the request on purpose. It adds to the timeout. */
+  /** How long the registry may deliberately hold the request. It is added to the timeout. */
   readonly waitMs?: number;
   readonly signal?: AbortSignal;
 }
@@ -56,7 +56,7 @@ export interface Answer {
   readonly text: string;
 }
 
-/** Of one response, after decompression. */
+/** Per response, after decompression. */
 export const mostResponseBytes = 64 * 1024 * 1024;
 
 export class Link {
@@ -127,7 +127,7 @@ export class Link {
     throw failure;
   }
 
-  /** Any status is an answer. */
+  /** Resolves for any status code. */
   async request(call: Call): Promise<Answer> {
     const headers = { 'accept-encoding': 'gzip', ...call.headers };
     return this.exchange({ ...call, headers }, async (response) => {
@@ -144,19 +144,19 @@ export class Link {
     });
   }
 
-  /** The header of Basic authentication, if there is a user. */
+  /** The Basic authentication header, if a user is set. */
   basicAuthorization(): Record<string, string> {
     const { username, password = '' } = this.credentials;
     if (username === undefined) return {};
     return { authorization: `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}` };
   }
 
-  /** A response without an end. The timeout covers its head. Pass errors of its body to `failure`. */
+  /** Opens an endless response stream. The timeout covers the response head. Pass body errors to `failure`. */
   stream(call: Call): Promise<IncomingMessage> {
     return this.exchange(call, (response) => Promise.resolve(response));
   }
 
-  /** What an error of a socket means. */
+  /** Classifies a socket error. */
   failure(error: unknown): unknown {
     if (error instanceof RegistryError || !(error instanceof Error) || error.name === 'AbortError') return error;
     const code = 'code' in error ? String(error.code) : error.message;
@@ -192,7 +192,7 @@ export class Link {
       answered = true;
       return await Promise.race([take(response), late.promise]);
     } catch (error) {
-      // The server may have closed an idle connection just when it was used again.
+      // The server may have closed an idle connection just as it was reused.
       const reset = error instanceof Error && 'code' in error && error.code === 'ECONNRESET';
       if (!(reset && sent.reusedSocket && !answered)) throw this.failure(error);
     } finally {
@@ -207,7 +207,8 @@ export class Link {
       throw this.failure(error);
     });
     const allowed = found.map(({ address }) => address).filter(this.allows);
-    // A name often stands for all servers of a cluster. One that is silent or has no quorum must not always come first.
+    // A name often resolves to all servers of a cluster. A server that is silent or has no quorum must not always be
+    // tried first.
     const first = this.round % allowed.length;
     if (allowed.length > 0) return [...allowed.slice(first), ...allowed.slice(0, first)];
     const remedy = 'use another address, or add it to `proxy.allowUpstreams` in the values of the chart';

@@ -60,7 +60,7 @@ export function markedMetadata(owner: string, announcement: Announcement): Recor
   };
 }
 
-/** The reverse of `markedMetadata`. Returns null for an instance that somebody else has written. */
+/** The reverse of `markedMetadata`. Returns null for an instance written by another client. */
 export function announcementOf(
   owner: string,
   metadata: Fields,

@@ -3,13 +3,13 @@
 import type { Instance } from './driver.ts';
 import { RegistryError } from './registry-error.ts';
 
-/** In all registries of a namespace. An instance counts once more for each KiB of its tags. */
+/** Across all registries of a namespace. An instance counts once more for each KiB of its tags. */
 export const mostInstancesOfNamespace = 100_000;
 
 export class NamespaceBudget {
   private used = 0;
 
-  /** Null if `next` may take the place of `former`. */
+  /** Returns null if `next` may replace `former`. */
   refusalOf(former: readonly Instance[], next: readonly Instance[]): RegistryError | null {
     if (this.used - sizeOf(former) + sizeOf(next) <= mostInstancesOfNamespace) return null;
     const limit = `the registries of a namespace may deliver ${mostInstancesOfNamespace} instances`;

@@ -3,7 +3,10 @@
 import type { Watch } from './driver.ts';
 import type { Link } from './link.ts';
 
-/** Runs `round` now and after each interval, until `signal` aborts. A service that a pool starts to name does not wait. */
+/**
+ * Runs `round` now and after each interval, until `signal` aborts. A service that a pool newly names is polled without
+ * waiting.
+ */
 export async function poll(link: Link, watch: Watch, round: () => Promise<void>, signal = link.signal): Promise<void> {
   let changed = new AbortController();
   watch.onServices(() => changed.abort());

@@ -95,7 +95,7 @@ async function start(objects: readonly RawObject[], listed: Record<string, Insta
 }
 
 describe('pools with a registry', () => {
-  it('change one unit when one service changes (D5)', async () => {
+  it('change one unit when one service changes', async () => {
     const services = Array.from({ length: 50 }, (_, n) => `s${n}`);
     const listed = Object.fromEntries(services.map((name) => [name, at('10.0.0.1')]));
     const world = await start([registry(), ...services.map((name) => pool(name))], listed);
@@ -246,7 +246,7 @@ describe('pools with a registry', () => {
 });
 
 describe('a ServiceRegistry', () => {
-  it('takes a changed Secret, and keeps its instances while the Secret or the object is broken (D6)', async () => {
+  it('picks up a changed Secret, and keeps its instances while the Secret or the object is broken', async () => {
     const secret = (stringData: object): RawObject => rawObject('Secret', 's', { stringData });
     const auth = { token: { valueFrom: { secretKeyRef: { name: 's', key: 'token' } } } };
     const world = await start([registry({ auth }), secret({ token: 'one\n' }), pool('a')], { a: at('10.0.0.1') });
@@ -272,26 +272,29 @@ describe('a ServiceRegistry', () => {
   it.each([
     ['Unreachable', 4000],
     ['BadResponse', 30_000],
-  ] as const)('that is %s is tried every %i ms at most, and keeps one status (D2)', async (reason, longestMs) => {
-    const world = await start([registry({ endpoints: ['a.test:1', 'b.test:1'] }), pool('a')], {});
-    const messages = new Set<string | undefined>();
-    const attemptsIn = async (ms: number): Promise<number> => {
-      const before = world.sessions.length;
-      for (let step = 0; step < 40; step++) {
-        await world.pass(ms / 40 - 40);
-        messages.add(world.ready()?.message);
-      }
-      return world.sessions.length - before;
-    };
-    world.fault.reason = reason;
-    world.sessions[0]?.fail(new RegistryError(reason, 'it fails'));
-    await attemptsIn(longestMs * 20);
-    messages.clear();
-    // With jitter, a pause is between half of the longest and all of it.
-    const attempts = await attemptsIn(longestMs * 10);
-    expect([attempts >= 8, attempts <= 21]).toEqual([true, true]);
-    expect([...messages]).toEqual(['a.test:1: it fails (2 endpoints fail)']);
-  });
+  ] as const)(
+    'is retried while it is %s, with pauses of at most %i ms, and keeps one status',
+    async (reason, longestMs) => {
+      const world = await start([registry({ endpoints: ['a.test:1', 'b.test:1'] }), pool('a')], {});
+      const messages = new Set<string | undefined>();
+      const attemptsIn = async (ms: number): Promise<number> => {
+        const before = world.sessions.length;
+        for (let step = 0; step < 40; step++) {
+          await world.pass(ms / 40 - 40);
+          messages.add(world.ready()?.message);
+        }
+        return world.sessions.length - before;
+      };
+      world.fault.reason = reason;
+      world.sessions[0]?.fail(new RegistryError(reason, 'it fails'));
+      await attemptsIn(longestMs * 20);
+      messages.clear();
+      // With jitter, a pause is between half the maximum and the maximum.
+      const attempts = await attemptsIn(longestMs * 10);
+      expect([attempts >= 8, attempts <= 21]).toEqual([true, true]);
+      expect([...messages]).toEqual(['a.test:1: it fails (2 endpoints fail)']);
+    },
+  );
 
   it('is refused while its namespace has 64 older ones', async () => {
     const older = Array.from({ length: 64 }, (_, n) =>
@@ -311,12 +314,12 @@ describe('a ServiceRegistry', () => {
     expect(world.ips('a')).toEqual(['10.0.0.1']);
   });
 
-  it('of another class is not used', async () => {
+  it('is not used if it has another class', async () => {
     const world = await start([registry({ className: 'other' }), pool('a')], { a: at('10.0.0.1') });
     expect([world.sessions, world.content('a')]).toEqual([[], undefined]);
   });
 
-  it('leads into the cluster with strict tenancy only from the namespace of the operator, and by a grant', async () => {
+  it("may point into the cluster under strict tenancy only from the operator's namespace, and with a grant", async () => {
     const strict = { portMode: 'files', tenancy: 'strict', operatorNamespace: 'system' } as const;
     const objects = [
       registry(),

@@ -1,5 +1,5 @@
-// Runs a watcher for each ServiceRegistry, and keeps what they see in the store. Compile says which registries can be used
-// and which services pools name. Every replica does this, so a change of leader changes no pool.
+// Runs a watcher for each ServiceRegistry and keeps the results in the store. Compile determines which registries are
+// usable and which services pools name. Every replica does this, so a change of leader affects no pool.
 //
 //   compile ─▶ compiled() ─▶ watcher ─▶ address book ─▶ DiscoveredService in the store ─▶ compile ─▶ live endpoints
 
@@ -35,7 +35,7 @@ export interface RegistriesOptions {
 
 export interface RegistriesKit extends RegistriesOptions {
   readonly store: Pick<Store, 'apply'>;
-  /** Asks for the status of these objects to be computed again. */
+  /** Requests that the status of these objects be recomputed. */
   readonly refresh: (keys: readonly string[]) => void;
   readonly clock: Clock;
   readonly log: Log;

@@ -13,7 +13,7 @@ export class RegistryError extends Error {
   }
 }
 
-/** A response exceeds the limit. A driver may be able to ask for less. */
+/** A response exceeds the limit. A driver may be able to request less. */
 export class TooLargeError extends RegistryError {
   constructor() {
     super('BadResponse', 'the response is larger than 64 MiB');

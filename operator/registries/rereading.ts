@@ -1,4 +1,4 @@
-// The session of a key-value store. Its notifications only say which service to read again, so a lost, repeated or
+// The session of a key-value store. Notifications only identify the service to read again, so a lost, repeated or
 // reordered one cannot leave a wrong state behind, and a burst of them costs one read.
 
 import type { Instance, Watch } from './driver.ts';
@@ -12,7 +12,7 @@ export interface Reader {
   probe(): Promise<void>;
 }
 
-/** Limits a registry that changes all the time to twenty reads a second. */
+/** Limits a constantly changing registry to twenty reads a second. */
 const restMs = 50;
 /** A notification can be lost without a trace, for example in a proxy. */
 const fullReadMs = 300_000;
@@ -37,7 +37,7 @@ export class Rereading {
     if (this.current.delete(service)) this.wake.abort();
   }
 
-  /** Runs until the link closes. Notifications must be on already. */
+  /** Runs until the link closes. Notifications must already be enabled. */
   async run(reader: Reader): Promise<void> {
     const { link, watch, current, failed } = this;
     let [probeAt, fullReadAt] = [0, link.clock.now() + fullReadMs];
@@ -61,7 +61,7 @@ export class Rereading {
   }
 
   private async read(services: readonly string[], reader: Reader): Promise<void> {
-    // A change during the read takes the service out again.
+    // A change during the read removes the service from the set again.
     for (const service of services) this.current.add(service);
     for (const [service, result] of await reader.read(services)) {
       if (result instanceof RegistryError) {

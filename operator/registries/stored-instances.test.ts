@@ -10,7 +10,7 @@ const read = (...values: readonly unknown[]) =>
 const plain = { address: '192.0.2.1', port: 80, scheme: 'http' };
 const secure = { address: '192.0.2.1', port: 443, scheme: 'https' };
 
-describe('entries in etcd and ZooKeeper', () => {
+describe('the reader of entries in etcd and ZooKeeper', () => {
   test.each([
     ['Easegress', { ...secure, tags: ['v2'], weight: 3 }, { ...secure, tags: ['v2'], weight: 3 }],
     ['Easegress without tags', { ...plain, scheme: '', tags: null }, plain],
@@ -29,7 +29,7 @@ describe('entries in etcd and ZooKeeper', () => {
     expect(read(value)).toMatchObject([expected]);
   });
 
-  test('leaves out folders and instances that are turned off', () => {
+  test('leaves out folders and disabled instances', () => {
     const status = { payload: { metadata: { instance_status: 'OUT_OF_SERVICE' } } };
     expect(read('', { ...plain, enabled: false }, { ...plain, ...status })).toEqual([]);
   });

@@ -31,7 +31,7 @@ const storedSchema = z.object({
   sslPort: loose(number),
   enabled: loose(z.boolean()),
   payload: loose(z.object({ metadata })),
-  // The resolver of gRPC for Go.
+  // The gRPC resolver for Go.
   Addr: loose(z.string()),
   // APISIX, Nerve and SkyDNS, with `port`.
   host: loose(z.string()),
@@ -69,12 +69,12 @@ export function markedId(name: string, owner: string): string | null {
   try {
     return decodeURIComponent(name.slice(0, -mark.length));
   } catch {
-    // The gateway has not written it.
+    // The gateway did not write this entry.
     return null;
   }
 }
 
-/** What an entry of ours says. One that somebody has damaged has no address, so it is written again or withdrawn. */
+/** Parses one of our entries. A corrupted entry has no address, so it is rewritten or withdrawn. */
 export function announcedIn(value: string): Stored {
   const stored = storedIn(value);
   return stored === null || stored === 'off' ? { address: '', port: 0 } : stored;

@@ -2,9 +2,9 @@
 //
 //   syncing ──every service reported──▶ live ──failure──▶ stale ──every service reported──▶ live
 //
-// If a service loses all or most of its instances, a second read must confirm that. A registry that has restarted is empty
-// until its clients register again, one by one. After an outage, a service that has lost more than half of its instances
-// therefore keeps them beside those that are listed, until it has as many as before or `startMs` has passed.
+// If a service loses all or most of its instances, a second read must confirm that. A registry that has restarted is
+// empty until its clients register again, one by one. After an outage, a service that has lost more than half of its
+// instances therefore keeps them alongside the listed ones, until it has as many as before or `startMs` has passed.
 
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { type Clock, systemClock } from '#proxy/process/clock.ts';
@@ -25,11 +25,11 @@ export interface RegistryState {
 export interface Timing {
   /** The first back-off. It doubles with each failure. */
   readonly firstMs: number;
-  /** The longest back-off while the registry cannot be reached, which costs it nothing. */
+  /** The maximum back-off while the registry is unreachable. Such attempts put no load on it. */
   readonly unreachableMs: number;
-  /** The longest back-off while it answers with errors. */
+  /** The maximum back-off while the registry responds with errors. */
   readonly longestMs: number;
-  /** Between a sudden loss and the read that confirms it. */
+  /** The delay between a sudden loss and the read that confirms it. */
   readonly confirmMs: number;
   /** How long a registry may need after its start to list its instances again. */
   readonly startMs: number;
@@ -42,9 +42,9 @@ export interface WatcherOptions extends Pick<LinkOptions, 'spec' | 'credentials'
   readonly log: Log;
   /** `namespace/name`, for the log. */
   readonly name?: string;
-  /** Called after changes. An empty list at the first look is not `certain`, and is repeated once it is. */
+  /** Called after changes. An empty list from the first read is not `certain`, and is reported again once it is. */
   readonly onInstances: (service: string, instances: readonly Instance[], certain: boolean) => void;
-  /** Asked before `onInstances`. If it returns an error, the service keeps its instances and is stale. */
+  /** Called before `onInstances`. If it returns an error, the service keeps its instances and is stale. */
   readonly refusalOf?: (service: string, instances: readonly Instance[]) => RegistryError | null;
   /** `state` or the result of `counts` may have changed. */
   readonly onChange?: () => void;
@@ -53,17 +53,17 @@ export interface WatcherOptions extends Pick<LinkOptions, 'spec' | 'credentials'
 }
 
 interface Known {
-  /** Null until the registry has said something certain. */
+  /** Null until there is a certain result from the registry. */
   instances: readonly Instance[] | null;
   isRead: boolean;
   dropped: number;
-  /** A loss that is not believed yet. */
+  /** A loss that is not confirmed yet. */
   doubt: { readonly cancel: () => void; reports: number } | null;
 }
 
 export interface Counts {
   readonly instances: number;
-  /** Without a usable address and port, or above the limit. */
+  /** Instances without a usable address and port, or over the limit. */
   readonly dropped: number;
   readonly expired: number;
   /** Services that have been read, and have no instance. */
@@ -74,7 +74,7 @@ interface Session {
   readonly link: Link;
   readonly fail: (error: unknown) => void;
   readonly listeners: (() => void)[];
-  /** Services that it has not reported yet. */
+  /** Services that the session has not reported yet. */
   readonly awaited: Set<string>;
   readonly afterFailure: boolean;
 }
@@ -103,7 +103,7 @@ export class RegistryWatcher implements AsyncDisposable {
     this.clock = options.clock ?? systemClock;
   }
 
-  /** Exactly these services are followed from now on. */
+  /** Replaces the set of followed services. */
   want(services: ReadonlySet<string>): void {
     this.wanted = new Set(services);
     for (const [service, known] of this.known) {
@@ -331,8 +331,8 @@ const instancesMissing: RegistryState = {
 };
 
 /**
- * The same text whichever endpoint failed last, so that a long outage does not rewrite the status after each attempt. An
- * endpoint that answers says more than one that is down.
+ * Returns the same text whichever endpoint failed last, so that a long outage does not rewrite the status after each
+ * attempt. An error from an endpoint that responds is more informative than one from an endpoint that is down.
  */
 function summaryOf(failures: ReadonlyMap<number, RegistryError>): Pick<RegistryError, 'reason' | 'message'> | null {
   const all = [...failures].toSorted(([a], [b]) => a - b).map(([, failure]) => failure);

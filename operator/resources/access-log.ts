@@ -49,7 +49,7 @@ interface Logged {
   readonly accessLogFormat?: string | undefined;
 }
 
-/** To be spread into the content of a unit. It is empty if nothing is stated, so that the hash stays the same. */
+/** Spread the result into the content of a unit. It is empty if nothing is set, so that the hash stays the same. */
 export function accessLogOf({ accessLog, accessLogFormat = '' }: Logged): { accessLog?: AccessLogContent } {
   if (accessLog === undefined && accessLogFormat === '') return {};
   const { enabled, sampleRate, keepStatuses, keepSlowerThan, fields } = accessLog ?? {};

@@ -12,7 +12,7 @@ function server(rules: number, hosts: number): Record<string, unknown> {
   return { port: 80, rules: many(rules, (r) => ({ hosts: many(hosts, (h) => ({ value: `h${r}-${h}.t` })), paths })) };
 }
 
-/** Hosts of a server of which every path is refused. */
+/** The hosts of a server whose paths are all refused. */
 function closedHosts(value: HttpServerSpec | null): string[] {
   expect(value?.refused).toBe(true);
   return (value?.rules ?? []).flatMap((rule) => {
@@ -24,19 +24,19 @@ function closedHosts(value: HttpServerSpec | null): string[] {
 }
 
 describe('the hosts of an HTTPServer', () => {
-  it.each([20, 1])('may be two thousand in %i rules', (rules) => {
+  it.each([20, 1])('may number two thousand in %i rules', (rules) => {
     const { value, findings } = readHttpServer(server(rules, 2000 / rules));
     expect([value?.refused, findings]).toEqual([false, []]);
   });
 
-  it('are closed when they are more than that in one rule, be the last one empty', () => {
+  it('are closed if one rule exceeds the limit, even if the last entry is empty', () => {
     const hosts = [...many(2000, (i) => ({ value: `h${i}.t` })), {}];
     const { value, findings } = readHttpServer({ port: 80, rules: [{ hosts, paths }] });
     expect(findings.map(({ path }) => path.join('.'))).toEqual(['spec.rules']);
     expect(closedHosts(value)).toHaveLength(2000);
   });
 
-  it('that are more are all closed, and left to nobody', () => {
+  it('are all closed if they exceed the limit, and no other object gets them', () => {
     const { value, findings } = readHttpServer(server(300, 100));
     expect(findings.map(({ path, message }) => `${path.join('.')}: ${message}`)).toEqual([
       'spec.rules: `rules` has 30000 hosts in total; expected at most 2000, so all of its hosts answer 503; split them into several HTTPServers',
@@ -59,7 +59,7 @@ describe('the hosts of an HTTPServer', () => {
   it.each([
     ['expressions', (i: number) => ({ isRegexp: true, value: `^h${i}` })],
     ['halves of labels', (i: number) => ({ value: `*h${i}.t` })],
-  ])('are the first thousand of %s, which are tried one by one', (_, host) => {
+  ])('are limited to the first thousand of %s, which are tried one by one', (_, host) => {
     const { value } = readHttpServer({
       port: 80,
       rules: many(600, (r) => ({ hosts: many(4, (h) => host(r * 4 + h)) })),

@@ -56,7 +56,7 @@ function trying(): (host: Host) => boolean {
     if (count === 0) return false;
     const cost = isRegexp ? writtenOut(value) : 0;
     if (cost > size) return false;
-    // Invalid expressions also count, because detecting them takes as long.
+    // Invalid expressions also count, because detecting them takes just as long.
     count--;
     size -= cost;
     return isRegexp ? expression.safeParse(value).success : isHostText(value);

@@ -37,7 +37,7 @@ it.each([
   ['a Secret', { a: { valueFrom: { secretKeyRef: { name: 'a', key: 'b' } } } }],
   ['no name', { a: from({ key: 'a' }), b: from({ name: '' }), c: from({ name: 5 }), d: from(null), e: from('a') }],
   ['nothing', { a: { valueFrom: null }, b: { valueFrom: 'text' } }],
-])('finds none where a reference names %s', (_, spec) => {
+])('finds no ConfigMap if a reference names %s', (_, spec) => {
   expect(configMapReferences(object('Filter', spec))).toEqual([]);
 });
 
@@ -45,7 +45,7 @@ it('looks at filters only', () => {
   expect(configMapReferences(object('HTTPServer', { a: from({ name: 'a' }) }))).toEqual([]);
 });
 
-it('finds what the exporters of an HTTPServer refer to, also Secrets', () => {
+it('finds what the exporters of an HTTPServer refer to, including Secrets', () => {
   const headers = { key: { valueFrom: { secretKeyRef: { name: 'keys', key: 'a' } } } };
   const tracing = { exporter: { otlp: { headers, ca: from({ name: 'roots', key: 'a' }) } } };
   const server = object('HTTPServer', { tracing, certificateRefs: [{ name: 'tls' }] });

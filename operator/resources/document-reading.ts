@@ -7,7 +7,7 @@ import type { RawObject } from './object.ts';
 export interface DocumentFinding {
   readonly code: DiagnosticCode;
   readonly message: string;
-  /** What the document calls itself, as far as it can be read. */
+  /** The document's kind, namespace and name, as far as they can be read. */
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;

@@ -15,7 +15,7 @@ import type { DocumentFinding, DocumentReading } from './document-reading.ts';
 const customResourceFields = new Set(['apiVersion', 'kind', 'metadata', 'spec', 'status']);
 
 export function readDocument(value: unknown, location: string, kinds: Kinds): DocumentReading {
-  // As `egctl get all -o yaml` prints the objects of Easegress.
+  // The format in which `egctl get all -o yaml` prints Easegress objects.
   if (Array.isArray(value) && value.length > 0 && value.every(hasKind)) return readAll(value, location, [], kinds);
   if (!isMapping(value))
     return refuse('NotAnObject', `the document is ${nameOfType(value)}; expected a mapping with \`kind\` and a name`);
@@ -64,11 +64,14 @@ function hasKind(value: unknown): boolean {
   return isMapping(value) && typeof value['kind'] === 'string';
 }
 
-/** Of a `List`, or of one of a kind, such as `IngressList`, whose entries need not say what they are. Null = it is none. */
+/**
+ * The items of a `List`, or of a typed list such as `IngressList`, whose entries may omit their kind. Null if the
+ * document is not a list.
+ */
 function itemsOf(kind: string, { apiVersion, items }: Mapping): readonly unknown[] | null {
   if (!kind.endsWith('List') || !(Array.isArray(items) || items === null)) return null;
   const entryKind = kind.slice(0, -'List'.length);
-  // An empty list is written as null by programs in Go.
+  // Go programs write an empty list as null.
   if (items === null || entryKind === '') return items ?? [];
   const shared = apiVersion === undefined ? { kind: entryKind } : { apiVersion, kind: entryKind };
   return items.map((item: unknown) => (isMapping(item) ? { ...shared, ...item } : item));
@@ -120,7 +123,7 @@ function readCustomResource(kind: ResourceKind, value: Mapping, metadata: unknow
   return { objects: [makeObject(kind, named, meta, { body, location, imported: false })], findings };
 }
 
-/** Fields beside `spec` that mean nothing. One that would protect inside `spec` makes the document refused. */
+/** Finds unknown fields next to `spec`. The document is refused if such a field would restrict access inside `spec`. */
 function strayFields(kind: ResourceKind, value: Mapping): { findings: DocumentFinding[]; refused: boolean } {
   if (kind.body === 'whole' || kind.group !== ownGroup) return { findings: [], refused: false };
   let refused = false;
@@ -194,19 +197,19 @@ export function makeObject(kind: ResourceKind, named: Named, meta: Mapping, cont
     generation: 0,
     labels: texts(meta['labels']),
     annotations: texts(meta['annotations']),
-    // A copy, because an alias can give several objects the same one, and positions are kept by it.
+    // Copied, because a YAML alias can give several objects the same spec, and positions are keyed by it.
     spec: { ...contents.body },
     location: contents.location,
     imported: contents.imported,
   };
 }
 
-/** What was taken out of a cluster says when it was made there, and age settles who has a host. */
+/** An object exported from a cluster has its creation time, and age decides which object owns a host. */
 function createdAt(value: unknown): string {
   return typeof value === 'string' && /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/.test(value) ? value : '';
 }
 
-/** Labels and annotations: what is no text cannot be compared with one, so plain values become texts. */
+/** For labels and annotations. They are compared as strings, so other scalars are converted to strings. */
 export function texts(value: unknown): Record<string, string> {
   if (!isMapping(value)) return {};
   return Object.fromEntries(

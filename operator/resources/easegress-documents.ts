@@ -1,5 +1,5 @@
-// Documents of a folder for Easegress that are no objects here: kinds that this gateway does in another way, filters
-// outside of a pipeline, and the configuration of the server itself. Each gets a sentence that says what to use instead.
+// Easegress documents that are not objects here: kinds that this gateway handles differently, filters outside a
+// pipeline, and the server configuration. Each gets a sentence that says what to use instead.
 
 import type { DiagnosticCode } from '#proxy/contract/diagnostics.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
@@ -25,7 +25,7 @@ const needless: Readonly<Record<string, string>> = {
 const customData =
   'put the data into a ConfigMap, and name it in `data` of the `HeaderLookup` filter; for a gateway with `--api-addr`, `easegress apply` stores the document';
 
-/** What takes the place of such an object. */
+/** What replaces such an object. */
 const replaced: Readonly<Record<string, string>> = {
   AutoCertManager: 'let cert-manager maintain the certificates, and name their Secrets in `certificateRefs`',
   GRPCServer: 'use an HTTPServer, which also serves gRPC, and a `Proxy` with `h2c://` servers',

@@ -34,7 +34,7 @@ function translatedFilter(entry: Mapping): Mapping {
   return schema.fromEasegress?.(filter) ?? filter;
 }
 
-/** If a field is written in several ways, the others stay unknown fields and are reported. */
+/** If a field is spelled in several ways, the extra spellings remain unknown fields and are reported. */
 function respelled(fields: Fields, value: Mapping): Mapping {
   const taken = new Set(Object.keys(value));
   return Object.fromEntries(

@@ -23,7 +23,8 @@ export function toDiagnostics(object: ObjectKey, findings: readonly Finding[]): 
     .slice(0, maxFindings)
     .map(({ code, path, message }) => diagnostic(code, origin, formatPath(path), message));
   const rest = findings.slice(maxFindings);
-  // Keeps an error from the rest, because it decides whether the object is served, or else what fails `validate`.
+  // Prefer an error from the remaining findings, because it decides whether the object is served. Otherwise prefer a
+  // finding that fails `validate`.
   const worst =
     rest.find((finding) => isError(finding)) ?? rest.find(({ code }) => code === 'MisspeltRestriction') ?? rest[0];
   if (worst !== undefined) {
@@ -87,7 +88,7 @@ export function formatPath(path: FieldPath): string {
   return text;
 }
 
-/** The reverse of `formatPath`, except that a long key stays cut. */
+/** The reverse of `formatPath`, except that a long key stays truncated. */
 export function parsePath(text: string): FieldPath {
   return Array.from(text.matchAll(/\[("(?:[^"\\]|\\["\\bfnrt]|\\u[\da-f]{4})*")\]|[^.[\]]+/g), ([step, quoted]) =>
     quoted === undefined || /\p{Cc}/u.test(quoted) ? step : String(JSON.parse(quoted)),

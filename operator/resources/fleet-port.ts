@@ -49,7 +49,7 @@ const mqttFields: ReadonlySet<string> = new Set(['name', 'port', 'bindPort', 'mq
 const maxPorts = 64;
 const fleetSchema = z.strictObject({ ports: list(fleetPortSchema, maxPorts, 'Ports of the fleet.').min(1) });
 
-/** Ports of a fleet by default. */
+/** The default ports of a fleet. */
 const usualPorts = [
   { name: 'http', port: 80 },
   { name: 'https', port: 443, https: true },

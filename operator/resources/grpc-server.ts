@@ -1,9 +1,9 @@
-// Easegress's GRPCServer, read as the HTTPServer that does the same: HTTP/2 without TLS is served on every port, and the
-// method of a call is the path of its request.
+// Reads Easegress's GRPCServer as the equivalent HTTPServer. HTTP/2 without TLS is served on every port, and the method
+// of a call is the path of its request.
 
 import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
 
-/** Fields of Easegress that mean nothing here: idle connections are checked by the gateway's own rules. */
+/** Easegress fields that have no effect here, because the gateway checks idle connections by its own rules. */
 const idle = [
   'minTimeClientSendPing',
   'permitClintSendPingWithoutStream',

@@ -74,7 +74,7 @@ function refuseInRule(refused: Refusals, server: Mapping, [index, field, ...belo
     delete rule[field];
     refused.rules.add(r);
   } else if (below.length === 0) {
-    // Not a list, or too long, so the paths are unknown. A single path matches all requests.
+    // Not a list, or too long, so the paths are unknown. Replace them with one path that matches all requests.
     rule['paths'] = [{}];
     refused.rules.add(r);
     refused.paths.add(`${r}/0`);

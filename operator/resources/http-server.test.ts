@@ -217,7 +217,7 @@ describe('HTTPServer says what is wrong:', () => {
     ],
   ]);
 
-  it('nothing about fields that ask for nothing', () => {
+  it('but not about fields that enable nothing', () => {
     const off = {
       https: false,
       http3: false,
@@ -230,12 +230,12 @@ describe('HTTPServer says what is wrong:', () => {
     expect(findingsOf('HTTPServer', { port: 1, ...off })).toEqual([]);
   });
 
-  it('never with the text of a secret', () => {
+  it('without ever quoting a secret', () => {
     const canary = '%CANARY%';
     expect(findingsOf('HTTPServer', { port: 1, keyBase64: canary, keys: { a: 5 } }).join('\n')).not.toContain('CANARY');
   });
 
-  it('with at most 65 findings, of which an error is never lost', () => {
+  it('in at most 65 findings, without ever dropping an error', () => {
     const many = Object.fromEntries(Array.from({ length: 500 }, (_, n) => [`zzz${n}`, 1]));
     const { diagnostics } = parseObject(rawObject('HTTPServer', { port: 1, ...many, ipFliter: {} }));
     expect(diagnostics).toHaveLength(65);

@@ -29,7 +29,9 @@ import { tracingSchema } from './tracing.ts';
 
 const bytes = Number.MAX_SAFE_INTEGER;
 
-/** Longer than the 60 s of AWS load balancers. If the gateway closed first, it would lose requests already on their way. */
+/**
+ * Longer than the 60 s of AWS load balancers. If the gateway closed first, it would lose requests already in flight.
+ */
 export const defaultKeepAlive = '75s';
 
 const conditionSchema = z.strictObject({

@@ -45,7 +45,7 @@ const withoutValue = 'has no value, but restricts access; set its value';
 interface Place {
   readonly path: FieldPath;
   readonly pattern: string;
-  /** It is, or is inside, a field that restricts. */
+  /** The field restricts access, or is inside a field that does. */
   readonly restricts: boolean;
 }
 
@@ -210,7 +210,7 @@ function meant(name: string): string {
   return `did you mean \`${name}\`?`;
 }
 
-/** Whether the finding is about an unknown field that the object is served without. */
+/** Whether the finding is about an unknown field that is ignored when the object is served. */
 export function isIgnoredField(code: string): boolean {
   return code === 'UnknownField' || code === 'MisspeltRestriction';
 }

@@ -11,7 +11,7 @@ import type { RawObject } from './object.ts';
 
 export interface ResourceKind {
   readonly kind: string;
-  /** The kind as objects state it, if another group has a kind of that name too. `kind` is then our name for it. */
+  /** The kind as written in objects, if another group has a kind of the same name. `kind` is then our name for it. */
   readonly apiKind?: string;
   /** `` for the core group. */
   readonly group: string;
@@ -25,7 +25,9 @@ export interface ResourceKind {
   readonly scope?: 'Cluster';
   /** Whether RawObject.spec holds the fields below `spec`, or the whole object without metadata. */
   readonly body: 'spec' | 'whole';
-  /** Set if the operator also works without the kind or the permission to read it. Describes what does not work then. */
+  /**
+   * Set if the operator also works without the kind or the permission to read it. Describes what is then unavailable.
+   */
   readonly optional?: string;
   /** Only watch metadata. With `referenced`, objects that others refer to are fetched completely. */
   readonly fetch?: 'referenced' | 'metadata';
@@ -41,7 +43,10 @@ export interface ResourceKind {
   readonly status?: 'conditions' | 'classes' | 'custom';
   /** Fields of the status besides `conditions`. Such a kind lists all of its `columns` itself. */
   readonly statusSchema?: z.ZodObject;
-  /** The CRD does not list the fields of filters, as that of Filter does. Compile and the webhook still check them. */
+  /**
+   * Unlike the Filter CRD, this kind's CRD does not list the fields of filters. Compile and the webhook still check
+   * them.
+   */
   readonly filterFields?: 'open';
   /** The feature of the chart that grants the permission to read it. Absent = always granted. */
   readonly feature?: string;

@@ -1,5 +1,5 @@
 // Checks `address` of an HTTPServer or MQTTProxy. Only a proxy can tell whether its machine has the address, so this
-// finds what cannot be an address anywhere.
+// rejects only values that are invalid everywhere.
 
 import type { Finding } from './finding.ts';
 

@@ -1,5 +1,5 @@
-// MQTTProxy: an MQTT broker, its port, and the pipelines that its packets run through. The fields of Easegress keep their
-// meaning. Those for the port that Easegress lacks are the fields of HTTPServer.
+// MQTTProxy: an MQTT broker, its port, and the pipelines that its packets run through. Easegress's fields keep their
+// meaning. Port settings that Easegress lacks use the fields of HTTPServer.
 
 import { z } from 'zod';
 import { packetTypes } from '#proxy/contract/broker-unit.ts';

@@ -6,7 +6,7 @@ import type { ObjectKey } from './object.ts';
 
 export const fileKind = 'File';
 
-/** `owner`: key of the object that names it. `file`: as it is written there. */
+/** `owner`: the key of the referring object. `file`: the path as written in that object. */
 export function namedFileKey(owner: string, file: string): ObjectKey {
   return { kind: fileKind, namespace: '', name: `${owner} ${file}` };
 }

@@ -4,7 +4,7 @@
 import { z } from 'zod';
 import type { ResourceKind } from './kind.ts';
 
-/** Kubernetes is deleting the objects in it and accepts no new ones. */
+/** Whether Kubernetes is deleting the objects in the namespace and accepts no new ones. */
 export function isTerminating(metadata: Readonly<Record<string, unknown>>): boolean {
   return metadata['deletionTimestamp'] !== undefined;
 }

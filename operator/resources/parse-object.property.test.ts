@@ -10,7 +10,7 @@ import type { HttpServerSpec } from './http-server.ts';
 const anything = fc.jsonValue({ maxDepth: 3 }) as fc.Arbitrary<unknown>;
 const names = kinds.all.map((kind) => kind.kind);
 
-/** Specs that have the right names and wrong contents, which get further than noise does. */
+/** Specs with valid field names and invalid values, which get further than random data does. */
 function namedFields(schema: (typeof kinds.all)[number]['schema']): fc.Arbitrary<Record<string, unknown>> {
   const shape = shapeOf(schema);
   const names = shape.type === 'object' ? Object.keys(shape.fields) : [];
@@ -18,7 +18,7 @@ function namedFields(schema: (typeof kinds.all)[number]['schema']): fc.Arbitrary
 }
 
 describe('parseObject', () => {
-  it('never throws, and says something wherever it gives no value', () => {
+  it('never throws, and reports a finding whenever it returns no value', () => {
     const spec = fc.oneof(fc.dictionary(fc.string(), anything), ...kinds.all.map((kind) => namedFields(kind.schema)));
     fc.assert(
       fc.property(fc.constantFrom(...names), spec, (kind, fields) => {
@@ -43,7 +43,7 @@ describe('parseObject', () => {
     );
   });
 
-  it('leaves the paths of other rules as they are when one rule goes wrong behind its host', () => {
+  it('leaves the paths of other rules unchanged if a rule has an error outside its host', () => {
     const good = { host: 'good.io', paths: [{ path: '/a', backend: 'a' }] };
     fc.assert(
       fc.property(fc.dictionary(fc.constantFrom('paths', 'ipFilter', 'colour'), anything), (bad) => {
@@ -56,7 +56,7 @@ describe('parseObject', () => {
     );
   });
 
-  it('gives the same for the same, whatever it read in between', () => {
+  it('returns the same result for the same input, whatever it parsed in between', () => {
     fc.assert(
       fc.property(fc.constantFrom(...names), namedFields(kinds.all[0]?.schema as never), (kind, fields) => {
         const first = parseObject(rawObject(kind, fields));

@@ -8,8 +8,8 @@ const pipeline = (filter: Record<string, unknown>, rest: Record<string, unknown>
   ...rest,
 });
 
-describe('what Kubernetes owns', () => {
-  it('is read leniently: unknown fields are none of our business', () => {
+describe('an object that Kubernetes defines', () => {
+  it('is read leniently, and unknown fields are ignored', () => {
     const slice = {
       addressType: 'IPv4',
       endpoints: [{ addresses: ['10.0.0.1'], conditions: { ready: null, serving: true }, hints: {} }],
@@ -23,7 +23,7 @@ describe('what Kubernetes owns', () => {
     });
   });
 
-  it('is refused with its path when it makes no sense', () => {
+  it('is refused with the path of the field if it is invalid', () => {
     expect(findingsOf('EndpointSlice', { addressType: 'IPv4', endpoints: {} })[0]).toContain(
       'InvalidField endpoints | ',
     );
@@ -66,14 +66,14 @@ describe('defaults and values', () => {
     });
   });
 
-  it('keep the free values of a pipeline as they are, also empty ones', () => {
+  it('keep the free-form values of a pipeline unchanged, including empty ones', () => {
     const data = { a: null, b: { c: [1, null] } };
     expect(parseObject(rawObject('Pipeline', pipeline({ kind: 'Mock' }, { data }))).value?.spec).toMatchObject({
       data,
     });
   });
 
-  it('take names like __proto__ for what they are', () => {
+  it('treat names like __proto__ as ordinary field names', () => {
     const spec = JSON.parse('{"port":1,"__proto__":{"https":true},"constructor":1}') as Record<string, unknown>;
     expect(findingsOf('HTTPServer', spec).map((line) => line.split(' | ')[0])).toEqual([
       'UnknownField spec.__proto__',
@@ -90,8 +90,8 @@ describe('defaults and values', () => {
   });
 });
 
-describe('an object of invented fields', () => {
-  it('is refused, and is not looked through for what each may mean', () => {
+describe('an object with very many unknown fields', () => {
+  it('is refused without a search for what each field may mean', () => {
     const invented = Object.fromEntries(Array.from({ length: 1100 }, (_, i) => [`invented${i}`, 1]));
     const { diagnostics } = parseObject(rawObject('Pipeline', { ...invented, filters: [] }));
     const last = diagnostics.at(-1);
@@ -105,7 +105,7 @@ describe('the list of kinds', () => {
     expect(() => parseObject(rawObject(kind, {}))).not.toThrow();
   });
 
-  it('refuses another kind', () => {
+  it('refuses an unknown kind', () => {
     expect(parseObject(rawObject('Ingres', {})).diagnostics).toMatchObject([{ code: 'UnknownKind' }]);
   });
 });

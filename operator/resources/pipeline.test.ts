@@ -165,7 +165,7 @@ describe('Pipeline says what is wrong:', () => {
     ['a field of the documents only', pipeline({ kind: 'Mock' }, { protocol: 'HTTP' }), 'UnknownField spec.protocol'],
   ]);
 
-  it('in every filter, also when another part is invalid', () => {
+  it('in every filter, even if another part is invalid', () => {
     const found = findingsOf('Pipeline', {
       flow: 5,
       filters: [
@@ -180,7 +180,7 @@ describe('Pipeline says what is wrong:', () => {
     ]);
   });
 
-  it('and is refused then, because a pipeline without one of its filters would mean something else', () => {
+  it('and is then refused, because it would behave differently without one of its filters', () => {
     const refused = (spec: Record<string, unknown>) => {
       const { value } = parseObject(rawObject('Pipeline', spec));
       return value?.kind === 'Pipeline' ? value.spec.refused : null;
@@ -219,7 +219,7 @@ describe('Filter and GlobalFilter say what is wrong:', () => {
     ],
   ]);
 
-  it('each thing once', () => {
+  it('reporting each error once', () => {
     const found = findingsOf('GlobalFilter', { beforePipeline: pipeline({ kind: 'Mock' }, { flow: 5, colour: 1 }) });
     expect(found.map((line) => line.split(' | ')[0])).toEqual([
       'UnknownField spec.beforePipeline.colour',
@@ -232,7 +232,7 @@ describe('a filter of a kind that is not supported yet', () => {
   const all = [...filterSchemas.values()];
   const planned = all.filter(({ status }) => status === 'planned').map(({ kind }) => kind);
 
-  it.each(planned)('%s: the remedy keeps its protection, and names what there is', (kind) => {
+  it.each(planned)('%s: the remedy keeps the protection, and names the available kinds', (kind) => {
     for (const stated of [kind, `${kind}x`]) {
       const [found = ''] = findingsOf('Pipeline', { filters: [{ name: 'a', kind: stated }] });
       expect(found).toMatch(/^(FilterNotYetActive|UnknownFilterKind) spec\.filters\[0\]\.kind \| /);

@@ -1,11 +1,12 @@
-// Pods of the mesh. Only the metadata of those that ask for a sidecar is read: canaries select instances by their labels.
+// Pods of the mesh. Only the metadata of Pods that request a sidecar is read, because canaries select instances by
+// label.
 
 import { z } from 'zod';
 import type { ResourceKind } from './kind.ts';
 
-/** Asks for a sidecar. The value is the name of the service. */
+/** Requests a sidecar. The value is the name of the service. */
 export const meshServiceLabel = 'easegress.megaease.com/mesh-service';
-/** Set together with the sidecar. A Pod that was created while no operator answered has neither. */
+/** Added together with the sidecar. A Pod that was created while no operator responded has neither. */
 export const sidecarLabel = 'easegress.megaease.com/sidecar';
 
 export const podKind = {

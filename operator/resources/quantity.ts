@@ -1,4 +1,4 @@
-// Quantities of Kubernetes, such as `128Mi` and `500m` (k8s.io/apimachinery/pkg/api/resource).
+// Kubernetes quantities, such as `128Mi` and `500m` (k8s.io/apimachinery/pkg/api/resource).
 
 const factors: Readonly<Record<string, number>> = {
   n: 1e-9,

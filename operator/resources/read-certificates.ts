@@ -1,7 +1,7 @@
 // Reads the certificates of an HTTPServer. An invalid certificate is reported, and only its label is kept. Proxies then
-// continue to serve the previous one, or the default certificate if there was none, so that a failed renewal does not take a
-// host down. A server without certificates uses the one of its port. If the settings for client certificates are invalid,
-// the server is refused.
+// continue to serve the previous one, or the default certificate if there was none, so that a failed renewal does not
+// take a host down. A server without certificates uses its port's certificate. If the settings for client certificates
+// are invalid, the server is refused.
 
 import {
   authorityFault,

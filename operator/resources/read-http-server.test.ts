@@ -12,7 +12,7 @@ function messages(spec: Record<string, unknown>): string[] {
   return readHttpServer(spec).findings.map(({ message }) => message);
 }
 
-/** Every place as `rule/path host+… text → backend or 503`. */
+/** Lists every route as `rule/path host+… text → backend or 503`. */
 function table(spec: Record<string, unknown>): string[] {
   return read(spec).rules.flatMap((rule) => {
     const hosts = [rule.host, rule.hostRegexp, ...rule.hosts.map((host) => host.value)].filter((host) => host !== '');
@@ -25,8 +25,8 @@ function table(spec: Record<string, unknown>): string[] {
 
 const good = { pathPrefix: '/good', backend: 'g' };
 
-describe('an HTTPServer with errors keeps its places and answers 503 there:', () => {
-  it('a wrong condition refuses its path alone, and the path then takes every request of its text', () => {
+describe('an HTTPServer with errors keeps its routes and answers 503 on them:', () => {
+  it('an invalid condition refuses only its path, which then matches every request for that path', () => {
     const bad = { path: '/bad', methods: ['GTE'], backend: 'b' };
     expect(table({ port: 80, rules: [{ host: 'a', paths: [bad, good] }] })).toEqual([
       '0/0 a /bad → 503',
@@ -34,14 +34,14 @@ describe('an HTTPServer with errors keeps its places and answers 503 there:', ()
     ]);
   });
 
-  it('an unreadable path text takes every path of its rule, because what it was meant for could fall through', () => {
+  it('an unreadable path matches every path of its rule, because its requests could otherwise fall through', () => {
     const bad = { path: '/x', pathRegexp: '(', backend: 'b' };
     expect(
       table({ port: 80, rules: [{ host: 'a', paths: [good, bad, { pathPrefix: '/', backend: 'open' }] }] }),
     ).toEqual(['0/0 a /good → g', '0/1 a every → 503', '0/2 a / → open']);
   });
 
-  it('which under RadixTree is all of them, because none comes before', () => {
+  it('under RadixTree an unreadable path closes all paths of its rule, because paths have no order', () => {
     const paths = [good, { path: 5, backend: 'b' }];
     const rules = [
       { host: 'a', paths },
@@ -54,11 +54,11 @@ describe('an HTTPServer with errors keeps its places and answers 503 there:', ()
     ]);
   });
 
-  it('a path that is no mapping does the same', () => {
+  it('a path that is not a mapping counts as unreadable', () => {
     expect(table({ port: 80, rules: [{ paths: ['/x', good] }] })).toEqual(['0/0 any every → 503', '0/1 any /good → g']);
   });
 
-  it('paths that are no list, or too many, refuse their rule for every path', () => {
+  it('a rule is refused for every path if its paths are not a list or are too many', () => {
     expect(
       table({
         port: 80,
@@ -70,7 +70,7 @@ describe('an HTTPServer with errors keeps its places and answers 503 there:', ()
     ).toEqual(['0/0 a every → 503', '1/0 b /good → g']);
   });
 
-  it('a rule with too many paths answers 503 to everything, is one error, and costs its neighbours nothing', () => {
+  it('a rule with too many paths answers 503 to everything, causes one error, and does not affect other rules', () => {
     const paths = Array.from({ length: 2001 }, () => good);
     const rules = [
       { host: 'a', paths },
@@ -80,7 +80,7 @@ describe('an HTTPServer with errors keeps its places and answers 503 there:', ()
     expect(messages({ port: 80, rules })).toEqual(['`paths` has 2001 entries; expected at most 2000']);
   });
 
-  it('a wrong field of a rule refuses the rule, not its siblings', () => {
+  it('an invalid field of a rule refuses that rule, but not its siblings', () => {
     const spec = {
       port: 80,
       rules: [
@@ -91,7 +91,7 @@ describe('an HTTPServer with errors keeps its places and answers 503 there:', ()
     expect(table(spec)).toEqual(['0/0 a /good → 503', '1/0 b /good → g']);
   });
 
-  it('a slip in a protecting field refuses the place that it stands in', () => {
+  it('a typo in a protecting field refuses the part that contains it', () => {
     const slip = { ipFliter: { blockByDefault: true } };
     expect(
       table({
@@ -130,7 +130,7 @@ describe('an HTTPServer with errors keeps its places and answers 503 there:', ()
     expect(table(spec)).toEqual(['0/0 a /good → g', '2/0 any / → 503']);
   });
 
-  it('of several hosts those that can be read stay', () => {
+  it('the readable hosts of a list are kept', () => {
     const hosts = [{ value: 'a' }, { isRegexp: true, value: '(' }, { value: 5 }];
     expect(
       table({
@@ -143,21 +143,21 @@ describe('an HTTPServer with errors keeps its places and answers 503 there:', ()
     ).toEqual(['0/0 a /good → g', '1/0 b /good → 503']);
   });
 
-  it('hosts that are no list leave the host that stands beside them', () => {
+  it('`host` is kept if `hosts` beside it is not a list', () => {
     expect(table({ port: 80, rules: [{ host: 'a', hosts: 'b', paths: [good] }] })).toEqual(['0/0 a /good → g']);
   });
 
-  it('a rule that is no mapping counts as one whose host cannot be read', () => {
+  it('a rule that is not a mapping counts as a rule with an unreadable host', () => {
     expect(table({ port: 80, rules: ['a', { paths: [good] }] })).toEqual(['1/0 any /good → 503']);
   });
 
-  it('a wrong field of the server refuses every path', () => {
+  it('an invalid field of the server refuses every path', () => {
     const spec = { port: 80, keepAliveTimeout: 'soon', rules: [{ paths: [good] }] };
     expect(table(spec)).toEqual(['0/0 any /good → 503']);
     expect(read(spec)).toMatchObject({ refused: true, keepAliveTimeout: '75s' });
   });
 
-  it('certificates are left out with `https: false`, but what restricts clients is not', () => {
+  it('certificates are ignored with `https: false`, but restrictions on clients are not', () => {
     const spec = { port: 80, certBase64: 'YQ==', keyBase64: 'YQ==', rules: [{ paths: [good] }] };
     expect(table({ ...spec, https: false })).toEqual(['0/0 any /good → g']);
     expect(table(spec)).toEqual(['0/0 any /good → 503']);
@@ -168,14 +168,14 @@ describe('an HTTPServer with errors keeps its places and answers 503 there:', ()
     expect(table({ port: 80, http3: true, rules: [{ paths: [good] }] })).toEqual(['0/0 any /good → 503']);
   });
 
-  it('too many rules are one that has the hosts of all', () => {
+  it('too many rules collapse into one rule with all their hosts', () => {
     const rules = Array.from({ length: 1001 }, (_, n) => ({ host: `h${n}`, paths: [good] }));
     const [place, ...more] = table({ port: 80, rules });
     expect(place).toMatch(/^0\/0 h0\+h1\+.*\+h1000 every → 503$/);
     expect(more).toEqual([]);
   });
 
-  it('two errors in one rule are both heeded', () => {
+  it('two errors in one rule both take effect', () => {
     const spec = {
       port: 80,
       rules: [{ host: 5, paths: [{ path: 5, backend: 'a' }] }, { paths: [{ pathRegexp: '(' }] }],
@@ -183,7 +183,7 @@ describe('an HTTPServer with errors keeps its places and answers 503 there:', ()
     expect(table(spec)).toEqual(['1/0 any every → 503']);
   });
 
-  it('a path without backend is refused', () => {
+  it('a path without a backend is refused', () => {
     expect(table({ port: 80, rules: [{ paths: [{ path: '/a' }] }] })).toEqual(['0/0 any /a → 503']);
   });
 
@@ -193,7 +193,7 @@ describe('an HTTPServer with errors keeps its places and answers 503 there:', ()
     ]);
   });
 
-  it('without a port there is no place at all', () => {
+  it('without a port there are no routes at all', () => {
     expect(readHttpServer({ port: 'x', rules: [{ paths: [good] }] }).value).toBeNull();
   });
 });

@@ -53,7 +53,7 @@ export function readHttpServer(
     fields = again.data;
   }
   const unreadable = new Set(errors.map(({ path }) => String(path[1])));
-  // In the clear on purpose: certificates may stay for the day when TLS is enabled again.
+  // TLS is explicitly off. Certificates may stay in the object in case it is enabled again.
   const own = raw['https'] === false ? { ...fields, ...noCertificates } : fields;
   const tls = readCertificates(own, unreadable, defaultCertificate);
   refused.server ||= tls.refused;

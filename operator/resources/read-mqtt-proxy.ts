@@ -66,7 +66,7 @@ function storeFaults({ store }: MqttProxyFields): Finding[] {
   return [wrong(['store', 'redis', 'ca'], '`ca` requires TLS; set `tls: true`')];
 }
 
-/** Reads the certificates as those of an HTTPServer, and translates the findings back. */
+/** Reads the certificates as if they belonged to an HTTPServer, and translates the findings back. */
 function tlsOf({ useTLS, certificate, certificateRefs, caCertBase64, tls }: MqttProxyFields): CertificateReading {
   const byLabel = (part: 'cert' | 'key'): Record<string, string> =>
     // Labels are sorted as text, and the first certificate is the default one.

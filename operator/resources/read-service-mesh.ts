@@ -1,4 +1,5 @@
-// Reads a ServiceMesh. Any error refuses the whole object, because a part of it could admit more callers than intended.
+// Reads a ServiceMesh. Any error refuses the whole object, because a partial object could admit more callers than
+// intended.
 
 import { checkPool, poolSchema, rateLimiterSchema } from '#proxy/filters/schemas.ts';
 import { type FieldPath, type Finding, isError, splitPath, type Reading } from './finding.ts';

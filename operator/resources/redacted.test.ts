@@ -15,7 +15,7 @@ function object(kind: string, spec: Record<string, unknown>): RawObject {
 const validator = { name: 'v', kind: 'Validator', jwt: { algorithm: 'HS256', secret: canary } };
 const proxy = { name: 'p', kind: 'Proxy', mtls: { certBase64: 'c', keyBase64: canary }, pools: [{ servers: [] }] };
 
-/** Fields of Validator with a secret that is right, and with one that is wrong in its form. */
+/** Fields of Validator with a valid secret, and with a malformed one. */
 const credentials: readonly (readonly [field: string, fields: Record<string, unknown>])[] = [
   ['jwt.secret', { jwt: { algorithm: 'HS256', secret: canary } }],
   ['oauth2.jwt.secret', { oauth2: { jwt: { algorithm: 'HS256', secret: canary } } }],
@@ -39,14 +39,14 @@ const credentials: readonly (readonly [field: string, fields: Record<string, unk
 ];
 
 describe('credentials in a Validator', () => {
-  it.each(credentials)('are neither shown nor told: %s', (_, fields) => {
+  it.each(credentials)('are neither shown nor quoted in findings: %s', (_, fields) => {
     const value = object('Pipeline', { filters: [{ name: 'v', kind: 'Validator', ...fields }] });
     expect(JSON.stringify(redactedObject(value))).not.toContain(canary);
     expect(JSON.stringify(parseObject(value).diagnostics)).not.toContain(canary);
   });
 });
 
-describe('what a person sees', () => {
+describe('the output for users', () => {
   it.each([
     ['a server', object('HTTPServer', { port: 1, keyBase64: canary, keys: { a: canary } })],
     ['a pipeline', object('Pipeline', { filters: [validator, proxy] })],
@@ -60,19 +60,19 @@ describe('what a person sees', () => {
     ['an annotation', { ...object('Service', {}), annotations: { 'last-applied-configuration': canary } }],
     ['a URL', object('Pipeline', { filters: [{ ...proxy, pools: [{ servers: [{ url: `http://u:${canary}@h` }] }] }] })],
     ['an object of an unknown kind', object('Secret', { data: canary })],
-  ])('holds no secret of %s', (_, value) => {
+  ])('contains no secret of %s', (_, value) => {
     expect(JSON.stringify(value)).toContain(canary);
     expect(JSON.stringify(redactedObject(value))).not.toContain(canary);
     expect(JSON.stringify(redactedObject(value))).toContain('<redacted>');
   });
 
-  it('holds no password of a URL in a message', () => {
+  it('contains no password from a URL in a message', () => {
     expect(showValue(`http://u:${canary}@h/a`, false)).toBe('is "http://<redacted>@h/a"');
-    // People do not escape the slashes of a password.
+    // Users do not escape the slashes in a password.
     expect(showValue(`http://u:a@b/${canary}@h`, false)).toBe('is "http://<redacted>@h"');
   });
 
-  it('holds no secret of units, and everything else of them', () => {
+  it('contains everything from units except their secrets', () => {
     const tls = { verify: true, ca: '', certificate: 'c', key: canary };
     const upstream = redactedUnit(upstreamUnit('upstream/a', null, { tls }));
     const { name, kind, ...spec } = validator;

@@ -8,7 +8,7 @@ function many<T>(count: number, make: (index: number) => T): T[] {
   return Array.from({ length: count }, (_, i) => make(i));
 }
 
-/** So many paths with an expression each, in rules of at most 250. */
+/** `count` paths with one expression each, in rules of at most 250 paths. */
 function server(count: number, pattern = (i: number): string => `^/p${i}$`) {
   const paths = many(count, (i) => ({ pathRegexp: pattern(i), backend: 'p' }));
   const rules = many(Math.ceil(count / 250), (i) => ({ host: `h${i}.t`, paths: paths.slice(i * 250, i * 250 + 250) }));
@@ -23,7 +23,7 @@ const filters = (count: number) =>
   }));
 
 describe('regular expressions of one object', () => {
-  it('may be a thousand', () => {
+  it('may number a thousand', () => {
     expect(regexpFault(server(1000))).toBe(null);
     expect(readHttpServer(server(1000)).value?.refused).toBe(false);
   });
@@ -45,7 +45,7 @@ describe('regular expressions of one object', () => {
         ],
       },
     ],
-  ])('that are %s close a HTTPServer as a whole, and none is read', (_, spec) => {
+  ])('close the whole HTTPServer without being parsed if they are %s', (_, spec) => {
     const { value, findings } = readHttpServer(spec);
     expect(findings[0]).toMatchObject({ code: 'InvalidField', path: ['spec'] });
     expect(findings[0]?.message).toContain('split the object into several');
@@ -59,20 +59,20 @@ describe('regular expressions of one object', () => {
     ['in a field that no kind has', { notes: { regexp: '['.repeat(30_000) } }],
     ['in a closed server', { rules: many(1001, (i) => ({ hostRegexp: `${'['.repeat(1000)}${i}` })) }],
     ['in one full of them', { rules: many(40_000, (i) => ({ hostRegexp: `(${i}` })) }],
-  ])('are told of quickly, whatever is in them: %s', (_, fields) => {
+  ])('are checked quickly, whatever they contain: %s', (_, fields) => {
     const before = process.cpuUsage();
     readHttpServer({ port: 80, ...fields });
     expect(process.cpuUsage(before).user / 1000).toBeLessThan(4000);
   });
 
-  it('leave no host of it to others', () => {
+  it('leave none of its hosts to other objects', () => {
     const rules = [...server(1001).rules, { hostRegexp: '^b' }, { hosts: [{ isRegexp: true, value: '^c' }] }];
     const { value } = readHttpServer({ port: 80, rules });
     const hosts = value?.rules.flatMap((rule) => rule.hosts.map((host) => host.value));
     expect(hosts).toEqual(['h0.t', 'h1.t', 'h2.t', 'h3.t', 'h4.t', '^b', '^c']);
   });
 
-  it('are tried a thousand times, be they wrong', () => {
+  it('are parsed at most a thousand times, even if they are invalid', () => {
     const hosts = (wrong: number): number => {
       const rules = [...many(wrong, (i) => ({ hostRegexp: `(${i}` })), ...many(1001, () => ({ hostRegexp: '^b' }))];
       return readHttpServer({ port: 80, rules }).value?.rules.flatMap((rule) => rule.hosts).length ?? 0;
@@ -80,7 +80,7 @@ describe('regular expressions of one object', () => {
     expect([hosts(999), hosts(1000)]).toEqual([1, 0]);
   });
 
-  it('are too many in a Pipeline, which then answers 503', () => {
+  it('make a Pipeline answer 503 if there are too many', () => {
     expect(parseObject(rawObject('Pipeline', 'p', { filters: filters(1000) })).value).not.toBe(null);
     const { value, diagnostics } = parseObject(rawObject('Pipeline', 'p', { filters: filters(1050) }));
     expect(value).toBe(null);

@@ -1,5 +1,5 @@
-// Rego source in filters. Sources of objects compile it (sources/rego) and report each result as a named file, where compile
-// finds it by the digest of the source.
+// Rego source in filters. Object sources compile it (sources/rego) and report each result as a named file, which
+// compile looks up by the digest of the source.
 
 import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
 import { namedFileKey } from './named-file.ts';

@@ -27,7 +27,7 @@ export function together(form: keyof typeof stated, a: string, b: string): CelRu
   };
 }
 
-/** A field that restricts clients, which takes TLS. */
+/** For a field that restricts clients and therefore requires TLS. */
 export function withTls(form: keyof typeof stated, field: string): CelRule {
   return {
     rule: `!${stated[form](field)} || (has(self.https) && self.https)`,
@@ -35,7 +35,7 @@ export function withTls(form: keyof typeof stated, field: string): CelRule {
   };
 }
 
-/** Certificates of the server may stay in an object that says `https: false`. */
+/** Server certificates may stay in an object that sets `https: false`. */
 export function withHttps(form: keyof typeof stated, field: string): CelRule {
   return {
     rule: `!${stated[form](field)} || has(self.https)`,

@@ -1,5 +1,6 @@
-// ServiceMesh: the services of one namespace that call each other through sidecars. It says who may call whom, and how.
-// A service states its own policies, which its callers follow. read-service-mesh.ts checks what the schema cannot.
+// ServiceMesh: the services of one namespace that call each other through sidecars. It defines which services may call
+// which, and how. A service declares its own policies, which its callers follow. read-service-mesh.ts checks what the
+// schema cannot.
 
 import { z } from 'zod';
 import {

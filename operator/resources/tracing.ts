@@ -1,4 +1,4 @@
-// `tracing` of an HTTPServer: the fields of Easegress, and a few more. What is absent is taken from the flags of the proxy.
+// `tracing` of an HTTPServer: Easegress's fields and a few more. Absent fields default to the proxy's flags.
 
 import { z } from 'zod';
 import { flag, integer, map, text } from '#proxy/primitives/fields.ts';

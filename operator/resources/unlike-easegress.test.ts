@@ -73,7 +73,7 @@ it.each([
   expect(others).toEqual([]);
   expect(difference).toContain(`${path}: `);
   expect(difference).toContain(remedy);
-  // Whoever writes objects for Kubernetes expects nothing of Easegress.
+  // Authors of Kubernetes objects do not expect the behaviour of Easegress.
   expect(differences(kind, spec, false)).toEqual([]);
 });
 

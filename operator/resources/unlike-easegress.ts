@@ -43,7 +43,7 @@ function ofServer(spec: HttpServerSpec): Difference[] {
   const found: Difference[] = [];
   const knowsClients = spec.trustedPeers !== undefined || spec.proxyProtocolFrom !== undefined;
   const [first] = knowsClients ? [] : usesOfAddress(spec);
-  // Once is enough: the remedy is the same for all fields.
+  // Report it only once, because the remedy is the same for all fields.
   if (first !== undefined) {
     const message =
       'the client address is that of the connection, while Easegress uses `X-Forwarded-For`, which anyone can forge; ' +

@@ -1,6 +1,6 @@
-// Outside a cluster, the operator starts the runner of inline functions as its child, when the first one appears, and again
-// whenever it ends. The child is a session like a runner in a cluster, and gets a Service and an EndpointSlice in the store.
-// So compile and proxies see no difference.
+// Outside a cluster, the operator runs the runner of inline functions as a child process. It starts the child when the
+// first inline function appears, and restarts it whenever it exits. Like a runner in a cluster, the child has a session
+// and gets a Service and an EndpointSlice in the store, so compile and proxies see no difference.
 
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +17,7 @@ import type { Log } from '#proxy/process/log.ts';
 
 const firstWaitMs = 100;
 const longestWaitMs = 10_000;
-/** A runner that has lived this long is started again without a longer wait. */
+/** A runner that has run this long is restarted without further back-off. */
 const healthyMs = 30_000;
 const stopMs = 3000;
 const ownPrefix = 'EASEGRESS_RUNNER_';
@@ -25,7 +25,7 @@ const ownPrefix = 'EASEGRESS_RUNNER_';
 const inherited = /^(PATH|TZ|LANG|LC_ALL|SystemRoot|NODE_EXTRA_CA_CERTS|NODE_USE_SYSTEM_CA|SSL_CERT_(FILE|DIR))$/;
 
 export interface ChildRunnerOptions {
-  /** Of the operator. `EASEGRESS_RUNNER_MEMORY` becomes the runner's `--memory`, and so on. */
+  /** The operator's environment. `EASEGRESS_RUNNER_MEMORY` becomes the runner's `--memory`, and so on. */
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Flags of `easegress runner`. */
   readonly argv: readonly string[];
@@ -58,7 +58,7 @@ export class ChildRunner implements AsyncDisposable {
     for (const { unit } of upserts) if (unit.kind === 'function') this.namespaces.add(unit.content.namespace);
     if (this.namespaces.size === before || this.ended) return;
     if (before === 0) this.start();
-    // The loop is in the middle of a turn.
+    // Deferred, because the loop is in the middle of an iteration.
     else queueMicrotask(() => this.announce());
   }
 
@@ -78,7 +78,7 @@ export class ChildRunner implements AsyncDisposable {
     const { argv, env, log } = this.kit;
     const own = import.meta.url;
     const entry = own.endsWith('.ts') ? fileURLToPath(new URL('../cli.ts', own)) : (process.argv[1] ?? own);
-    // In a process group of its own: after Ctrl-C it has to serve until the proxy has drained.
+    // The child gets its own process group, because after Ctrl-C it must keep serving until the proxy has drained.
     const child = fork(entry, ['runner', ...argv], {
       env: environmentOf(env),
       execArgv: [],

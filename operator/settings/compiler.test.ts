@@ -4,12 +4,12 @@ import { readOperatorSettings } from './settings.ts';
 
 const options = (...flags: readonly string[]) => compilerOptionsOf(readOperatorSettings(flags, {}));
 
-describe('what compile is told', () => {
-  it('over a folder is that the first object decides a port', () => {
+describe('the compiler options', () => {
+  it('let the first object control a port when reading a folder', () => {
     expect(options('--files', 'a', '--class-name', 'inner')).toMatchObject({ portMode: 'files', className: 'inner' });
   });
 
-  it('over a cluster are the ports of the fleet, and a certificate of its own for whom no Secret is named', () => {
+  it('have the ports of the fleet in a cluster, and a self-made certificate if no Secret is named', () => {
     const made = options('--kubernetes');
     if (made.portMode !== 'fleet') throw new Error('no fleet');
     expect(made.fleet.ports.map(({ port }) => port)).toEqual([80, 443]);
@@ -19,7 +19,7 @@ describe('what compile is told', () => {
   it.each([
     ['a Secret is named', ['--default-certificate', 'ops/tls'], 'ops/tls'],
     ['no port has TLS', ['--fleet-ports', '[]'], null],
-  ])('has no certificate of its own when %s', (_title, flags, secret) => {
+  ])('have no self-made certificate when %s', (_title, flags, secret) => {
     const settings = { ...readOperatorSettings(['--kubernetes'], {}), defaultCertificate: secret ?? '' };
     if (flags[0] === '--fleet-ports') settings.fleetPorts = settings.fleetPorts.filter(({ https }) => !https);
     const made = compilerOptionsOf(settings);

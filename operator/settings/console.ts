@@ -10,7 +10,7 @@ export const consoleFields = {
   ),
 };
 
-/** Without a cluster, nothing can check who a person on another machine is. */
+/** Without a cluster, there is no way to authenticate a user on another machine. */
 export function consoleFault(settings: {
   readonly kubernetes?: boolean;
   readonly console: Address | null;

@@ -10,7 +10,7 @@ const http = { name: 'http', port: 80 };
 const https = { name: 'https', port: 443, https: true };
 
 describe('the ports of a fleet', () => {
-  it('are 80, and 443 with TLS, when nothing is said', () => {
+  it('default to 80, and 443 with TLS', () => {
     const { fleetPorts, className } = readOperatorSettings(['--kubernetes'], {});
     expect(fleetPorts.map(({ name, port, bindPort, https: tls }) => [name, port, bindPort, tls])).toEqual([
       ['http', 80, 80, false],
@@ -19,7 +19,7 @@ describe('the ports of a fleet', () => {
     expect(className).toBe('easegress');
   });
 
-  it.each(['Foo_Bar', '-a', 'a..b', 'a'.repeat(101), ''])('are of no class that is called %j', (className) => {
+  it.each(['Foo_Bar', '-a', 'a..b', 'a'.repeat(101), ''])('cannot belong to a class named %j', (className) => {
     expect(() => readOperatorSettings(['--kubernetes', `--class-name=${className}`], {})).toThrow('such as edge');
   });
 
@@ -55,7 +55,7 @@ describe('the ports of a fleet', () => {
     expect(() => read(ports)).toThrow(message);
   });
 
-  it('may be others for Ingresses', () => {
+  it('may be different ports for Ingresses', () => {
     const ports = [
       { name: 'web', port: 8080 },
       { name: 'websecure', port: 8443, https: true },
@@ -65,7 +65,7 @@ describe('the ports of a fleet', () => {
 });
 
 describe('the default certificate', () => {
-  it('is of a namespace that is read', () => {
+  it('must be in a watched namespace', () => {
     const secret = ['--default-certificate', 'ops/tls'];
     expect(read('', ...secret).defaultCertificate).toBe('ops/tls');
     expect(read('', ...secret, '--namespace', 'a,ops').defaultCertificate).toBe('ops/tls');

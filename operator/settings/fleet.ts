@@ -23,7 +23,7 @@ export const fleetFields = {
     ),
   className: z
     .string()
-    // Status is written as `easegress/<className>`, and a field manager has 128 characters at most.
+    // Status is written as `easegress/<className>`, and a field manager name is limited to 128 characters.
     .regex(/^(?!.{101})[a-z0-9](?:[-a-z0-9]*[a-z0-9])?(?:\.[a-z0-9](?:[-a-z0-9]*[a-z0-9])?)*$/, dnsName)
     .default('easegress')
     .describe('className of the HTTPServers to serve'),

@@ -9,8 +9,8 @@ function takeIngressFlags(argv: readonly string[], env: Record<string, string>) 
   return { ingress: ingressOptionsOf(withDefaults(settings)), rest };
 }
 
-describe('flags about Ingress', () => {
-  it('are taken out of those of a proxy', () => {
+describe('Ingress flags', () => {
+  it('are separated from the flags of a proxy', () => {
     const { ingress, rest } = takeIngressFlags(
       ['--threads', '2', '--ingress-ports', '80,443', '--external-names', '--ingress-class=inner', '--name=a'],
       { EASEGRESS_INGRESS_PUBLIC_PORT: '8443' },
@@ -27,7 +27,7 @@ describe('flags about Ingress', () => {
     });
   });
 
-  it('of an operator over a cluster read classes, but where only some namespaces are read', () => {
+  it('make an operator in a cluster read IngressClasses, unless it watches only some namespaces', () => {
     const read = (...flags: string[]) => ingressOptionsOf(readOperatorSettings(['--kubernetes', ...flags], {}));
     expect(read()).toMatchObject({
       classByName: false,
@@ -41,7 +41,7 @@ describe('flags about Ingress', () => {
     expect(read('--ingress-controller', 'a.io/b').controller).toBe('a.io/b');
   });
 
-  it('that are wrong are refused', () => {
+  it('are refused if they are invalid', () => {
     expect(() => takeIngressFlags(['--ingress-ports', '80'], {})).toThrow('two ports');
     expect(() => takeIngressFlags(['--default-certificate', 'b'], {})).toThrow('a namespace and a name');
   });

@@ -12,7 +12,7 @@ function jsonOf(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    // The schema says what is expected.
+    // The schema reports the expected format.
     return text;
   }
 }
@@ -115,7 +115,7 @@ function nginxOptionsOf(settings: Settings): NginxOptions {
   };
 }
 
-/** Ingresses can be served only on the fleet's ports. Returns null if the settings agree. */
+/** Ingresses can be served only on the fleet's ports. Returns null if the settings are consistent. */
 export function ingressPortFault(settings: Settings): FlagFault | null {
   if (!settings.kubernetes || settings.fleetPorts.length === 0) return null;
   const [http = 80, https = 443] = settings.ingressPorts;
@@ -133,7 +133,7 @@ export function ingressPortFault(settings: Settings): FlagFault | null {
   return null;
 }
 
-/** Private routes on a public port would be open to everybody. Returns null if the settings agree. */
+/** Private routes on a public port would be open to everyone. Returns null if the settings are consistent. */
 export function privatePortFault(settings: Settings): FlagFault | null {
   const { kubernetes, fleetPorts, ingressPorts, privatePort } = settings;
   if (privatePort === 0) return null;

@@ -25,7 +25,7 @@ declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof knativeFields>> {}
 }
 
-/** Null if no Knative Ingress is served. Those in files need no flag, because reading them needs no permission. */
+/** Null if no Knative Ingress is served. Ingresses in files need no flag, because reading them needs no permission. */
 export function servedKnativeClass({ kubernetes, knative, knativeClass, ingressClass }: Settings): string | null {
   return kubernetes && !knative ? null : knativeClass || knativeClassFor(ingressClass);
 }
@@ -36,7 +36,7 @@ export function knativeGatewayOf(settings: Settings): KnativeGateway | null {
   return className === null ? null : { className, privateHost, publicHost: knativePublicHost || privateHost };
 }
 
-/** Every Knative Service has a host inside the cluster. Returns null if the settings agree. */
+/** Every Knative Service has a host inside the cluster. Returns null if the settings are consistent. */
 export function knativeFault(settings: Settings): FlagFault | null {
   const { kubernetes, knative, privatePort, privateHost } = settings;
   if (!kubernetes || !knative || (privatePort !== 0 && privateHost !== '')) return null;

@@ -5,8 +5,8 @@ function read(...flags: readonly string[]) {
   return readOperatorSettings(flags, {});
 }
 
-describe('flags about the address of Ingresses', () => {
-  it('are a Service, addresses, or the nodes of the proxies; none by default', () => {
+describe('flags for the address of Ingresses', () => {
+  it('select a Service, addresses or the nodes of the proxies, and nothing by default', () => {
     const none = { publishService: '', publishStatusAddress: [], publishNodeAddresses: false };
     expect(read('--kubernetes')).toMatchObject(none);
     expect(read('--kubernetes', '--publish-service', 'edge/proxy')).toMatchObject({ publishService: 'edge/proxy' });

@@ -1,4 +1,4 @@
-// What the operator reads from a cluster only if it is told to, because that needs more permissions.
+// Flags for what the operator reads from a cluster only on request, because it needs more permissions.
 
 import { z } from 'zod';
 import { offFlag } from '#proxy/process/flags.ts';

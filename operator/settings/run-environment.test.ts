@@ -9,6 +9,6 @@ it.each([
   ['a collector of logs', runEnvironment({}, {}), [], { logFormat: 'json', grace: 5000 }],
   ['a flag', runEnvironment({}, terminal), ['--log-format=json', '--grace=1s'], { logFormat: 'json', grace: 1000 }],
   ['the environment', runEnvironment({ EASEGRESS_LOG_FORMAT: 'json' }, terminal), [], { logFormat: 'json', grace: 0 }],
-])('easegress run suits %s', (_, env, argv, expected) => {
+])('easegress run adapts to %s', (_, env, argv, expected) => {
   expect(readProxySettings(argv, env)).toMatchObject(expected);
 });

@@ -1,5 +1,5 @@
-// Keeps the instances that are up across a restart of the operator. Without it, the first sidecars to reconnect would be told
-// that the services of the others are empty.
+// Persists the instances that are up across an operator restart. Otherwise the first sidecars to reconnect would see
+// the other sidecars' services as empty.
 
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { z } from 'zod';
@@ -33,7 +33,7 @@ export class InstanceFile implements AsyncDisposable {
     }
   }
 
-  /** Changes that come while it writes are written together afterwards. */
+  /** Changes that arrive during a write are written together afterwards. */
   save(current: () => Saved): void {
     if (this.isQueued) return;
     this.isQueued = true;

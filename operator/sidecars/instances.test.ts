@@ -21,7 +21,7 @@ function world() {
 }
 
 describe('an announced instance', () => {
-  it('is out of service 15 s after its last good probe, up with the next, and gone after 20 minutes (M11)', () => {
+  it('is out of service 15 s after its last good probe, up with the next, and gone after 20 minutes', () => {
     const { clock, store, tell, beats, statuses } = world();
     tell(1, 'alive');
     beats(2, () => tell(1, 'failing'));

@@ -1,9 +1,10 @@
-// The instances that sidecars outside Kubernetes announce. They become EndpointSlices in the store, so compile stays pure.
+// The instances that sidecars outside Kubernetes announce. They become EndpointSlices in the store, so compile stays
+// pure.
 //
 //   alive ─▶ UP ─ three heartbeats without `alive` ─▶ OUT_OF_SERVICE ─ 20 minutes without it ─▶ gone      leaving ─▶ gone
 //
-// Silence never empties a service: the operator may be the one who is cut off. So silent instances stay up as long as no
-// other instance of their service is heard to be alive.
+// Silence never empties a service, because the operator itself may be cut off. Silent instances therefore stay up as
+// long as no other instance of their service reports that it is alive.
 
 import { serviceNameLabel } from '#operator/resources/endpoint-slice.ts';
 import type { RawObject } from '#operator/resources/object.ts';
@@ -25,7 +26,7 @@ export interface InstancesKit {
 
 export interface InstanceRow {
   readonly service: MeshServiceName;
-  /** The last one. */
+  /** The latest report. */
   readonly report: InstanceReport;
   readonly status: 'UP' | 'OUT_OF_SERVICE';
 }
@@ -34,9 +35,9 @@ interface Instance {
   readonly service: MeshServiceName;
   readonly name: string;
   report: InstanceReport;
-  /** It has been alive within the last heartbeats. */
+  /** The instance reported `alive` within the last few heartbeats. */
   isFresh: boolean;
-  /** As the store has it. Null until it is stored. */
+  /** The state in the store. Null until the instance is stored. */
   stored: { readonly ready: boolean; readonly labels: InstanceReport['labels'] } | null;
   cancel: () => void;
 }

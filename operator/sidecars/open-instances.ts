@@ -1,4 +1,5 @@
-// Connects announced instances to the sessions, the store, the state folder and the pages. Only for an operator over a folder.
+// Connects announced instances to the sessions, the store, the state folder and the pages. Only for an operator that
+// reads a folder.
 
 import { join } from 'node:path';
 import type { Loop } from '#operator/loop/loop.ts';

@@ -20,7 +20,7 @@ it('reads the field names of Easegress in any letter case, but not the keys of m
   expect([specOf(written), codes(written)]).toEqual([{ filters: meant.filters }, []]);
 });
 
-it('does so in servers and policies, and leaves data alone', () => {
+it('ignores letter case in servers and policies too, and leaves data alone', () => {
   const server = { kind: 'HTTPServer', name: 's', Port: 80, rules: [{ paths: [{ pathprefix: '/', Backend: 'p' }] }] };
   expect(specOf(server)).toEqual({ port: 80, rules: [{ paths: [{ pathPrefix: '/', backend: 'p' }] }] });
   const data = { Flow: { Name: 1 } };

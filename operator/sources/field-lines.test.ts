@@ -67,12 +67,12 @@ describe('the line of a field', () => {
     expect(locationOf(lastObject(text), path)).toBe(`a.yaml:${line}`);
   });
 
-  test('UTF-16', () => {
+  test('is found in UTF-16', () => {
     const decoded = decodeText(Buffer.from(`\ufeff${own.replaceAll('\n', '\r\n')}`, 'utf16le'));
     expect('text' in decoded && locationOf(lastObject(decoded.text), 'spec.rules')).toBe('a.yaml:4');
   });
 
-  test('a moved field has its new line, and the object is unchanged', () => {
+  test('follows a moved field, while the object stays unchanged', () => {
     const table = new FileTable(kinds);
     const store = createStore();
     store.apply(table.update('a.yaml', { text: own }));
@@ -80,7 +80,7 @@ describe('the line of a field', () => {
     expect(store.list().map((object) => locationOf(object, 'spec.rules'))).toEqual(['a.yaml:5']);
   });
 
-  test('the errors of a refused edit have the lines of that edit', () => {
+  test('refers to the refused edit in the errors of that edit', () => {
     const table = new FileTable(kinds, ({ kind, namespace, name }) => [
       { severity: 'error', code: 'InvalidField', object: { kind, namespace, name }, path: 'spec.https', message: '' },
     ]);

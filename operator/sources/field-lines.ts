@@ -1,6 +1,6 @@
-// The line on which a field of an object is written. Nothing is computed until a finding asks: the document is then
-// parsed a second time, for its positions. Positions are kept beside the objects and not in them, so they cannot reach a
-// unit or a hash, and the text of a manifest cannot reach a page that shows objects.
+// Finds the line on which a field of an object is written. Nothing is computed until a finding needs it; the document
+// is then parsed a second time for its positions. Positions are stored outside the objects, so they cannot reach a unit
+// or a hash, and the text of a manifest cannot reach a page that shows objects.
 
 import { EVENT_ID, getScalarValue, parseEvents } from 'js-yaml';
 import { type FieldPath, parsePath } from '#operator/resources/finding.ts';
@@ -10,13 +10,13 @@ import type { YamlSource } from './yaml.ts';
 export interface Position {
   readonly file: string;
   readonly source: YamlSource;
-  /** Where the object is in its document. Empty unless that is a list. */
+  /** The object's path in its document. Empty unless the document is a list. */
   readonly item: FieldPath;
   /** See setWrittenNames(). */
   readonly names?: ReadonlyMap<string, string>;
 }
 
-/** By `spec`, which the copies of an object share. */
+/** Keyed by `spec`, which the copies of an object share. */
 const positions = new WeakMap<RawObject['spec'], Position>();
 
 export function setPosition({ spec }: RawObject, position: Position): void {
@@ -32,26 +32,26 @@ export function setWrittenNames({ spec }: RawObject, names: ReadonlyMap<string, 
   writtenNames.set(spec, names);
 }
 
-/** For a version that is served in place of an edit, whose findings it carries. */
+/** For a previous version that is served instead of an edit and carries the edit's findings. */
 export function copyPosition(from: RawObject, to: RawObject): void {
   const position = positions.get(from.spec);
   if (position !== undefined) setPosition(to, position);
 }
 
-/** `web.yaml:12` for the path of a diagnostic. Empty for an object of a cluster. */
+/** Returns a location such as `web.yaml:12` for the path of a diagnostic. Empty for an object from a cluster. */
 export function locationOf(object: RawObject, path: string): string {
   const position = positions.get(object.spec);
   if (position === undefined || (path === '' && position.item.length === 0)) return object.location;
   return locationAt(position, parsePath(path));
 }
 
-/** A field that is not written has the line of the nearest one that would contain it. */
+/** An absent field gets the line of its nearest ancestor that is present. */
 export function locationAt({ file, source, item, names }: Position, path: FieldPath): string {
   const object = item.reduce<Node>((node, step) => memberOf(node, String(step)) ?? node, treeOf(source));
   let node = object;
   for (const step of path) {
     const member = memberOf(node, String(step)) ?? memberOf(node, names?.get(String(step)) ?? '');
-    // Easegress's own form has the fields of `spec`, of `metadata` and of a type of registry at the top.
+    // In Easegress's own form, the fields of `spec`, `metadata` and the registry type are at the top level.
     if (member === undefined && node !== object) break;
     node = member ?? node;
   }
@@ -59,7 +59,7 @@ export function locationAt({ file, source, item, names }: Position, path: FieldP
 }
 
 interface Node {
-  /** From 0. A member of a mapping has the line of its key. */
+  /** Zero-based. A member of a mapping has the line of its key. */
   readonly line: number;
   /** By key or index. Absent for a scalar. */
   readonly members?: Map<string, Node> | undefined;
@@ -68,7 +68,7 @@ interface Node {
 function memberOf({ members }: Node, step: string): Node | undefined {
   const exact = members?.get(step);
   if (members === undefined || exact !== undefined) return exact;
-  // Easegress ignores the case of names, and paths cut long keys.
+  // Easegress ignores the case of names, and long keys are truncated in paths.
   const isCut = step.endsWith('…');
   const wanted = step.toLowerCase();
   for (const [key, member] of members) {

@@ -19,7 +19,7 @@ import type { FileProblem, FileText } from './manifest-folder.ts';
 import type { ObjectEvent } from './object-event.ts';
 import { readYaml, type YamlPart } from './yaml.ts';
 
-/** What is wrong with an edit, in whose place the version before it stays; nothing = the edit is taken. */
+/** Returns the errors that reject an edit, in which case the previous version stays. An empty list accepts the edit. */
 export type EditJudge = (known: RawObject, edited: RawObject) => readonly Diagnostic[];
 
 interface FileState extends Statement {
@@ -41,7 +41,7 @@ export class FileTable {
   private readonly kinds: Kinds;
   private readonly judge: EditJudge;
 
-  /** Without a judge every edit is taken. */
+  /** By default, every edit is accepted. */
   constructor(kinds: Kinds, judge: EditJudge = () => []) {
     this.kinds = kinds;
     this.judge = judge;
@@ -56,12 +56,15 @@ export class FileTable {
     return (this.files.get(place)?.objects.size ?? 0) > 0;
   }
 
-  /** Whether the file said more before than it does now, and that still counts. */
+  /** Whether the file has lost content, and its previous content still applies. */
   waits(place: string): boolean {
     return this.files.get(place)?.waits === true;
   }
 
-  /** Takes what a file holds now. `null` = it is gone. `settled`: it is not being written, so what it lacks is gone. */
+  /**
+   * Takes a file's current contents; `null` = the file was deleted. `settled`: the file is not being written, so
+   * missing objects count as deleted.
+   */
   update(place: string, contents: FileText | FileProblem | null, settled = true): ObjectEvent[] {
     const before = this.files.get(place);
     const after = contents === null ? null : stateOf(place, contents, before, this.kinds);
@@ -93,7 +96,7 @@ export class FileTable {
     if (refused) keepAll(before, objects);
   }
 
-  /** What is served of an object that no other file states any more. */
+  /** The served version of an object that no other file defines any more. */
   private movedFrom(place: string, key: string): RawObject | undefined {
     for (const other of this.claims.get(key) ?? noPlaces) {
       if (other !== place && this.files.get(other)?.missing.has(key) !== true) return undefined;
@@ -103,7 +106,7 @@ export class FileTable {
 
   private wait(place: string, before: FileState, after: FileState | null): ObjectEvent[] {
     const missing = after?.missing ?? new Set(before.objects.keys());
-    // What counts from another file is not needed here any more.
+    // Drop the missing objects for which another file's definition wins.
     const objects = new Map(
       [...before.objects].filter(([key]) => !missing.has(key) || firstOf(this.claims.get(key) ?? noPlaces) === place),
     );
@@ -263,7 +266,7 @@ function keepAll(before: ReadonlyMap<string, RawObject>, objects: Map<string, Ra
 
 const readings = new WeakMap<object, { readonly location: string; readonly reading: DocumentReading }>();
 
-/** Parts that did not change keep their values, so a large file costs what has changed in it. */
+/** Unchanged documents keep their parsed values, so the cost of a large file depends only on what changed. */
 function readOnce(value: unknown, location: string, kinds: Kinds): DocumentReading {
   if (typeof value !== 'object' || value === null) return readDocument(value, location, kinds);
   const known = readings.get(value);

@@ -50,7 +50,7 @@ const bomb = [
   ...Array.from({ length: 12 }, (_, n) => `a${n + 1}: &a${n + 1} [${Array(9).fill(`*a${n}`).join(', ')}]`),
 ].join('\n');
 
-describe('bad input gives one clear finding, and the rest goes on:', () => {
+describe('bad input causes one clear finding, and the rest is still read:', () => {
   it.each([
     ['broken YAML', 'kind: HTTPServer\nname: [a\n', 'InvalidYaml bad.yaml:2: '],
     ['a tab as indentation', 'kind: HTTPServer\nspec:\n\tport: 1\n', 'InvalidYaml bad.yaml:3: '],
@@ -206,7 +206,7 @@ describe('bad input gives one clear finding, and the rest goes on:', () => {
     expect(witness.names()).toEqual(['HTTPServer/good']);
   });
 
-  it('a link that leads nowhere, and one into itself', async () => {
+  it('a dangling link, and a link to itself', async () => {
     await symlink(path.join(folder, 'nowhere'), path.join(folder, 'a.yaml'));
     await symlink(path.join(folder, 'b.yaml'), path.join(folder, 'b.yaml'));
     await start();
@@ -224,7 +224,7 @@ describe('bad input gives one clear finding, and the rest goes on:', () => {
     expect(witness.names()).toEqual(['HTTPServer/good']);
   });
 
-  it.skipIf(process.getuid?.() === 0)('a file without the right to read it (root may read everything)', async () => {
+  it.skipIf(process.getuid?.() === 0)('a file without read permission (root may read everything)', async () => {
     await put('bad.yaml', server('a'));
     await chmod(path.join(folder, 'bad.yaml'), 0);
     await start();
@@ -233,7 +233,7 @@ describe('bad input gives one clear finding, and the rest goes on:', () => {
     ]);
   });
 
-  it('two documents with one name: the first by file and line counts, also when it comes later', async () => {
+  it('two documents with the same name: the first by file and line wins, even if it arrives later', async () => {
     await put('b.yaml', `${server('x', 2)}---\n${server('x', 3)}`);
     await start();
     expect(portOf('x')).toBe(2);
@@ -260,7 +260,7 @@ describe('bad input gives one clear finding, and the rest goes on:', () => {
 });
 
 describe('edits', () => {
-  it('a file half written keeps what it stated until it parses', async () => {
+  it('a half-written file keeps its objects until it parses', async () => {
     await put('a.yaml', `${server('a', 1)}---\n${server('b', 1)}`);
     await start();
     await put('a.yaml', `${server('a', 2)}---\nkind: HTTPServer\nname: b\nrules: [`);
@@ -276,7 +276,7 @@ describe('edits', () => {
     expect(witness.findings()).toEqual([]);
   });
 
-  it('a folder that goes away as a whole keeps what it stated, and is read anew when it is back', async () => {
+  it('a folder that disappears keeps its objects, and is reread when it returns', async () => {
     const place = path.join(folder, 'manifests');
     await mkdir(place);
     await source[Symbol.asyncDispose]();
@@ -298,7 +298,7 @@ describe('edits', () => {
     expect(witness.findings()).toEqual([]);
   });
 
-  it.runIf(process.platform === 'linux')('a volume that is unmounted keeps what it stated', async () => {
+  it.runIf(process.platform === 'linux')('an unmounted volume keeps its objects', async () => {
     const volume = await mkdtemp('/dev/shm/manifests-');
     const place = path.join(folder, 'mounted');
     await symlink(volume, place);
@@ -323,7 +323,7 @@ describe('edits', () => {
     await rm(volume, { recursive: true });
   });
 
-  it.skipIf(process.getuid?.() === 0)('a folder that cannot be read any more keeps what it stated', async () => {
+  it.skipIf(process.getuid?.() === 0)('a folder that becomes unreadable keeps its objects', async () => {
     await source[Symbol.asyncDispose]();
     source = fileSource(folder, { pollMs: 20 });
     await mkdir(path.join(folder, 'team'));
@@ -335,7 +335,7 @@ describe('edits', () => {
     await chmod(path.join(folder, 'team'), 0o700);
   });
 
-  it('a slip in the kind takes nothing away', async () => {
+  it('a typo in the kind removes nothing', async () => {
     await put('a.yaml', server('a'));
     await start();
     await put('a.yaml', server('a').replace('HTTPServer', 'HTTPSever'));
@@ -343,10 +343,10 @@ describe('edits', () => {
     expect(witness.names()).toEqual(['HTTPServer/a']);
   });
 
-  it('a file that grows too large or becomes a link keeps what it stated', async () => {
+  it('a file that grows too large or becomes a link keeps its objects', async () => {
     await put('a.yaml', server('a'));
     await start();
-    // Renamed into place: half of it would be a file of its own that states nothing.
+    // The file is renamed into place, because a half-written one would be read as a valid file without objects.
     await put('large', Buffer.alloc(9 * 1024 * 1024, '#'));
     await rename(path.join(folder, 'large'), path.join(folder, 'a.yaml'));
     await witness.until(() => witness.findings().some((line) => line.startsWith('FileTooLarge')));
@@ -368,14 +368,14 @@ describe('edits', () => {
     expect(witness.batches.flat().filter((event) => event.type === 'delete')).toEqual([]);
   });
 
-  it('a file that stays empty states nothing', async () => {
+  it('a file that stays empty has no objects', async () => {
     await put('a.yaml', server('a', 1));
     await start();
     await put('a.yaml', '');
     await witness.until(() => witness.objects.size === 0);
   });
 
-  it('an editor that writes a copy and renames it is seen', async () => {
+  it('a save that writes a copy and renames it is detected', async () => {
     await put('a.yaml', server('a', 1));
     await start();
     await put('a.yaml.tmp', server('a', 2));
@@ -383,7 +383,7 @@ describe('edits', () => {
     await witness.until(() => portOf('a') === 2);
   });
 
-  it('a new folder with files is seen, and its removal too', async () => {
+  it('a new folder with files is detected, and so is its removal', async () => {
     await start();
     await mkdir(path.join(folder, 'new/deep'), { recursive: true });
     await put('new/deep/a.yaml', server('a'));
@@ -410,7 +410,7 @@ describe('edits', () => {
     await witness.until(() => portOf('a') === 2);
   });
 
-  it('what no watch tells is found by looking', async () => {
+  it('polling finds changes that no watch reports', async () => {
     await source[Symbol.asyncDispose]();
     await mkdir(path.join(folder, '.hidden'));
     await put('.hidden/a.yaml', server('a', 1));
@@ -421,7 +421,7 @@ describe('edits', () => {
     await witness.until(() => portOf('a') === 2);
   });
 
-  it('only the document that changed is told, and the others keep their identity', async () => {
+  it('only the changed document is reported, and the others keep their identity', async () => {
     const text = (port: number) => `${server('a', 1)}---\n${server('b', port)}---\n${server('c', 1)}`;
     await put('a.yaml', text(1));
     await start();

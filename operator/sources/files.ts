@@ -4,10 +4,10 @@
 //   watch ─▶ dirty places ─▶ quiet for 15 ms, 150 ms at most ─▶ read ─▶ table ─▶ events
 //   every 5 s ─▶ what has another size or time ───────────────▶ ┘
 //
-// A file that says less than before, or is gone, may be about to be written. What it lacks is gone once the file has
-// been quiet for half a second.
+// A file that has lost content or has disappeared may be about to be rewritten. Its missing content counts as removed
+// only once the file has been unchanged for half a second.
 //
-// It judges no fields. Called by the operator's main.
+// It validates no fields. Called by the operator's main.
 
 import { lstatSync, watch, type FSWatcher } from 'node:fs';
 import { lstat, realpath } from 'node:fs/promises';
@@ -28,13 +28,13 @@ import type { ObjectEvent, ObjectSource } from './object-event.ts';
 
 export interface FileSourceOptions {
   readonly kinds: Kinds;
-  /** Absent = every edit that can be read is taken. */
+  /** If absent, every readable edit is accepted. */
   readonly judge?: EditJudge;
   /** Milliseconds between full scans. */
   readonly pollMs?: number;
   /** Milliseconds without a change before a file is read. */
   readonly quietMs?: number;
-  /** Milliseconds that a file which lacks something must stay as it is to be believed. */
+  /** Milliseconds for which a file that has lost content must stay unchanged before the loss is accepted. */
   readonly settledMs?: number;
 }
 
@@ -43,9 +43,9 @@ export function fileSource(place: string, options: FileSourceOptions): ObjectSou
 }
 
 const mostQuietMs = 150;
-/** Files read side by side. */
+/** Files read concurrently. */
 const atOnce = 32;
-/** A file that is written all the time is believed after so many times what one must stay as it is. */
+/** A file that is written continuously is accepted after this many settle periods. */
 const mostSettled = 20;
 
 type Listener = (events: readonly ObjectEvent[]) => void;
@@ -62,11 +62,11 @@ class FileSource implements ObjectSource {
   private readonly watchers = new Map<string, FSWatcher>();
   private readonly problems = new Map<string, string>();
   private base: Base | null = null;
-  /** The volume that everything was read from last. */
+  /** The volume that the files were last read from. */
   private volume: number | null = null;
   private dirty = new Set<string>();
   private everything = false;
-  /** When to look at everything again. */
+  /** When the next full scan is due. */
   private nextLook = 0;
   private wake: () => void = () => {};
   private running: Promise<void> = Promise.resolve();
@@ -102,7 +102,7 @@ class FileSource implements ObjectSource {
     }
   }
 
-  /** Until something is dirty and has been quiet, or it is time to look again. */
+  /** Waits until a dirty file has stopped changing, or a full scan is due. */
   private async somethingToDo(): Promise<void> {
     if (this.dirty.size === 0 && !this.everything) {
       let next = this.nextLook;
@@ -182,9 +182,9 @@ class FileSource implements ObjectSource {
     return events;
   }
 
-  /** A mount that went away, or a deployment between two renames, must not take everything down that is served. */
+  /** A lost mount, or a deployment caught between two renames, must not take down everything that is served. */
   private lost(reason: string): ObjectEvent[] {
-    // Each is read again when the folder is back.
+    // These files are read again when the folder is back.
     for (const place of this.unsettled.keys()) this.signatures.delete(place);
     this.unsettled.clear();
     const kept = this.signatures.size > 0 ? '; its previous objects are kept' : '';
@@ -197,7 +197,7 @@ class FileSource implements ObjectSource {
     for (let from = 0; from < places.length && !this.stopped.signal.aborted; from += atOnce) {
       const some = places.slice(from, from + atOnce);
       const read = await Promise.all(some.map((place) => readManifest(folder, place)));
-      // What went first: another file may have it now.
+      // Deleted files come first, because another file may now define their objects.
       const inOrder = some
         .map((place, index) => ({ place, now: read[index] as SignedContents }))
         .toSorted((a, b) => Number(a.now.contents !== null) - Number(b.now.contents !== null));
@@ -219,7 +219,7 @@ class FileSource implements ObjectSource {
     return events;
   }
 
-  /** Files that are not there any more. */
+  /** Removes the files that no longer exist. */
   private forget({ files, unread }: Pick<FolderListing, 'files' | 'unread'>): ObjectEvent[] {
     const present = new Set(files);
     const hidden = (place: string): boolean =>
@@ -228,7 +228,7 @@ class FileSource implements ObjectSource {
     return gone.flatMap((place) => this.take(place, { signature: '', contents: null }));
   }
 
-  /** Findings about places that are no manifests. */
+  /** Reports findings about paths that are not manifests. */
   private tellProblems(problems: ReadonlyMap<string, FileProblem>): ObjectEvent[] {
     const events: ObjectEvent[] = [];
     for (const place of this.problems.keys()) {
@@ -244,7 +244,7 @@ class FileSource implements ObjectSource {
     return events;
   }
 
-  /** Returns whether a folder is watched that was not before. */
+  /** Returns whether any folder is newly watched. */
   private watchOnly(folders: readonly string[]): boolean {
     const wanted = new Set(folders);
     for (const folder of this.watchers.keys()) if (!wanted.has(folder)) this.unwatch(folder);
@@ -280,7 +280,7 @@ class FileSource implements ObjectSource {
   private dirtyPlace(folder: string, name: string): string | null | undefined {
     if (this.base === null) return name === path.basename(this.place) ? null : undefined;
     if (this.base.file !== null) return name === this.base.file ? name : undefined;
-    // Hidden names change nothing, but for the `..data` link of a mounted ConfigMap, which changes everything.
+    // Hidden names are ignored, except for the `..data` link of a mounted ConfigMap, which affects every file.
     if (name.startsWith('.')) return name.startsWith('..') ? null : undefined;
     const absolute = path.join(folder, name);
     const stat = lstatSync(absolute, { throwIfNoEntry: false });
@@ -290,12 +290,12 @@ class FileSource implements ObjectSource {
   }
 }
 
-/** A file that says less than before. Times as of `performance.now()`. */
+/** A file that has lost content. Times are from `performance.now()`. */
 interface Unsettled {
   readonly signature: string;
-  /** When it is believed if it stays as it is. */
+  /** When the file is accepted if it stays unchanged. */
   readonly until: number;
-  /** When it is believed at last. */
+  /** When the file is accepted even if it keeps changing. */
   readonly latest: number;
 }
 

@@ -27,7 +27,7 @@ const server = (name: string, port = 80) => `kind: HTTPServer\nname: ${name}\npo
 const portOf = (name: string): unknown => witness.objects.get(`HTTPServer/default/${name}`)?.spec['port'];
 
 describe('a folder of manifests', () => {
-  it('a custom resource and the form of Easegress give the same fields', async () => {
+  it("a custom resource and Easegress's format give the same fields", async () => {
     await put(
       'a.yaml',
       'apiVersion: easegress.megaease.com/v1alpha1\nkind: HTTPServer\nmetadata:\n  name: a\nspec:\n  port: 1\n',
@@ -103,13 +103,13 @@ describe('a folder of manifests', () => {
     expect(witness.objects.get('HTTPServer/default/a')).toMatchObject({ spec: { port: 1 }, location: 'x/y/a.json:1' });
   });
 
-  it('names that Kubernetes would not take are taken', async () => {
+  it('names that Kubernetes would reject are accepted', async () => {
     await put('a.yaml', server('Ünïcode_~.1'));
     await start();
     expect(witness.names()).toEqual(['HTTPServer/Ünïcode_~.1']);
   });
 
-  it('an EndpointSlice is the whole object, with its labels', async () => {
+  it('an EndpointSlice is read as a whole, including its labels', async () => {
     await put(
       'a.yaml',
       'apiVersion: discovery.k8s.io/v1\nkind: EndpointSlice\nmetadata: {name: a, namespace: n, labels: {kubernetes.io/service-name: s}}\naddressType: IPv4\nendpoints: []\n',
@@ -121,13 +121,13 @@ describe('a folder of manifests', () => {
     });
   });
 
-  it('other files, hidden files and backups are not looked at', async () => {
+  it('other files, hidden files and backups are ignored', async () => {
     await Promise.all(['a.txt', '.a.yaml', 'a.yaml~', 'README.md', '.a.yaml.swp'].map((name) => put(name, 'kind: ]')));
     await start();
     expect(witness.batches).toEqual([[{ type: 'synced' }]]);
   });
 
-  it('a single file may be named by a link, because a person has chosen it', async () => {
+  it('a single file may be a link, because the user chose it explicitly', async () => {
     await mkdir(path.join(folder, 'x'));
     await put('x/real.yaml', server('a'));
     await symlink('x/real.yaml', path.join(folder, 'link.yaml'));
@@ -152,7 +152,7 @@ describe('a folder of manifests', () => {
   });
 });
 
-describe('what is of Easegress and no object here', () => {
+describe('an Easegress object without an equivalent here', () => {
   it.each([
     ['kind: StatusSyncController\nname: a', 'ForeignKind', '`easegress status` shows the status of objects without it'],
     ['apiVersion: apps/v1\nkind: ControllerRevision\nmetadata: {name: db}', 'ForeignKind', 'it is ignored'],
@@ -164,7 +164,7 @@ describe('what is of Easegress and no object here', () => {
     ['apiVersion: easegress.megaease.com/v1\nkind: FilterSpec', 'UnknownKind', 'write it as a Filter'],
     ['kind: Proxy\nname: a\npools: []', 'UnknownKind', 'put it into `filters` of a Pipeline'],
     ['name: a\ncluster-role: primary\napi-addr: localhost:2381', 'ForeignKind', '`easegress help run`'],
-  ])('%j is told what to use instead', async (text, code, remedy) => {
+  ])('%j gets a finding that says what to use instead', async (text, code, remedy) => {
     await put('a.yaml', text);
     await start();
     const [finding, ...others] = witness.findings();

@@ -33,14 +33,14 @@ async function start(settledMs: number): Promise<void> {
   await source.start(witness.listen);
 }
 
-/** Resolves once what was written before has been read. */
+/** Resolves once all earlier writes have been read. */
 async function read(): Promise<void> {
   const name = `seen-${witness.batches.length}`;
   await put(`${name}.yaml`, server(name));
   await witness.until(() => portOf(name) === 80);
 }
 
-/** Milliseconds until a file that lacks something is believed: not within a test. */
+/** Milliseconds until objects missing from a file count as removed. No test runs this long. */
 const never = 3_600_000;
 
 describe('while a file is being written', () => {
@@ -55,7 +55,7 @@ describe('while a file is being written', () => {
     ['an object that cannot be read yet', `${server('a', 2)}---\nkind: Pipeline\nname: p\nfilters: [`],
     ['an object without its name', `${server('a', 2)}---\nkind: Pipeline\n`],
     ['a list that has no entry yet', `${server('a', 2)}---\nkind: Pipeline\nname: p\nfilters:\n`],
-  ])('its objects stay as they were, together: %s', async (_, text) => {
+  ])('all its objects stay unchanged: %s', async (_, text) => {
     await put('m.yaml', before);
     await start(never);
     await put('m.yaml', text);
@@ -67,7 +67,7 @@ describe('while a file is being written', () => {
     expect(removed()).toEqual([]);
   });
 
-  it('what is added or changed is told at once, also by a second command', async () => {
+  it('additions and changes are reported at once, even from a second command', async () => {
     await put('m.yaml', before);
     await start(never);
     await appendFile(at('m.yaml'), `---\n${server('b', 1)}`);
@@ -77,7 +77,7 @@ describe('while a file is being written', () => {
     expect(portOf('a')).toBe(2);
   });
 
-  it('an editor may remove it and write it anew', async () => {
+  it('an editor may remove and recreate it', async () => {
     await put('m.yaml', before);
     await start(never);
     await rm(at('m.yaml'));
@@ -88,7 +88,7 @@ describe('while a file is being written', () => {
   });
 });
 
-describe('an object that another file takes over is never gone:', () => {
+describe('an object that moves to another file never disappears:', () => {
   it.each([
     ['a.yaml', 'b.yaml'],
     ['b.yaml', 'a.yaml'],
@@ -102,7 +102,7 @@ describe('an object that another file takes over is never gone:', () => {
     expect([removed(), witness.findings()]).toEqual([[], []]);
   });
 
-  it('a file is split, the first part first', async () => {
+  it('a file is split, and the original is shortened first', async () => {
     await put('a.yaml', `${server('x', 1)}---\n${server('y', 1)}`);
     await start(never);
     await put('a.yaml', server('x', 1));
@@ -112,7 +112,7 @@ describe('an object that another file takes over is never gone:', () => {
     expect([removed(), witness.findings()]).toEqual([[], []]);
   });
 
-  it('one that two files state stays that of the first, while that is written', async () => {
+  it('an object in two files keeps its version from the first while that file is being written', async () => {
     await put('a.yaml', server('x', 1));
     await put('b.yaml', server('x', 2));
     await start(never);
@@ -122,8 +122,8 @@ describe('an object that another file takes over is never gone:', () => {
   });
 });
 
-describe('what is meant to go goes:', () => {
-  it('an object, a file, a folder of files', async () => {
+describe('intended removals take effect:', () => {
+  it('for an object, a file, and a folder of files', async () => {
     await mkdir(at('team'));
     await put('team/a.yaml', server('a'));
     await put('b.yaml', server('b'));
@@ -138,7 +138,7 @@ describe('what is meant to go goes:', () => {
     await witness.until(() => witness.names().join() === 'HTTPServer/d');
   });
 
-  it('also from a file that is written without end', async () => {
+  it('even in a file that is rewritten constantly', async () => {
     await put('a.yaml', server('a'));
     await start(10);
     for (let n = 0; witness.objects.size > 0; n++) await put('a.yaml', `# ${n}\n`);

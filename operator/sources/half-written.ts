@@ -1,19 +1,19 @@
-// Whether a text may be the first part of one that is still being written. Programs write files in steps: they empty
-// one and fill it later, begin with a comment, or append what a second command prints. In between, a file that can be
-// read says less than it is meant to say.
+// Detects a file that may still be partly written. Programs write files in steps: they truncate a file and fill it
+// later, start with a comment, or append the output of a second command. In between, the file is readable but
+// incomplete.
 
 import type { RawObject } from '#operator/resources/object.ts';
 
-/** What a file said, or says. */
+/** The contents of one version of a file. */
 export interface Statement {
   readonly objects: ReadonlyMap<string, RawObject>;
-  /** Keys of objects that the text lacks: they stand in an earlier one. */
+  /** Keys of objects that are missing from this version but were in an earlier one. */
   readonly missing: ReadonlySet<string>;
   /** The last object of the text, the only one that may be cut off. */
   readonly last: string | null;
-  /** The text ends with a line end. */
+  /** The text ends with a line break. */
   readonly ended: boolean;
-  /** A shorter text was seen, and is not believed yet. */
+  /** A shorter version was seen but is not accepted yet. */
   readonly waits: boolean;
 }
 

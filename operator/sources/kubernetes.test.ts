@@ -1,4 +1,5 @@
-// What the real API server cannot be made to do; the rest of this source is tested over it (test/apiserver).
+// Covers what the real API server cannot be made to do. The rest of this source is tested against a real one
+// (test/apiserver).
 
 import { describe, expect, it } from 'vitest';
 import { namespaceKind } from '#operator/resources/namespace.ts';
@@ -12,7 +13,7 @@ import { apiObject, listOf, refuses, ScriptedApi, type ScriptStep } from '#test/
 
 const listed = listOf('7', [apiObject('a', '1', { spec: {} })]);
 
-/** `answers`: by kind, one list after the other. Watches stay open. */
+/** `answers` has the successive lists for each kind. Watches stay open. */
 async function firstSeen(
   ...answers: readonly (readonly [ResourceKind, ...ScriptStep[]])[]
 ): Promise<readonly string[]> {
@@ -29,8 +30,8 @@ async function firstSeen(
   return witness.names();
 }
 
-describe('the first objects that are told', () => {
-  it('wait for all kinds while everything is forbidden, as by an API server that just started', async () => {
+describe('the initial objects', () => {
+  it('wait for all kinds while everything is forbidden, as on an API server that has just started', async () => {
     const servers = [httpServerKind, refuses(403), refuses(403), listed] as const;
     const grants = [referenceGrantKind, refuses(403), listed] as const;
     expect(await firstSeen(servers, grants)).toEqual(['HTTPServer/a', 'ReferenceGrant/a']);

@@ -40,7 +40,7 @@ export interface KubernetesOptions {
 export interface KubernetesSource extends ObjectSource {
   /** Why the initial sync is blocked, in one line; null if no cause is known. */
   readonly blocked: string | null;
-  /** Kinds whose watches are silent for 90 s although the API server answers. */
+  /** Kinds whose watches have been silent for 90 s although the API server responds. */
   stalled(): readonly string[];
   /** Uid, version and status of an object that we write status to. */
   observed(key: string): Observed | undefined;
@@ -50,7 +50,7 @@ export interface KubernetesSource extends ObjectSource {
   versions(): ObjectVersions | null;
   /** By kind, over all namespaces. */
   counts(): ReadonlyMap<string, ListWatchCounts>;
-  /** Secrets that are kept. */
+  /** The number of cached Secrets. */
   readonly secrets: number;
 }
 
@@ -86,11 +86,11 @@ class ClusterSource implements KubernetesSource {
   private readonly keepsNamespaces: boolean;
   private readonly watched: Watched[] = [];
   private readonly unlisted = new Set<Watched>();
-  /** Optional kinds that were forbidden and are asked for once more. */
+  /** Optional kinds that were forbidden and are being retried once. */
   private readonly askedAgain = new Set<Watched>();
   private readonly observations = new Map<string, Observed>();
   private readonly observers = new Set<(key: string) => void>();
-  /** Objects that wait for something they refer to for the first time. */
+  /** Objects that are waiting for the first fetch of something they refer to. */
   private readonly held = new Map<string, RawObject>();
   private readonly referenced: ReferencedObjects<RawObject>;
   private readonly running: Promise<void>[] = [];
@@ -99,7 +99,7 @@ class ClusterSource implements KubernetesSource {
   private outbox: ObjectEvent[] = [];
   private listener: ((events: readonly ObjectEvent[]) => void) | null = null;
   private synced = false;
-  /** Those of which only objects are read that others refer to, by name. */
+  /** Kinds whose objects are read only if referenced, by kind name. */
   private readonly referable = new Map<string, ResourceKind>();
 
   constructor(options: KubernetesOptions) {
@@ -232,8 +232,8 @@ class ClusterSource implements KubernetesSource {
   }
 
   /**
-   * One that is gone says nothing new: watches of other kinds may be late, and their objects must not come back for a
-   * moment.
+   * A deleted namespace stays marked as terminating. Watches of other kinds may lag, and their objects must not briefly
+   * reappear.
    */
   private namespacesChanged(changes: readonly Change<KeptNamespace>[]): void {
     for (const change of changes) {
@@ -291,7 +291,7 @@ class ClusterSource implements KubernetesSource {
     const { client } = this.options;
     const { kind: named, namespace, name } = keyIn(key);
     const kind = this.referable.get(named);
-    // In namespaced mode an object may refer to a namespace where we have no right to look.
+    // In namespaced mode an object may refer to a namespace that we may not read.
     if (kind === undefined || !this.mayRead(namespace)) throw new ApiError(404, {});
     const answer = await client.request({ path: objectPath(kind, namespace, name), signal, silenceMs: fetchMs });
     const object = readApiObject(answer);
@@ -331,7 +331,7 @@ class ClusterSource implements KubernetesSource {
     this.check();
   }
 
-  /** Nothing waits for an optional kind that is not there or may not be read. */
+  /** Nothing waits for an optional kind that is missing or forbidden. */
   private refused(one: Watched, { kind }: Trouble): void {
     if (one.kind.optional === undefined || !this.unlisted.has(one)) return;
     if (kind === 'absent' || this.askedAgain.has(one)) this.listed(one);
@@ -339,8 +339,8 @@ class ClusterSource implements KubernetesSource {
   }
 
   /**
-   * An API server that has just started forbids everything. So that a kind is forbidden only counts once all kinds that
-   * are not optional were listed.
+   * An API server that has just started forbids everything, so a kind counts as forbidden only once all required kinds
+   * have been listed.
    */
   private askForForbidden(): void {
     const unlisted = [...this.unlisted];

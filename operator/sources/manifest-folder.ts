@@ -13,7 +13,7 @@ export const maxDepth = 32;
 
 export interface FileProblem {
   readonly code: 'FileUnreadable' | 'FileTooLarge' | 'InvalidYaml' | 'PastedCharacter';
-  /** From 1. Absent = it concerns the whole file. */
+  /** One-based. Absent if the problem concerns the whole file. */
   readonly line?: number;
   readonly message: string;
 }
@@ -44,7 +44,7 @@ export async function listFolder(root: string): Promise<FolderListing> {
     const absolute = path.join(root, folder);
     try {
       folders.push(absolute);
-      // In order, so that the bound cuts at the same place every time.
+      // Sorted, so that the limit always cuts off the same entries.
       const entries = (await readdir(absolute, { withFileTypes: true })).toSorted((a, b) => (a.name < b.name ? -1 : 1));
       for (const entry of entries) {
         const relative = path.join(folder, entry.name);
@@ -90,7 +90,7 @@ export async function readManifest(root: string, relative: string): Promise<Sign
   return { signature, contents: Buffer.isBuffer(contents) ? decodeText(contents) : contents };
 }
 
-/** The signature is taken before the bytes: a change in between is seen as one later. */
+/** The signature is taken before the contents are read, so a change in between is detected later. */
 export async function readInside(
   root: string,
   relative: string,
@@ -139,7 +139,7 @@ async function readBytes(real: string): Promise<Buffer | FileProblem> {
   }
 }
 
-/** As readManifest gives it; `` when the file is gone or cannot be looked at. */
+/** The same signature as readManifest returns; `` if the file is missing or inaccessible. */
 export async function signatureOf(absolute: string): Promise<string> {
   try {
     const itself = await lstat(absolute, { bigint: true });

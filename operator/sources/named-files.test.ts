@@ -31,7 +31,7 @@ const naming = (name: string, ...files: string[]) => {
   return manifest(pipeline(name, [{ name: 'mock', kind: 'Mock', rules }]));
 };
 
-/** The file as a pipeline sees it: its text, or what is wrong with it. */
+/** The file as a pipeline sees it: its text, or its error. */
 function seen(owner: string, file: string): string | undefined {
   const told = witness.objects.get(`File//Pipeline/default/${owner} ${file}`);
   if (told === undefined) return undefined;
@@ -57,7 +57,7 @@ describeObjectSource('a folder of files with those that they name', async () => 
 });
 
 describe('a file that a filter names', () => {
-  it('is told with the object, by the folder of its manifest', async () => {
+  it("is delivered with the object, and resolved relative to the manifest's folder", async () => {
     await mkdir(path.join(folder, 'sub'));
     await put('text', 'outer');
     await put('sub/text', 'inner');
@@ -68,7 +68,7 @@ describe('a file that a filter names', () => {
     expect([seen('a', 'text'), seen('b', 'text'), seen('b', '../text')]).toEqual(['outer', 'inner', 'outer']);
   });
 
-  it('is followed: when it changes, goes, comes back, and is named no more', async () => {
+  it('is tracked as it changes, disappears, returns, and is no longer referenced', async () => {
     await put('text', 'one');
     await put('a.yaml', naming('a', 'text'));
     await start();
@@ -82,7 +82,7 @@ describe('a file that a filter names', () => {
     await witness.until(() => seen('a', 'text') === undefined);
   });
 
-  it('is no manifest, whatever it is called', async () => {
+  it('is not read as a manifest, whatever its name', async () => {
     await put('keys.json', '{"keys": []}');
     await put('a.yaml', naming('a'));
     await start();
@@ -95,7 +95,7 @@ describe('a file that a filter names', () => {
     expect(witness.findings()).toEqual([]);
   });
 
-  it('is read outside of the folder only by its absolute path', async () => {
+  it('is read from outside the folder only by an absolute path', async () => {
     const outside = await mkdtemp(path.join(tmpdir(), 'named-'));
     await writeFile(path.join(outside, 'key'), 'secret');
     await symlink(path.join(outside, 'key'), path.join(folder, 'link'));

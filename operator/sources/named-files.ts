@@ -21,14 +21,14 @@ type Listener = (events: readonly ObjectEvent[]) => void;
 const pollMs = 5000;
 /** Milliseconds without a change before a file is read. */
 const quietMs = 20;
-/** Milliseconds that a file which became shorter, or is gone, must stay so: it may be about to be written. */
+/** Milliseconds for which a shortened or deleted file must stay that way, because it may be about to be rewritten. */
 const settledMs = 500;
 
 export function withNamedFiles(inner: ObjectSource, place: string, kinds: Kinds): ObjectSource {
   return new NamingSource(inner, path.resolve(place), kinds);
 }
 
-/** The same once, for objects that were read from `place` and whose locations begin with it. */
+/** The one-shot variant, for objects that were read from `place` and whose locations begin with it. */
 export async function readNamedFiles(
   events: readonly ObjectEvent[],
   place: string,
@@ -47,7 +47,7 @@ export async function readNamedFiles(
   return (await Promise.all(read)).flat();
 }
 
-/** Links in the place itself are followed, as the file source does. */
+/** Follows links in `place` itself, as the file source does. */
 async function rootOf(place: string): Promise<{ readonly root: string; readonly isFolder: boolean }> {
   const real = await realpath(place).catch(() => path.resolve(place));
   const isFolder = await stat(real).then(
@@ -69,7 +69,7 @@ interface NamedFile {
   signature: string;
   size: number;
   value: FileValue;
-  /** Another version, and when it is believed if it stays as it is. */
+  /** A new version, and when it is accepted if it stays unchanged. */
   next: { readonly signature: string; readonly at: number } | null;
 }
 
@@ -124,7 +124,7 @@ class NamingSource implements ObjectSource {
     else this.inTurn(async () => this.tell([...(await this.follow(events)), ...this.ofManifests(events)]));
   }
 
-  /** A JSON file with keys is no manifest that lacks its `kind`. */
+  /** A referenced file, such as a JSON file with keys, must not be reported as a manifest without `kind`. */
   private ofManifests(events: readonly ObjectEvent[]): readonly ObjectEvent[] {
     return events.filter((event) => event.type !== 'diagnostics' || !this.isNamed(event.place));
   }
@@ -145,7 +145,7 @@ class NamingSource implements ObjectSource {
     if (events.length > 0 && !this.ended.signal.aborted) this.listener(events);
   }
 
-  /** The files that these objects name now, and those that they named before. */
+  /** Updates the files that these objects refer to now, and those that they referred to before. */
   private async follow(events: readonly ObjectEvent[]): Promise<ObjectEvent[]> {
     const files: ObjectEvent[] = [];
     for (const event of events) {
@@ -180,7 +180,7 @@ class NamingSource implements ObjectSource {
   }
 
   private async open(absolute: string): Promise<NamedFile> {
-    // Watched first, so that no change falls in between.
+    // Watch before reading, so that no change is missed in between.
     this.watch(path.dirname(absolute));
     const named = { absolute, names: new Map(), next: null, ...(await readNamed(this.root, absolute)) };
     this.files.set(absolute, named);
@@ -209,11 +209,11 @@ class NamingSource implements ObjectSource {
       });
       this.watchers.set(folder, watcher);
     } catch {
-      // The folder is missing, or there are too many watches: the slow look finds the changes.
+      // The folder is missing, or there are too many watches. Polling finds the changes.
     }
   }
 
-  /** Whatever happens in a folder all the time postpones nothing. */
+  /** A pending check is never postponed, even if the folder changes constantly. */
   private lookIn(ms: number): void {
     const due = performance.now() + ms;
     if (this.ended.signal.aborted || (this.timer !== null && this.due <= due)) return;
@@ -263,7 +263,7 @@ const outside = {
   value: { fault: 'is not in the folder of manifests', remedy: 'move it there, or use its absolute path' },
 };
 
-/** A relative path that leads out of the folder. */
+/** Whether a relative path leads out of the folder. */
 function leaves(root: string, file: string, absolute: string): boolean {
   return !path.isAbsolute(file) && !isInside(root, absolute);
 }
@@ -281,7 +281,7 @@ async function readNamed(root: string, absolute: string): Promise<Pick<NamedFile
   return { signature, size: contents.length, value: { data: contents.toString('base64'), path: absolute } };
 }
 
-/** Takes back what was said of it as a manifest. */
+/** Clears the findings that the file got as a manifest. */
 function noManifest(place: string): ObjectEvent {
   return { type: 'diagnostics', place, diagnostics: [] };
 }

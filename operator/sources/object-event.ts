@@ -1,4 +1,4 @@
-// The arrow from a source to the store. Level, not edge: an event only says what an object looks like now.
+// The events from a source to the store. They are level-triggered: an event only describes an object's current state.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { ObjectKey, RawObject } from '#operator/resources/object.ts';
@@ -10,7 +10,9 @@ export type ObjectEvent =
   | { type: 'namespace'; name: string; terminating: boolean }
   /** The initial sync is complete. Sent exactly once. */
   | { type: 'synced' }
-  /** Findings about what could not become an object; replaces all earlier findings of that place (a file). */
+  /**
+   * Findings about input that could not be read as an object. Replaces all earlier findings for that place (a file).
+   */
   | { type: 'diagnostics'; place: string; diagnostics: readonly Diagnostic[] };
 
 export interface ObjectSource extends AsyncDisposable {

@@ -58,14 +58,14 @@ it.each([
   'http://me:xQ+/canary+q@a:80',
   'http://me:p@canary?@a',
   'me:canary@a:8848/nacos',
-])('shows no password, not even that in the endpoint %s', (endpoint) => {
+])('shows no password, not even the one in the endpoint %s', (endpoint) => {
   const fields = { type: 'eureka', endpoints: [endpoint], auth: { password: 'canary' } };
   const { object, diagnostics } = read('ServiceRegistry', fields);
   expect(diagnostics[0]?.message).toContain('put user and password into `auth`');
   expect(JSON.stringify([diagnostics, redactedObject(object)])).not.toContain('canary');
 });
 
-it('takes an empty namespace and group of Nacos for the default ones', () => {
+it('treats an empty Nacos namespace and group as the defaults', () => {
   const { value } = read('ServiceRegistry', { type: 'nacos', endpoints: ['a:1'], nacos: { namespace: '', group: '' } });
   expect(value).toMatchObject({ spec: { nacos: { namespace: 'public', group: 'DEFAULT_GROUP' } } });
 });

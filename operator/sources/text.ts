@@ -1,12 +1,12 @@
-// The bytes of a manifest as text. YAML may be UTF-8, UTF-16 or UTF-32, and its first bytes say which (YAML 1.2.2, 5.2);
-// Windows PowerShell writes UTF-16 when output goes to a file. What is none of these is refused with the line to look at:
-// guessing a code page would change names and passwords unseen.
+// Decodes a manifest. YAML may be UTF-8, UTF-16 or UTF-32, as its first bytes indicate (YAML 1.2.2, 5.2); Windows
+// PowerShell writes UTF-16 when output is redirected to a file. Any other encoding is refused with the offending line,
+// because guessing a code page would silently change names and passwords.
 
 import { isUtf8 } from 'node:buffer';
 
 export interface TextProblem {
   readonly code: 'InvalidYaml';
-  /** From 1. Absent = it concerns the whole file. */
+  /** One-based. Absent if the problem concerns the whole file. */
   readonly line?: number;
   readonly message: string;
 }
@@ -23,7 +23,9 @@ export function decodeText(bytes: Buffer): { readonly text: string } | TextProbl
 
 const notText = 'the file is not text; save it as UTF-8, or remove it from the folder';
 
-/** A file begins with a mark or with an ASCII character, so zeros beside it tell how wide characters are. */
+/**
+ * A file begins with a byte order mark or an ASCII character, so the adjacent zero bytes reveal the character width.
+ */
 function encodingOf(bytes: Buffer): 'utf-8' | 'utf-16le' | 'utf-16be' | 'utf-32' {
   const [a, b, c, d] = bytes;
   if (a === 0xff && b === 0xfe) return c === 0 && d === 0 ? 'utf-32' : 'utf-16le';

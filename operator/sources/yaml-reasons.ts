@@ -1,19 +1,19 @@
-// What is wrong with a text that is no YAML, and what to write instead. The parser says where it gave up; people look for
-// the slip that they made, which may be one line above.
+// Explains why a text is not valid YAML, and what to write instead. The parser reports where it stopped, but the actual
+// mistake may be one line above.
 //
 // Text pasted from web pages and word processors has characters that look like spaces, quotes or dashes but are
 // ordinary letters to YAML. If they break the structure, the document is rejected. In a value they may be intended, so
 // they are only reported.
 
 export interface Told {
-  /** From 1. */
+  /** One-based. */
   readonly line: number;
   readonly message: string;
 }
 
-/** `line`: where the parser gave up, from 1. */
+/** `line`: the one-based line where the parser stopped. */
 export function toldOf(reason: string, line: number, source: string): Told {
-  // What was cut off is noticed behind its last line.
+  // The parser reports truncated input after its last line.
   const lines = source.trimEnd().split('\n');
   const at = Math.min(line, lines.length);
   const text = lines[at - 1] ?? '';
@@ -26,7 +26,9 @@ const repeatedKey = 'the mapping already has the key of this line; remove one of
 const template =
   'the file contains a template; render it first, for example with `helm template`, or put the value in quotes';
 
-/** In the line where the parser gave up or, if it spoils what follows, in the one before it. */
+/**
+ * Looks for a mistake in the line where the parser stopped, or for one in the previous line that breaks what follows.
+ */
 function slipNear(lines: readonly string[], at: number): Told | null {
   const here = slipOf(lines[at - 1] ?? '', lineSlips);
   if (here !== null) return { line: at, message: here };
@@ -40,7 +42,7 @@ function slipOf(text: string, slips: typeof lineSlips): string | null {
   return slips.find(([form]) => form.test(text))?.[1] ?? null;
 }
 
-/** Spaces of other widths, those that do not break, and those without a width. */
+/** Spaces of other widths, no-break spaces and zero-width spaces. */
 const spaces = String.raw`\u00a0\u1680\u2000-\u200d\u202f\u205f\u2060\u3000\ufeff`;
 const quotes = '“”„‟‘’‚‛«»';
 const dashes = '–—•·';
@@ -76,7 +78,7 @@ const noEntry = 'this line or one above is not of the form `key: value`; correct
 const indented =
   'the indentation of this line does not match its neighbours, or its value needs quotes; correct either';
 
-/** What the parser says of many a slip. */
+/** Parser messages that can have many causes. */
 const vague: ReadonlyMap<string, string> = new Map([
   ['deficient indentation', notClosed],
   ['unexpected end of the stream within a single quoted scalar', notClosed],
@@ -90,7 +92,7 @@ const vague: ReadonlyMap<string, string> = new Map([
   ["expected ':' after a mapping key", noEntry],
 ]);
 
-/** What it says of one. */
+/** Parser messages that have a single cause. */
 const reasons: Readonly<Record<string, string>> = {
   'tab characters must not be used in indentation': 'a tab indents this line; indent with spaces',
   ...fromAll(
@@ -151,7 +153,7 @@ function reasonOf(reason: string): string {
 export interface Pasted {
   /** A key that cannot be intended, because the document parses differently from how it looks. */
   readonly wrong: Told | null;
-  /** A value that may be meant. */
+  /** A value that may be intended. */
   readonly doubtful: Told | null;
 }
 
@@ -189,7 +191,7 @@ function lineOf(text: string, lines: readonly string[]): number {
   return lines.findIndex((line) => line.includes(text)) + 1 || 1;
 }
 
-/** The first that stands without other quotes: those would say that it is meant. */
+/** Finds the first suspicious value that is not in plain quotes. Plain quotes would show that it is intended. */
 function doubtfulValue(texts: ReadonlySet<string>, lines: readonly string[]): Told | null {
   for (const [index, line] of lines.entries()) {
     const value = plainValue(line);
@@ -203,7 +205,7 @@ function doubtfulValue(texts: ReadonlySet<string>, lines: readonly string[]): To
   return null;
 }
 
-/** What stands behind `key: ` or `- `, `` without either. */
+/** The text after `key: ` or `- `; `` if the line has neither. */
 function plainValue(line: string): string {
   const start = /^ *(?:- +)*(?:[\w.$/-]+: +)?/.exec(line)?.[0] ?? '';
   if (start.trim() === '') return '';

@@ -5,7 +5,7 @@ import { readYaml } from './yaml.ts';
 import { readDocument } from '#test/support/extensions.ts';
 
 describe('readYaml', () => {
-  it('splits at markers only, never inside a text', () => {
+  it('splits only at markers, never inside a string', () => {
     const text = 'a: |\n  one\n  --- two\n  ---\nb: "x\n  --- y"\n---\nc: 1\n--- {d: 2}\n---- not a marker\n';
     const { documents, problems } = readYaml(text.replace('---- not a marker\n', ''));
     expect(problems).toEqual([]);
@@ -16,7 +16,7 @@ describe('readYaml', () => {
     ]);
   });
 
-  it('tells the line of a document and of a problem within the whole file', () => {
+  it('reports the lines of documents and problems relative to the whole file', () => {
     const { documents, problems } = readYaml('# a\n---\n\n# b\na: 1\n---\nb: [\n---\nc: 1\n');
     expect(documents.map(({ line }) => line)).toEqual([5, 9]);
     expect(problems.map(({ line }) => line)).toEqual([7]);
@@ -59,7 +59,7 @@ describe('readYaml', () => {
     ]);
   });
 
-  it('blames no text that may stand there for a slip beside it', () => {
+  it('does not blame valid text for a typo next to it', () => {
     expect(readYaml('body: “Hello”\nport:80\n').problems[0]?.message).toContain('with a space after the colon');
     const meant = 'a: "“Hello”"\nb: |\n  \u00a0“Hello”\nc: l’été – 20\u00a0°C # “d”\n«e» f: 1\n';
     expect(readYaml(meant)).toMatchObject({ problems: [], doubts: [], documents: [{ line: 1 }] });
@@ -68,7 +68,7 @@ describe('readYaml', () => {
   it.each([
     ['a: 1\nhost: “a.test” # b\n', '“a.test”', 'the typographic quotes around this value are part of it'],
     ['a: 1\nhost: a.test\u00a0\n', 'a.test\u00a0', 'a no-break or other special space is part of this value'],
-  ])('reads a value as it stands, and says what may not be meant: %j', (text, host, message) => {
+  ])('reads a value literally, and points out what may be unintended: %j', (text, host, message) => {
     const { documents, problems, doubts } = readYaml(text);
     expect({ documents, problems }).toMatchObject({ documents: [{ line: 1, value: { a: 1, host } }], problems: [] });
     expect(doubts).toEqual([
@@ -76,13 +76,13 @@ describe('readYaml', () => {
     ]);
   });
 
-  it.each(['\r\n', '\r'])('reads lines that end with %j as others, with their numbers', (end) => {
+  it.each(['\r\n', '\r'])('reads lines that end with %j like any others, with correct line numbers', (end) => {
     const text = '# a\n# b\na: |\n  x\n  y\n---\n# c\nb: [\n';
     expect(readYaml(text.replaceAll('\n', end))).toEqual(readYaml(text));
     expect(readYaml(text).documents[0]).toMatchObject({ line: 3, value: { a: 'x\ny\n' } });
   });
 
-  it('reads files that were put together with their marks of byte order', () => {
+  it('reads concatenated files that contain byte order marks', () => {
     const { documents, problems } = readYaml('\ufeffa: 1\n\ufeff---\nb: 2\n');
     expect([documents.map(({ value }) => value), problems]).toEqual([[{ a: 1 }, { b: 2 }], []]);
   });
@@ -91,7 +91,7 @@ describe('readYaml', () => {
     expect(readYaml('%YAML 1.2\n---\na: 1\n...\n').documents).toMatchObject([{ value: { a: 1 } }]);
   });
 
-  it('reads merge keys and aliases, within bounds', () => {
+  it('reads merge keys and aliases, within limits', () => {
     const { documents } = readYaml('x: &x {a: 1}\ny:\n  <<: *x\n  b: 2\nz: *x\n');
     expect(documents[0]?.value).toEqual({ x: { a: 1 }, y: { a: 1, b: 2 }, z: { a: 1 } });
   });
@@ -104,7 +104,7 @@ describe('readYaml', () => {
     expect([...second.parts.keys()]).toHaveLength(2);
   });
 
-  it('reads back what was written, whatever it is', () => {
+  it('reads back any value that was written', () => {
     fc.assert(
       fc.property(
         fc.array(fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 3 })), { minLength: 1, maxLength: 4 }),
@@ -120,7 +120,7 @@ describe('readYaml', () => {
     );
   });
 
-  it('never throws, and neither does making an object of it', () => {
+  it('never throws, and neither does converting the result to an object', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary', maxLength: 200 }), (text) => {
         for (const { value } of readYaml(text).documents) readDocument(value, 'x');

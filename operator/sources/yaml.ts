@@ -1,6 +1,7 @@
-// YAML and JSON to plain values, one document at a time, so that a broken document costs itself and not its file.
-// The only door to the parser. Bounded: nesting 100, aliases may not expand to more than a file may hold, and an
-// alias into itself is refused. Says what is wrong and in which line; what a document means is documents.ts's.
+// Parses YAML and JSON into plain values, one document at a time, so that a broken document does not affect the rest of
+// its file. This is the only entry point to the parser. Nesting is limited to 100 levels, aliases may not expand to
+// more than a file may hold, and a recursive alias is refused. Errors come with their line. documents.ts interprets the
+// documents.
 
 import {
   CORE_SCHEMA,
@@ -18,13 +19,13 @@ import { pastedInto, toldOf, type Told } from './yaml-reasons.ts';
 export const maxFileBytes = 8 * 1024 * 1024;
 
 export interface YamlDocument {
-  /** Line of its first content, from 1. */
+  /** The one-based line of its first content. */
   readonly line: number;
   readonly value: unknown;
   readonly source: YamlSource;
 }
 
-/** The text between two `---`, which begins in `line`. With `...`, it can hold several documents. */
+/** The text between two `---` markers, starting at `line`. With `...`, it can hold several documents. */
 export interface YamlSource {
   readonly text: string;
   readonly line: number;
@@ -51,9 +52,9 @@ export type YamlPart =
 export interface YamlText {
   readonly documents: readonly YamlDocument[];
   readonly problems: readonly YamlProblem[];
-  /** What can be read and may be meant otherwise. */
+  /** Text that parses but may not mean what was intended. */
   readonly doubts: readonly YamlProblem[];
-  /** By text, to hand in next time: only parts that changed are parsed again. */
+  /** Keyed by text. Pass it to the next call, so that only changed parts are parsed again. */
   readonly parts: ReadonlyMap<string, YamlPart>;
 }
 
@@ -83,7 +84,7 @@ export function documentTexts(text: string): string[] {
   return [...split(plainLines(text))].map((part) => part.text);
 }
 
-/** Lines end with CR LF, CR or LF, which mean the same; files that were put together have marks of byte order within. */
+/** CR LF, CR and LF are equivalent line endings. Concatenated files can contain byte order marks in the middle. */
 function plainLines(text: string): string {
   const lines = text.includes('\r') ? text.replace(/\r\n?/g, '\n') : text;
   return lines.includes('\ufeff') ? lines.replace(/^\ufeff/gm, '') : lines;
@@ -101,7 +102,7 @@ export function writeYaml(value: unknown): string {
   return escapeControlsInLines(dump(value, { lineWidth: -1, noRefs: true, scalarStyleRules }));
 }
 
-/** At every line that begins with `---`: no scalar may hold such a line (YAML 1.2.2, 9.1.2). */
+/** Splits at every line that begins with `---`. No scalar may contain such a line (YAML 1.2.2, 9.1.2). */
 function* split(text: string): Generator<{ text: string; line: number }> {
   const marker = /^---(?=[ \t\n]|$)/gm;
   let start = 0;
@@ -119,7 +120,7 @@ function* split(text: string): Generator<{ text: string; line: number }> {
   if (start < text.length) yield { text: text.slice(start), line };
 }
 
-/** `%YAML 1.2` and comments stand before the marker of their own document. */
+/** `%YAML 1.2` and comments precede the marker of the document that they belong to. */
 function isDirectives(part: string): boolean {
   return part.startsWith('%') || /^(?:\s*(?:#[^\n]*)?\n)+%/.test(part.slice(0, 4096)) ? !/^[^%#\s]/m.test(part) : false;
 }
@@ -130,7 +131,7 @@ function newlines(text: string): number {
   return count;
 }
 
-/** Lines before the first that is neither empty, a comment nor a marker alone. */
+/** The number of leading lines that are empty, comments or bare markers. */
 function contentOffset(source: string): number {
   let offset = 0;
   for (const line of source.split('\n', 1000)) {
@@ -161,7 +162,7 @@ function whatIsWrong(error: unknown, source: string): Told {
     const reason = typeof error.reason === 'string' ? error.reason : 'not readable';
     return toldOf(reason, (error.mark?.line ?? 0) + 1, source);
   }
-  // The parser asks to catch everything: a range error on hostile input is a finding, not an end.
+  // The parser's documentation says to catch every error. A range error on hostile input is a finding, not a crash.
   return { line: 1, message: error instanceof Error ? error.message : 'not readable' };
 }
 

@@ -33,6 +33,6 @@ it.each([
   ['a Kubernetes manifest', { kind: 'Filter', metadata: { name: 'f' }, spec: opa }],
   ['a restriction', pipeline({ kind: 'Validator', jwt: { algorithm: '', secret: 'ab'.repeat(32) } })],
   ['a field of another type', pipeline({ kind: 'Mock', rules: [{ code: 200, body: 0 }] })],
-])('refuses them in %s', (_where, document) => {
+])('refuses zero values in %s', (_where, document) => {
   expect(errors(document)).toMatchObject([{ code: 'InvalidField' }]);
 });

@@ -63,11 +63,11 @@ export interface ControlOptions {
   readonly extend: (core: ControlCore) => Promise<readonly ControlPart[]>;
   /** Absent = no status is written. */
   readonly writing?: StatusWriting;
-  /** Gets the claims on hosts that a compile has changed. */
+  /** Called with the host claims that a compile has changed. */
   readonly onHostClaims?: (claims: NonNullable<CompileDelta['hostClaims']>) => void;
   /** Aborts a start that is waiting for its source. */
   readonly signal?: AbortSignal;
-  /** Gets a line for each object whose conditions changed. */
+  /** Called with a line for each object whose conditions changed. */
   readonly print: (line: string) => void;
 }
 

@@ -25,7 +25,7 @@ export function registerPages(admin: Admin, control: Control, fleet: FleetSharin
   );
   admin.collection('/status/objects', async (name, { kind = '', namespace = 'default' }) => {
     const { objectStatus } = await import('#operator/top/easegress-status.ts');
-    // In Easegress a name is unique over all kinds.
+    // In Easegress a name is unique across all kinds.
     const kinds = kind === '' ? kindsWithTraffic : [kind];
     const key = kinds.map((one) => ({ kind: one, namespace, name })).find((one) => statuses.all.has(keyOf(one)));
     return key === undefined ? null : objectStatus(control, key);

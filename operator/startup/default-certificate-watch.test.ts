@@ -16,7 +16,7 @@ function secret(stringData: Readonly<Record<string, string>>): RawObject {
 
 const good = secret({ 'tls.crt': pair.certificate, 'tls.key': pair.key });
 
-it('a default certificate that is missing, spoilt or over is told once each, and so is its being mended', async () => {
+it('a missing, invalid or expired default certificate is reported once per state, and so is its repair', async () => {
   const store = createStore();
   const clock = new FakeClock();
   const metrics = createMetrics(logTo(() => undefined));

@@ -73,7 +73,7 @@ export function watchDefaultCertificate(secret: string, kit: CertificateWatchKit
 }
 
 interface Judged {
-  /** Null = it can be read. */
+  /** Null if the certificate is readable. */
   readonly fault: string | null;
   /** Milliseconds since 1970; 0 = unknown. */
   readonly notAfter: number;

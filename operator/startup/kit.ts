@@ -1,4 +1,4 @@
-// What the composition root hands to the parts of the operator that it opens.
+// The dependencies that the composition root passes to the parts of the operator.
 
 import type { Admin } from '#proxy/process/admin.ts';
 import type { Log } from '#proxy/process/log.ts';

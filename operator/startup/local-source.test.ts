@@ -15,7 +15,7 @@ const web = [
 ];
 
 describe('an operator in the same process', () => {
-  it('hands over everything, then changes, and takes acks', async () => {
+  it('delivers everything, then changes, and accepts acks', async () => {
     const sessions = new Sessions({ log: silent, build: 'b' });
     sessions.publish(delta(web));
     const sink = new FakeSink();
@@ -28,7 +28,7 @@ describe('an operator in the same process', () => {
     expect(sink.applied[1]).toMatchObject({ upserts: [], removes: ['pipeline/a'] });
   });
 
-  it('begins a new session when the old one has lived its time, and sends nothing again', async () => {
+  it('starts a new session when the old one reaches its maximum age, and resends nothing', async () => {
     const clock = new FakeClock();
     const sessions = new Sessions({ log: silent, build: 'b', clock, random: () => 0.5 });
     sessions.publish(delta(web));

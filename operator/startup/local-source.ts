@@ -1,6 +1,6 @@
-// An operator in the same process as the source of a proxy's units (`easegress run`): the two halves of the
-// conversation, joined without bytes. Messages are handed over in later turns, as a network would, so that neither half
-// is entered twice.
+// An in-process operator as the source of a proxy's units (`easegress run`). It connects both halves of the protocol
+// without serialisation. Messages are delivered in later turns of the event loop, as over a network, so that neither
+// half is re-entered.
 
 import type { Log } from '#proxy/process/log.ts';
 import type { UnitSink, UnitSource } from '#proxy/sources/source.ts';
@@ -38,7 +38,7 @@ class LocalSource implements UnitSource {
 
   private connect(conversation: StreamConversation): void {
     const identity = { name: this.name, audiences: ['default'], validForMs: null };
-    // What an ended connection still had on its way must not reach the next one.
+    // Messages still in flight on a closed connection must not reach the next one.
     let over = false;
     const again = (): void => {
       this.end();

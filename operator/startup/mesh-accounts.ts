@@ -1,4 +1,4 @@
-// Which ServiceAccounts may be a service of the mesh, according to the ServiceMeshes in the store.
+// Which ServiceAccounts may act as a service of the mesh, according to the ServiceMeshes in the store.
 
 import type { MeshServiceName } from '#proxy/contract/sidecar.ts';
 import { readServiceMesh } from '#operator/resources/read-service-mesh.ts';

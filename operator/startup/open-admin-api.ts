@@ -7,7 +7,7 @@ import { RunningExtensions } from './combine.ts';
 import type { Control } from './control.ts';
 
 export interface PreparedAdminApi {
-  /** Use it as the log of the process, so that the API can show its lines. */
+  /** Use this as the process log, so that the API can show its lines. */
   readonly log: Log;
   /** Null if the API is off. */
   open(

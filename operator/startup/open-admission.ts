@@ -1,6 +1,5 @@
-// The admission webhook of an operator, with what it needs of the rest: objects to look names up in, a certificate of
-// the operator's authority, and in a cluster the configuration that has to know that authority. Called by the
-// composition root.
+// Opens the operator's admission webhook with its dependencies: the objects for name lookups, a certificate from the
+// operator's CA and, in a cluster, the webhook configuration that must trust that CA. Called by the composition root.
 
 import { systemClock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -24,7 +23,7 @@ export interface AdmissionKit {
   readonly compiled: Pick<Compiler, 'lostHosts' | 'preview'>;
   readonly authority: Authority;
   readonly webhook: Pick<WebhookOptions, 'inject'>;
-  /** Null = objects are files. */
+  /** Null when objects come from files. */
   readonly client: ApiClient | null;
   readonly leadership: Leadership;
   readonly metrics: Metrics;
@@ -33,7 +32,7 @@ export interface AdmissionKit {
   readonly run: AsyncDisposableStack;
 }
 
-/** Resolves when it listens; null where no address is named. */
+/** Resolves once the webhook is listening, or with null if no address is configured. */
 export async function openAdmission(settings: OperatorSettings, kit: AdmissionKit): Promise<Webhook | null> {
   const { webhookListen: address, release, podNamespace } = settings;
   if (address === null) return null;

@@ -1,5 +1,5 @@
-// The operator's half of `easegress run`: the control plane over a folder, with its console and admin API, for a proxy in
-// the same process.
+// The operator's half of `easegress run`: the control plane for a folder, with its console and admin API, for a proxy
+// in the same process.
 
 import { z } from 'zod';
 import type { ConnectSettings } from '#proxy/primitives/connect-policy.ts';

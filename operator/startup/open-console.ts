@@ -9,7 +9,7 @@ import type { Cluster } from '#operator/kubernetes/cluster.ts';
 import type { Address } from '#operator/settings/optional-address.ts';
 
 export interface OpenConsole extends AsyncDisposable {
-  /** The address to open. Without a cluster it signs one browser in. */
+  /** The URL to open. Outside a cluster it signs in one browser. */
   readonly link: string;
   /** Registers the console's metrics, and the action with which `easegress console` gets a new link. */
   register(admin: Admin, metrics: Metrics): void;

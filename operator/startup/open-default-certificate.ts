@@ -23,7 +23,7 @@ export interface DefaultCertificateKit {
 
 type Pair = { readonly certificate: string; readonly key: string };
 
-/** `source` with the certificate in it; only where `selfMade` says so. */
+/** Returns `source` with the certificate added. Used only if `selfMade` is set. */
 export async function withDefaultCertificate(
   source: ObjectSource,
   { release, podNamespace: namespace }: Pick<OperatorSettings, 'release' | 'podNamespace'>,

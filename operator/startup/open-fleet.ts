@@ -27,7 +27,7 @@ export interface FleetKit extends OperatorKit {
 export interface Fleet {
   /** Null when there is a single replica. */
   readonly peers: Peers | null;
-  /** What the other replicas reach on the push port, by path. */
+  /** The push port handlers for the other replicas, by path. */
   readonly doors: ReadonlyMap<string, StreamDoor>;
   readonly sharing: FleetSharing;
   /** Whether this replica leaves its proxies to the others because its watches have stalled. */

@@ -28,7 +28,7 @@ export function startFunctions(context: StartContext): Running {
   const workers = (namespace: string, revision: string): number | null => {
     const reported = runners.get(cluster === null ? allFunctions : runnerAudience(namespace));
     if (reported === undefined) return null;
-    // A tenant's runner can report any number, and the API server would refuse a status with it.
+    // A tenant's runner can report any number, including one that the API server would refuse in a status.
     return Math.min(mostWorkers, Math.round(Number(reported[`${namespace}/${revision}`] ?? 0)));
   };
   const shared = { leadership, clock: systemClock, log };

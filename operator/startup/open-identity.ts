@@ -19,7 +19,7 @@ import type { Sessions } from '#operator/publish/sessions.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
 
 export interface IdentityKit {
-  /** Null = objects are files. */
+  /** Null when objects come from files. */
   readonly client: ApiClient | null;
   readonly leadership: Leadership;
   readonly log: Log;
@@ -70,7 +70,7 @@ async function ofCluster(
       release: settings.release,
       proxies: settings.proxyServiceAccounts,
       runners: settings.functionRuntimes.includes('inline') ? settings.functionNamespaces : [],
-      // Replicas whose tokens cannot be read report nothing; peers say so when they try.
+      // A replica that cannot read its token reports nothing. The error surfaces when it tries to reach a peer.
       ownToken: await readFile(settings.peerTokenFile, 'utf8').catch(() => ''),
       namespaced: settings.namespace.length > 0,
       leadership,

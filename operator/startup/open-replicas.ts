@@ -49,7 +49,7 @@ export function joinReplicas(settings: OperatorSettings, client: ApiClient | nul
       client,
       place: { namespace, name: `${release}-leader` },
       identity,
-      // The uid is that of the Pod only where both are known.
+      // The uid identifies the Pod only if both its name and its uid are known.
       pod: podUid === '' ? '' : podName,
       hasEnded: (name, holder, signal) =>
         podHasEnded(client, { namespace, name, uid: readHolder(holder)?.uid ?? '' }, signal),
@@ -72,7 +72,10 @@ interface PeersKit extends Kit {
   readonly admin: Admin;
 }
 
-/** Whether this replica leaves its proxies to the others. Where there is one replica, one that may be behind is better than none. */
+/**
+ * Whether this replica leaves its proxies to the others. A single replica never does, because a stale replica is better
+ * than none.
+ */
 export function openYielding(
   { elected }: Replica,
   stalled: () => boolean,
@@ -85,9 +88,9 @@ export function openYielding(
 }
 
 interface OpenPeers {
-  /** Null where there are none. */
+  /** Null when there is a single replica. */
   readonly peers: Peers | null;
-  /** What the other replicas reach on the push port, by path. */
+  /** The push port handlers for the other replicas, by path. */
   readonly doors: ReadonlyMap<string, StreamDoor>;
 }
 

@@ -13,17 +13,17 @@ export interface SessionAcks {
   readonly proxy: string;
   /** The proxy's Pod, if it has one. Events about the proxy are attached to it. */
   readonly pod?: { readonly namespace: string; readonly name: string; readonly uid: string };
-  /** It is a runner of inline functions, or a sidecar. */
+  /** The session belongs to a runner of inline functions, or to a sidecar. */
   readonly noProxy?: true;
   /** The proxy has not responded within 10 s and is not counted until its next ack. Publish owns the timer. */
   readonly quarantined: boolean;
   /** Whether the view that the session is meant to have contains the unit. */
   readonly holds: (unit: string) => boolean;
-  /** Of a sidecar: all units that it may hold. They are few, while its ServiceMesh can have thousands. */
+  /** For a sidecar: all units that it may hold. These are few, whereas its ServiceMesh can have thousands. */
   readonly names?: () => Iterable<string>;
-  /** Inputs of the unit that the proxy has said it runs (operator/compile/result.ts); undefined = none yet. */
+  /** The inputs of the unit that the proxy reports running (operator/compile/result.ts); undefined = none yet. */
   readonly applied: (unit: string) => string | undefined;
-  /** Units of its last ack that it refused. Such a unit may still run in an older build. */
+  /** The units rejected in the last ack. An older build of such a unit may still be running. */
   readonly rejected: ReadonlyMap<string, readonly Diagnostic[]>;
 }
 

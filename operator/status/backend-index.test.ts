@@ -37,18 +37,18 @@ describe('backends', () => {
     }
   });
 
-  it('are not while there are no endpoints at all', () => {
+  it('are unreachable while there are no endpoints at all', () => {
     expect(reached([[upstream]], session('x'))).toBe(false);
     expect(reached([[upstream, empty]], session('x'))).toBe(false);
   });
 
-  it('are not while Pods are listed of which none is ready, nor once one is until that is acknowledged', () => {
+  it('are unreachable until a listed Pod is ready and that is acknowledged', () => {
     expect(reached([[upstream, notReady]], session('x'))).toBe(false);
     expect(reached([[upstream, notReady], [filled]], session(undefined))).toBe(false);
     expect(reached([[upstream, notReady], [filled]], session('x'))).toBe(true);
   });
 
-  it('that got their first endpoints later are when every counted session has acknowledged a later change', () => {
+  it('become reachable after late first endpoints once every counted session has acknowledged a later change', () => {
     const later = [[upstream, empty], [filled]];
     expect(reached(later, session(undefined))).toBe(false);
     expect(reached(later, session('x'), session(undefined))).toBe(false);
@@ -56,7 +56,7 @@ describe('backends', () => {
     expect(reached(later, session('x'), session(undefined, { holds: () => false }))).toBe(true);
   });
 
-  it('stay so while endpoints come and go, and begin anew when their Service does', () => {
+  it('stay reachable while endpoints come and go, and start over when their Service is removed', () => {
     expect(reached([[upstream, filled], [empty]], session('x'))).toBe(true);
     const index = new BackendIndex();
     index.take(delta([upstream, filled]));

@@ -1,5 +1,5 @@
-// What the status of an MQTTProxy says beyond its findings and acks: whether its broker serves anybody, and whether it
-// runs on several proxies without a store. Only status knows how many there are.
+// The status of an MQTTProxy beyond its findings and acks: whether its broker serves clients, and whether it runs on
+// several proxies without a store. Only status knows the number of proxies.
 
 import { brokerUnitName } from '#proxy/contract/broker-unit.ts';
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
@@ -38,7 +38,7 @@ export class BrokerIndex implements KindStatus {
   findings(object: Origin, { sessions }: AckState): readonly Diagnostic[] {
     const unit = brokerUnitName(object.namespace, object.name);
     if (this.states.get(unit) !== 'memory') return none;
-    // A proxy that changes its operator has two sessions for a moment.
+    // A proxy that switches to another operator briefly has two sessions.
     const proxies = new Set(sessions.filter(({ holds }) => holds(unit)).map(({ pod, id }) => pod?.uid ?? id));
     return proxies.size > 1 ? [diagnostic('MQTTStoreMissing', object, 'spec.store', message)] : none;
   }

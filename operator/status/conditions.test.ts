@@ -34,7 +34,7 @@ const refusal = diagnostic('PortInUse', object, 'spec.port', 'port 8080 is in us
 const wasTrue = conditionsOf(input());
 
 describe('conditions', () => {
-  it('are all true, for the generation that was seen, when there is nothing to tell', () => {
+  it('are all true for the observed generation if there are no findings', () => {
     expect(conditionsOf(input({ generation: 7 }))).toEqual([
       { type: 'Accepted', status: 'True', reason: 'Accepted', message: '', observedGeneration: 7 },
       { type: 'ResolvedRefs', status: 'True', reason: 'ResolvedRefs', message: '', observedGeneration: 7 },
@@ -42,7 +42,7 @@ describe('conditions', () => {
     ]);
   });
 
-  it('an error makes Accepted false with its code, path and message, and counts the others', () => {
+  it('have Accepted false for an error, with its code, path and message, and a count of the other errors', () => {
     const diagnostics = [
       diagnostic('UnknownField', object, 'spec.a', 'no such field'),
       diagnostic('InvalidField', object, 'spec.port', 'port is 0'),
@@ -53,21 +53,21 @@ describe('conditions', () => {
     expect(resolved?.status).toBe('True');
   });
 
-  it('a warning leaves Accepted true and is told', () => {
+  it('keep Accepted true for a warning, and report it', () => {
     const diagnostics = [diagnostic('UnknownField', object, 'spec.a', 'no such field')];
     expect(told(conditionsOf(input({ diagnostics }))[0] as Condition)).toBe(
       'True AcceptedWithWarnings: spec.a: no such field',
     );
   });
 
-  it('a port that the fleet lacks leaves the object accepted, and not programmed whatever else is found', () => {
+  it('show an object as accepted but not programmed if the fleet lacks its port, whatever else is found', () => {
     const diagnostics = [diagnostic('PortNotExposed', object, 'spec.port', 'no port 81')];
     const conditions = conditionsOf(input({ diagnostics, units: new Map() }));
     expect(conditions.map(({ status }) => status)).toEqual(['True', 'True', 'False']);
     expect(told(programmed(conditions))).toBe('False PortNotExposed: spec.port: no port 81');
   });
 
-  it('a name that leads nowhere makes ResolvedRefs false and leaves Accepted alone', () => {
+  it('have ResolvedRefs false for a dangling reference, and leave Accepted alone', () => {
     const diagnostics = [diagnostic('PipelineNotFound', object, 'spec.rules[0].paths[0].backend', 'no p')];
     const [accepted, resolved] = conditionsOf(input({ diagnostics }));
     expect(accepted?.status).toBe('True');
@@ -122,11 +122,11 @@ describe('conditions', () => {
       sessions(session({ rejected: new Map([['rule/x/0', [refusal]]]) })),
       'True Programmed: ',
     ],
-  ])('Programmed when %s', (_, acks, expected) => {
+  ])('set Programmed correctly when %s', (_, acks, expected) => {
     expect(told(programmed(conditionsOf(input(acks))))).toBe(expected);
   });
 
-  it('Programmed is false when there is nothing to run, and says why', () => {
+  it('have Programmed false, with a reason, if there is nothing to run', () => {
     const nothing = { units: new Map<string, string>() };
     expect(programmed(conditionsOf(input(nothing))).reason).toBe('Unused');
     const diagnostics = [diagnostic('InvalidField', object, 'spec.port', 'port is 0')];
@@ -139,13 +139,13 @@ describe('conditions', () => {
     ['joining', sessions(session(), session({ applied: () => undefined }))],
     ['behind', sessions(session({ applied: () => 'h0' }))],
     ['without the unit', sessions(session({ holds: () => false }))],
-  ])('for one generation Programmed stays true when sessions are %s', (_, acks) => {
+  ])('keep Programmed true within a generation when sessions are %s', (_, acks) => {
     const again = conditionsOf(input({ ...acks, previous: wasTrue }));
     expect(programmed(again)).toEqual(programmed(wasTrue));
     expect(programmed(conditionsOf(input({ ...acks, previous: wasTrue, generation: 2 }))).status).not.toBe('True');
   });
 
-  it('for one generation Programmed turns false by a rejection, and true again by acks', () => {
+  it('turn Programmed false on a rejection and true again on acks, within a generation', () => {
     const rejected = conditionsOf(
       input({ ...sessions(session({ rejected: new Map([[unit, [refusal]]]) })), previous: wasTrue }),
     );
@@ -153,13 +153,13 @@ describe('conditions', () => {
     expect(programmed(conditionsOf(input({ previous: rejected }))).status).toBe('True');
   });
 
-  it('tells a rejection without findings as one', () => {
+  it('report a rejection even if it has no findings', () => {
     const conditions = conditionsOf(input(sessions(session({ rejected: new Map([[unit, []]]) }))));
     expect(told(programmed(conditions))).toBe('False BuildFailed: The proxy gave no reason. (1 of 1 proxy)');
   });
 });
 
-it('a reason cannot stand where a type is meant, nor any text', () => {
+it('the types reject a reason in place of a condition type, and a plain string as a reason', () => {
   const about = { status: 'True', message: '', observedGeneration: 1 } as const;
   const { accepted } = conditionTypes;
   // @ts-expect-error -- the compiler is what is tested

@@ -45,11 +45,11 @@ export const conditionReasons = {
   refused: reason('Refused'),
   /** A finding's code becomes the reason of the condition that it makes false. */
   of: (code: DiagnosticCode): ConditionReason => reason(code),
-  /** For reasons that Kubernetes or Knative give. */
+  /** For reasons that come from Kubernetes or Knative. */
   named: reason,
 } as const;
 
-/** States that are no errors: an unreferenced object, and a function that is idle or stopped. */
+/** States that are not errors: an unreferenced object, and a function that is idle or stopped. */
 export const intendedReasons: ReadonlySet<string> = new Set(['Unused', 'ScaledToZero', 'Stopped']);
 
 export interface Condition {
@@ -96,7 +96,7 @@ export const aboutReferences: ReadonlySet<DiagnosticCode> = new Set([
   'SecretInvalid',
 ] as const);
 
-/** Findings that keep an object from being served as it is, whatever else is said about it. */
+/** Findings that keep an object from being served as written, regardless of its other findings. */
 const aboutServing: ReadonlySet<DiagnosticCode> = new Set([
   'PortNotExposed',
   'MQTTPortTaken',
@@ -189,7 +189,7 @@ export function holdsAny(session: SessionAcks, units: WantedUnits): boolean {
   return false;
 }
 
-/** Whether a session runs what it should of these units, in their present version. */
+/** Whether a session runs the current version of each of these units that it should have. */
 export function runsAll(session: SessionAcks, units: WantedUnits): boolean {
   for (const name of session.names?.() ?? units.keys()) {
     const inputs = units.get(name);
@@ -218,7 +218,7 @@ function firstRejection(
   return null;
 }
 
-/** The first finding, and how many more there are: a condition's message is read on one line. */
+/** The first finding and the count of the rest, because a condition's message is shown on one line. */
 function told(diagnostics: readonly Diagnostic[]): string {
   const [first, ...more] = diagnostics;
   if (first === undefined) return 'The proxy gave no reason.';
@@ -230,7 +230,7 @@ export function findingText({ path, message }: Diagnostic): string {
   return path === '' ? message : `${path}: ${message}`;
 }
 
-/** Messages are cut to stay readable, although the CRDs allow 32,768 characters. */
+/** Messages are truncated to stay readable, although the CRDs allow 32,768 characters. */
 const longestMessage = 4_096;
 
 /** A message as it is written to an object. */

@@ -32,7 +32,7 @@ const web: RawObject = {
   imported: false,
 };
 
-/** Statuses whose clock the test sets. */
+/** A status table whose clock the test controls. */
 function startTable(now: number, ...units: CompiledUnit[]) {
   const clock = { now };
   const table = createStatusTable(() => clock.now);
@@ -50,8 +50,8 @@ function found(table: StatusTable): string[] {
 
 const soon = 'warning CertificateExpiring spec.certBase64 the certificate of a.test expires on 2027-01-31; renew it';
 
-describe('the end of a certificate', () => {
-  it('is told 21 days before, and once it has come, when time has passed', () => {
+describe('the expiry of a certificate', () => {
+  it('is reported 21 days ahead and again on expiry, as time passes', () => {
     const { clock, table } = startTable(end - 21 * day, certificate('certBase64', end));
     expect(found(table)).toEqual([]);
     expect(table.update({ clock: true }).size).toBe(0);
@@ -59,7 +59,7 @@ describe('the end of a certificate', () => {
     expect([...table.update({ clock: true }).keys()]).toEqual(['HTTPServer/default/web']);
     expect(found(table)).toEqual([soon]);
     clock.now = end - day;
-    // Nothing to write: the finding states the date.
+    // There is nothing to write, because the finding states the date.
     expect(table.update({ clock: true }).size).toBe(0);
     clock.now = end;
     table.update({ clock: true });
@@ -68,7 +68,7 @@ describe('the end of a certificate', () => {
     ]);
   });
 
-  it('is told for each certificate by its field, and a renewed one is not', () => {
+  it('is reported for each certificate at its field, and not after a renewal', () => {
     const { table } = startTable(end - day, certificate('certs/a b', end), certificate('certs/x/y', end + 365 * day));
     expect(found(table)).toEqual([soon.replace('spec.certBase64', 'spec.certs["a b"]')]);
     const renewed = [certificate('certs/a b', end + 90 * day)];
@@ -76,14 +76,14 @@ describe('the end of a certificate', () => {
     expect(found(table)).toEqual([]);
   });
 
-  it('of one that is gone is told no more', () => {
+  it('is no longer reported once the certificate is removed', () => {
     const { table } = startTable(end - day, certificate('certBase64', end));
     expect(found(table)).toEqual([soon]);
     table.update({ delta: { upserts: [], removes: ['certificate/default/web/certBase64'], diagnostics: new Map() } });
     expect(found(table)).toEqual([]);
   });
 
-  it('is beside what compile found, and does not hide it', () => {
+  it('is reported alongside the findings of compile, without hiding them', () => {
     const { clock, table } = startTable(end - 30 * day, certificate('certBase64', end));
     const object = { kind: 'HTTPServer', namespace: 'default', name: 'web' };
     const other = { severity: 'error', code: 'InvalidField', object, path: 'spec.port', message: 'x' } as const;
@@ -93,7 +93,7 @@ describe('the end of a certificate', () => {
     expect(found(table)).toEqual(['error InvalidField spec.port x', soon]);
   });
 
-  it('is also the beginning: one that is not valid yet is told', () => {
+  it('is checked along with its start, so a certificate that is not yet valid is reported', () => {
     const { clock, table } = startTable(end - 60 * day, certificate('certBase64', end, end - 50 * day));
     expect(found(table)[0]).toContain('is not valid before 2026-12-12');
     clock.now = end - 49 * day;

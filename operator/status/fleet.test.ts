@@ -1,5 +1,5 @@
-// Status over real sessions of a hundred proxies: that a few of them are behind, hang or come and go keeps no object from
-// being programmed for longer than a proxy is given to answer, and it is known who they are.
+// Status with real sessions of a hundred proxies. If a few of them lag, hang or keep reconnecting, no object stays
+// unprogrammed for longer than a proxy has to respond, and those proxies are identified.
 
 import { describe, expect, it } from 'vitest';
 import type { Session } from '#operator/publish/session.ts';
@@ -23,7 +23,7 @@ class Fleet {
     random: () => 0.5,
     onAcks: (acks, acked) => void this.table.update({ acks, acked }),
   });
-  /** Of those, what they are sent is not answered. */
+  /** Proxies that do not acknowledge what they are sent. */
   readonly mute = new Set<string>();
   private readonly compiler = createCompiler();
   private readonly open = new Map<string, Session>();
@@ -36,7 +36,7 @@ class Fleet {
     this.sessions.publish(delta);
   }
 
-  /** Replaces its session, when it has one. */
+  /** Replaces the proxy's session if it has one. */
   connect(name: string): void {
     this.open.get(name)?.closed();
     const pod = { namespace: 'gateways', name, uid: `uid of ${name}` };
@@ -54,7 +54,7 @@ class Fleet {
     session.receive({ ...hello, protocol: { major: 1, minor: 3 }, proxy: name, unitKinds: [], filterKinds: [] });
   }
 
-  /** Says that it runs what it was sent last. */
+  /** Acknowledges the last change that the proxy was sent. */
   answer(name: string): void {
     const version = this.sent.get(name) ?? '';
     if (!this.mute.has(name)) this.open.get(name)?.receive({ type: 'ack', version, rejected: [] });
@@ -65,7 +65,7 @@ class Fleet {
     return `${status} ${reason} ${message}`.trim();
   }
 
-  /** Proxies that do not run what they are meant to, as the debug page tells. */
+  /** Proxies that do not run their current version, according to the debug page. */
   get late(): string[] {
     const rows = this.sessions.rows().filter(({ version, wanted }) => version !== wanted);
     return rows.map(({ identity, quarantined }) => (quarantined ? `${identity} quarantined` : identity)).toSorted();
@@ -93,8 +93,8 @@ async function hundred(): Promise<Fleet> {
   return fleet;
 }
 
-describe('a hundred proxies', () => {
-  it('of which three do not answer: it is programmed after ten seconds, and known who they are all the time', async () => {
+describe('with a hundred proxies', () => {
+  it('an object is programmed after ten seconds if three do not respond, and those three are identified throughout', async () => {
     const fleet = await hundred();
     const old = ['proxy-17', 'proxy-40', 'proxy-99'];
     for (const name of old) fleet.mute.add(name);
@@ -106,11 +106,11 @@ describe('a hundred proxies', () => {
     fleet.clock.advance(1);
     expect([fleet.programmed, fleet.late]).toEqual(['True Programmed', old.map((name) => `${name} quarantined`)]);
 
-    // The next change waits for nobody who is known to be silent.
+    // The next change does not wait for proxies that are known to be silent.
     fleet.put(pipeline(3));
     await turns();
     expect(fleet.programmed).toBe('True Programmed');
-    // One that answers late counts again, and takes nothing back.
+    // A proxy that responds late counts again, and does not revert the status.
     fleet.mute.delete('proxy-40');
     fleet.answer('proxy-40');
     await turns();
@@ -120,7 +120,7 @@ describe('a hundred proxies', () => {
     ]);
   });
 
-  it('of which one comes back again and again without an answer: what is programmed stays so, what is new becomes so', async () => {
+  it('objects stay or become programmed if one proxy keeps reconnecting without responding', async () => {
     const fleet = await hundred();
     fleet.mute.add('proxy-7');
     fleet.put(pipeline(2));
@@ -137,7 +137,7 @@ describe('a hundred proxies', () => {
     expect(fleet.late).toEqual(['proxy-7 quarantined']);
   });
 
-  it('of which several come and go without an answer, so that there is always one: what is new becomes programmed', async () => {
+  it('new objects become programmed even if there is always some unresponsive proxy reconnecting', async () => {
     const fleet = await hundred();
     const flapping = ['proxy-1', 'proxy-2', 'proxy-3'];
     for (const name of flapping) fleet.mute.add(name);
@@ -152,14 +152,14 @@ describe('a hundred proxies', () => {
     fleet.put(pipeline(3));
     await turns();
     expect([fleet.programmed, fleet.late]).toEqual(['True Programmed', flapping.map((name) => `${name} quarantined`)]);
-    // Each counts again from the moment on that it answers.
+    // Each proxy counts again as soon as it responds.
     fleet.mute.delete('proxy-2');
     fleet.connect('proxy-2');
     await turns();
     expect(fleet.late).toEqual(['proxy-1 quarantined', 'proxy-3 quarantined']);
   });
 
-  it('that all go and come keep programmed what was', async () => {
+  it('programmed objects stay programmed if all proxies reconnect', async () => {
     const fleet = await hundred();
     for (let i = 0; i < 100; i++) fleet.mute.add(`proxy-${i}`);
     for (let i = 0; i < 100; i++) fleet.connect(`proxy-${i}`);

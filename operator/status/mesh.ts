@@ -1,4 +1,4 @@
-// The conditions of a ServiceMesh. It is run by sidecars, so the gateway's proxies say nothing about it.
+// The conditions of a ServiceMesh. Sidecars run it, so the gateway's proxies do not report on it.
 
 import { type Condition, type ConditionInput, conditionReasons, conditionsOf, holdsAny } from './conditions.ts';
 import type { KindStatus } from './status.ts';

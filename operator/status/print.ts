@@ -1,5 +1,5 @@
-// Statuses as text for the terminal: a line per object that changed, and one per further finding. Writes nothing itself.
-// Text from objects is shown without control characters, so that a manifest cannot steer a terminal.
+// Formats statuses for the terminal: one line per changed object, and one per further finding. It prints nothing
+// itself. Control characters are not passed through from objects, so that a manifest cannot control the terminal.
 
 import { visible } from '#proxy/primitives/control-characters.ts';
 import { type Condition, conditionReasons, conditionTypes, findingText } from './conditions.ts';

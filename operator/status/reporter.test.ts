@@ -44,7 +44,7 @@ function world(whole = (): boolean => true): {
 }
 
 describe('the reporter', () => {
-  it('tells where an object came to rest, once, and not what passed in between', () => {
+  it('reports the settled state of an object once, and no intermediate states', () => {
     const { lines, clock, store, reporter, find } = world();
     store.apply([{ type: 'upsert', object: object('a') }]);
     reporter.update({ objects: store.takeChanges() });
@@ -60,7 +60,7 @@ describe('the reporter', () => {
     expect(lines).toHaveLength(1);
   });
 
-  it('tells that an object is pending only when it stays so', () => {
+  it('reports an object as pending only if it stays pending', () => {
     const { lines, clock, store, reporter } = world();
     store.apply([{ type: 'upsert', object: object('a') }]);
     reporter.update({ objects: store.takeChanges(), acks: { sessions: [joining] }, delta: delta([unit]) });
@@ -73,7 +73,7 @@ describe('the reporter', () => {
     expect(lines[1]).toContain('live');
   });
 
-  it('tells of no missing proxy where other replicas have proxies too, but of what is wrong with an object', () => {
+  it('reports errors in an object, but no missing proxy if other replicas can have proxies too', () => {
     const { lines, clock, store, reporter, find } = world(() => false);
     store.apply([{ type: 'upsert', object: object('a') }]);
     reporter.update({ objects: store.takeChanges(), acks: { sessions: [] }, delta: delta([unit]) });
@@ -84,7 +84,7 @@ describe('the reporter', () => {
     expect(lines).toEqual([expect.stringContaining('wrong')]);
   });
 
-  it('has a line for each edit, also when the object is as well as it was', () => {
+  it('prints a line for each edit, even if the state of the object is unchanged', () => {
     const { lines, clock, store, reporter } = world();
     const live = [expect.stringContaining('live')];
     for (const [body, expected] of [
@@ -102,7 +102,7 @@ describe('the reporter', () => {
     expect(lines).toHaveLength(2);
   });
 
-  it('tells that an object is gone only if it was told of', () => {
+  it('reports a deletion only if it had reported the object', () => {
     const { lines, clock, store, reporter } = world();
     store.apply([{ type: 'upsert', object: object('a') }]);
     reporter.update({ objects: store.takeChanges() });
@@ -115,7 +115,7 @@ describe('the reporter', () => {
     expect(lines.slice(1)).toEqual(['Pipeline default/a: removed']);
   });
 
-  it('tells what is wrong with a file, and when it is right again', () => {
+  it('reports an error in a file, and when it is fixed', () => {
     const { lines, clock, store, reporter } = world();
     const wrong = [diagnostic('InvalidYaml', origin, '', 'line 3 is cut off')];
     store.apply([{ type: 'diagnostics', place: 'web.yaml', diagnostics: wrong }]);
@@ -129,7 +129,7 @@ describe('the reporter', () => {
     expect(lines).toEqual(['web.yaml: line 3 is cut off (InvalidYaml)', 'web.yaml: readable again']);
   });
 
-  it('shows the name of a file on one line and without what a terminal obeys', () => {
+  it('shows a file name on one line and without terminal control characters', () => {
     const { lines, clock, store, reporter } = world();
     const place = 'a\nHTTPServer default/web: programmed\u001b[2J\u202e.yaml';
     for (const diagnostics of [[diagnostic('InvalidYaml', origin, '', 'cut off')], []]) {

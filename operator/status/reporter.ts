@@ -95,7 +95,7 @@ export function startReporter(parts: ReporterParts): Reporter {
   };
 }
 
-/** The proxies' answer is missing; at a start that is also so while none is connected. */
+/** Whether the proxies' acks are still missing. At startup this is also true while no proxy is connected. */
 function isPending(status: ObjectStatus | null): boolean {
   return status?.conditions.some(awaitsProxies) ?? false;
 }
@@ -132,7 +132,7 @@ function objectLines(
   if (byKey.some(([, status]) => isFaulty(status))) {
     byKey.sort(([, a], [, b]) => causesFirst(a?.object ?? { kind: '' }, b?.object ?? { kind: '' }));
   }
-  // A large batch is cut, so its faults come first.
+  // A large batch is truncated, so its faults come first.
   const ordered =
     byKey.length > mostLines ? byKey.toSorted(([, a], [, b]) => Number(isFaulty(b)) - Number(isFaulty(a))) : byKey;
   for (const [key, status] of ordered) {

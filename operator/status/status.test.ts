@@ -28,7 +28,7 @@ const upsert = (one: RawObject): ObjectChange => ({ type: 'upsert', object: one 
 
 type Units = ReadonlyMap<string, { readonly unit: { readonly hash: string }; readonly inputs: string }>;
 
-/** One proxy that runs whatever it was told to run by now. */
+/** One proxy that always runs the current units. */
 function fleetOf(units: () => Units): AckState {
   const applied = new Map<string, string>();
   for (const [name, { unit }] of units()) applied.set(name, unit.hash);
@@ -67,7 +67,7 @@ describe('status table', () => {
     ]);
   });
 
-  it('tells only the objects that a change touches', () => {
+  it('reports only the objects that a change affects', () => {
     const { change, ack } = start(server('a', 'p'), server('b', 'q'), pipeline('p', 'x'), pipeline('q', 'x'));
     const changed = change(upsert({ ...pipeline('p', 'y'), generation: 2 }));
     expect([...changed.keys()]).toEqual(['Pipeline/default/p']);
@@ -76,7 +76,7 @@ describe('status table', () => {
     expect([...acked].map(([key, status]) => [key, programmed(status)])).toEqual([['Pipeline/default/p', 'True']]);
   });
 
-  it('an edit of the server that decides a port asks about no other server', () => {
+  it('checks no other server when the server that controls a port is edited', () => {
     const { compiler, table, change } = start(server('a', 'p'), server('b', 'p'), pipeline('p', 'x'));
     const asked: string[] = [];
     const [session] = fleetOf(() => compiler.units()).sessions as [SessionAcks];
@@ -86,13 +86,13 @@ describe('status table', () => {
     expect(asked).not.toContain('owner/HTTPServer/default/b');
   });
 
-  it('says nothing when nothing changed', () => {
+  it('reports nothing if nothing changed', () => {
     const { table, ack } = start(server('a', 'p'), pipeline('p', 'x'));
     expect(ack('all').size).toBe(0);
     expect(table.update({}).size).toBe(0);
   });
 
-  it('tells the server when its pipeline goes, and the pipeline as gone', () => {
+  it('updates the server when its pipeline is deleted, and reports the pipeline as deleted', () => {
     const { change } = start(server('a', 'p'), pipeline('p', 'x'));
     const changed = change({ type: 'delete', key: 'Pipeline/default/p' });
     expect(printChanges(changed, (key) => (key.startsWith('HTTP') ? 'a.yaml:1' : ''))).toEqual([
@@ -101,14 +101,14 @@ describe('status table', () => {
     ]);
   });
 
-  it('an edit that changes no bytes is programmed at once under its new generation', () => {
+  it('marks an edit that changes no bytes as programmed at once, under its new generation', () => {
     const { change } = start(server('a', 'p'), pipeline('p', 'x'));
     const edited = { ...pipeline('p', 'x'), generation: 2 };
     const changed = change(upsert({ ...edited, spec: { ...edited.spec, flow: [] } }));
     expect(changed.get('Pipeline/default/p')?.conditions[2]).toMatchObject({ status: 'True', observedGeneration: 2 });
   });
 
-  it('a port that cannot be opened is told on every server of it, also when the one that decided it goes', () => {
+  it('reports a port that cannot be opened on all its servers, even after the server that controlled it is deleted', () => {
     const { compiler, table, change } = start(server('a', 'p'), server('b', 'p'), pipeline('p', 'x'));
     const listener = 'listener/default/*:8080';
     const refusal = diagnostic('PortInUse', { kind: 'HTTPServer', namespace: 'default', name: 'a' }, '', 'in use');
@@ -138,7 +138,7 @@ describe('status table', () => {
     expect(gone.get('Filter/default/f')?.conditions[2]).toMatchObject({ status: 'False', reason: 'Unused' });
   });
 
-  it('touches two statuses of ten thousand for one ack', () => {
+  it('updates only two of ten thousand statuses for one ack', () => {
     const many = Array.from({ length: 5000 }, (_, i) => [server(`s${i}`, `p${i}`), pipeline(`p${i}`, 'x')]).flat();
     const { table, change } = start(...many);
     let asked = 0;
@@ -157,7 +157,7 @@ describe('status table', () => {
 });
 
 describe('printing', () => {
-  it('lets no manifest steer the terminal', () => {
+  it('lets no manifest control the terminal', () => {
     const found = diagnostic(
       'InvalidField',
       { kind: 'Pipeline', namespace: 'default', name: 'p' },
@@ -173,7 +173,7 @@ describe('printing', () => {
     ]);
   });
 
-  it('tells every finding of a refused object, and not that it does not run', () => {
+  it('shows every finding of a refused object, without adding that it does not run', () => {
     const about = { kind: 'Pipeline', namespace: 'default', name: 'p' };
     const found = Array.from({ length: 13 }, (_, i) => diagnostic('InvalidField', about, `spec.f${i}`, 'is wrong'));
     const table = createStatusTable(() => 0);

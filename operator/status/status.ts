@@ -1,6 +1,6 @@
-// The status of every object, kept up to date by what changed: objects, compile's delta, acks. Only objects that one
-// of these touches are computed again, so one change among ten thousand objects costs one object. What an object's
-// conditions are is decided in conditions.ts; here is only the bookkeeping.
+// The status of every object, updated incrementally from changed objects, compile's delta and acks. Only the affected
+// objects are recomputed, so one change among ten thousand objects costs one object. conditions.ts computes the
+// conditions; this file only does the bookkeeping.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { sameValue, sharedValue } from '#proxy/primitives/same-value.ts';
@@ -53,11 +53,11 @@ export interface StatusChange {
   readonly objects?: readonly ObjectChange[];
   readonly delta?: CompileDelta;
   readonly acks?: AckState;
-  /** Units whose acks changed; `all` when sessions came, went, or were quarantined. */
+  /** Units whose acks changed; `all` when sessions joined, left or were quarantined. */
   readonly acked?: Iterable<string> | 'all';
   /** Time has passed, so time-dependent findings are recomputed. */
   readonly clock?: boolean;
-  /** Objects for which a KindStatus has news. */
+  /** Objects whose KindStatus has changed. */
   readonly stale?: readonly string[];
 }
 
@@ -69,7 +69,10 @@ export interface StatusTable {
   readonly summaryOf: (status: ObjectStatus) => string | null;
   /** Whether anything but live units was compiled from the object. */
   hasUnits(key: string): boolean;
-  /** Whether proxies run the object's units as they are now, which Programmed need not say, with endpoints for each backend. */
+  /**
+   * Whether proxies run the object's current units and have endpoints for each backend. Programmed does not guarantee
+   * that.
+   */
   reached(key: string): boolean;
   /**
    * Stricter than reached(): quarantined proxies count too, and so do Pods that have no session. `fleet` is the endpoints

@@ -4,7 +4,7 @@ import { UnitIndex } from './unit-index.ts';
 import { createCompiler } from '#test/support/extensions.ts';
 
 describe('an Ingress', () => {
-  it('answers for the port as long as one of its hosts is served there', () => {
+  it('includes the port in its status as long as one of its hosts is served there', () => {
     const compiler = createCompiler();
     const index = new UnitIndex();
     const apply = (...hosts: string[]): string[] => {
@@ -21,8 +21,8 @@ describe('an Ingress', () => {
   });
 });
 
-describe('what a proxy has to run', () => {
-  it("is said by inputs of units of one's own, and of a listener that another decides by none", () => {
+describe('the version that a proxy has to run', () => {
+  it("is given by the inputs of an object's own units, and is unspecified for a listener that another object controls", () => {
     const compiler = createCompiler();
     const index = new UnitIndex();
     const server = (name: string, more: object = {}) =>

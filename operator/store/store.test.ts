@@ -21,7 +21,7 @@ const key = { kind: 'Pipeline', namespace: 'default', name: 'web' };
 const finding = diagnostic('InvalidYaml', { kind: '', namespace: '', name: 'a.yaml' }, '', 'line 3: cut off');
 
 describe('store', () => {
-  it('gives each changed object once, ordered by key, and forgets it when taken', () => {
+  it('returns each changed object once, ordered by key, and then forgets the change', () => {
     const store = createStore();
     store.apply([
       { type: 'upsert', object: object('web') },
@@ -37,7 +37,7 @@ describe('store', () => {
     expect(store.takeChanges()).toEqual([]);
   });
 
-  it('drops an event that changes nothing we read, but keeps the newest place in the file', () => {
+  it('drops an event that changes nothing relevant, but keeps the newest location in the file', () => {
     const store = createStore();
     store.apply([{ type: 'upsert', object: object('web') }]);
     store.takeChanges();
@@ -57,13 +57,13 @@ describe('store', () => {
     ['annotations', { annotations: { a: 'b' } }],
     ['form', { imported: true }],
     ['age', { createdAt: '2026-01-01T00:00:00Z' }],
-  ])('takes a change of %s as one that matters', (_, change) => {
+  ])('treats a change of %s as relevant', (_, change) => {
     const store = createStore();
     store.apply([{ type: 'upsert', object: object('web') }]);
     expect(store.apply([{ type: 'upsert', object: object('web', change) }])).toBe(true);
   });
 
-  it('tells a delete once, and nothing for an object that never was', () => {
+  it('reports a deletion once, and none for an object that never existed', () => {
     const store = createStore();
     expect(store.apply([{ type: 'delete', key }])).toBe(false);
     store.apply([
@@ -74,7 +74,7 @@ describe('store', () => {
     expect(store.apply([{ type: 'delete', key }])).toBe(false);
   });
 
-  it('calls listeners once per batch, and no more once they left', () => {
+  it('calls listeners once per batch, and not after they unsubscribe', () => {
     const store = createStore();
     let calls = 0;
     const stop = store.onChange(() => calls++);
@@ -85,7 +85,7 @@ describe('store', () => {
     expect(store.synced).toBe(true);
   });
 
-  it('replaces the findings of a place and drops them when it is well', () => {
+  it('replaces the findings of a location, and drops them once it is valid', () => {
     const store = createStore();
     expect(store.apply([{ type: 'diagnostics', place: 'a.yaml', diagnostics: [finding] }])).toBe(true);
     expect(store.apply([{ type: 'diagnostics', place: 'a.yaml', diagnostics: [{ ...finding }] }])).toBe(false);
@@ -94,7 +94,7 @@ describe('store', () => {
     expect(store.placeDiagnostics().size).toBe(0);
   });
 
-  it('lists by kind in key order, and nothing it hands out can be changed', () => {
+  it('lists by kind in key order, and returns only immutable values', () => {
     const store = createStore();
     store.apply([
       { type: 'upsert', object: object('b') },
@@ -136,7 +136,7 @@ describe('store', () => {
     expect(store.takeChanges()).toEqual([]);
   });
 
-  it('has objects of a new namespace of that name, also those that came before it', () => {
+  it('keeps the objects of a recreated namespace, including those that arrived before it', () => {
     const store = createStore();
     store.apply([{ type: 'upsert', object: object('web') }]);
     store.apply([{ type: 'namespace', name: 'default', terminating: true }]);

@@ -1,6 +1,6 @@
-// What exists now, by kind, namespace and name. The store takes events from a source, drops those that change nothing
-// we read, and remembers which objects changed since compile last asked. It judges nothing: what an object means is
-// for compile. Objects are frozen on entry, so a view needs no copy and no stage can change another's input.
+// The current objects, by kind, namespace and name. The store takes events from a source, drops those that change
+// nothing we read, and tracks which objects changed since compile last took the changes. It validates nothing; compile
+// interprets the objects. Objects are frozen on entry, so a view needs no copy and no stage can change another's input.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
@@ -13,20 +13,23 @@ export type ObjectChange =
   | { readonly type: 'delete'; readonly key: string };
 
 export interface Store {
-  /** Grows by one with every event that mattered. */
+  /** Incremented by every event that changes something. */
   readonly sequence: number;
   /** The source has completed its initial sync. */
   readonly synced: boolean;
-  /** Takes a batch. Returns whether any of it mattered; listeners are called once, afterwards. */
+  /** Applies a batch and returns whether anything changed. Listeners are called once, afterwards. */
   apply(events: readonly ObjectEvent[]): boolean;
-  /** Changes since the last call, one per object, ordered by key. An object that came and went leaves a delete. */
+  /**
+   * Changes since the last call, one per object, ordered by key. An object that was created and deleted in between
+   * yields a delete.
+   */
   takeChanges(): readonly ObjectChange[];
   get(key: string): RawObject | undefined;
   /** Everything, or one kind, ordered by key. Frozen. */
   list(kind?: string): readonly RawObject[];
-  /** Findings about what could not become an object, by place (a file). */
+  /** Findings about input that could not be read as an object, by place (a file). */
   placeDiagnostics(): ReadonlyMap<string, readonly Diagnostic[]>;
-  /** Called after each batch that mattered. The returned function ends it. */
+  /** Calls `listener` after each batch that changed something. Returns an unsubscribe function. */
   onChange(listener: (events: readonly ObjectEvent[]) => void): () => void;
   /** Resolves when `sequence` is reached; rejects with the signal's reason. For tests and for start-up. */
   reached(sequence: number, options?: { signal?: AbortSignal }): Promise<void>;
@@ -98,7 +101,7 @@ class ObjectStore implements Store {
     });
   }
 
-  /** Returns whether the event matters. */
+  /** Returns whether the event changes anything. */
   private take(event: ObjectEvent): boolean {
     switch (event.type) {
       case 'upsert':
@@ -126,7 +129,7 @@ class ObjectStore implements Store {
   private upsert(object: RawObject): boolean {
     const key = keyOf(object);
     const known = this.objects.get(key);
-    // Also when nothing that matters changed: messages want the newest place in the file.
+    // Store it even if nothing relevant changed, because messages need the latest location in the file.
     this.objects.set(key, freeze(object));
     if (this.terminating.has(object.namespace)) return false;
     if (known !== undefined && sameValue(meaning(known), meaning(object))) return false;
@@ -160,7 +163,7 @@ class ObjectStore implements Store {
   }
 }
 
-/** All that any later stage reads of an object, but for `location`, which only makes messages nicer. */
+/** Everything that later stages read from an object, except `location`, which only appears in messages. */
 function meaning(object: RawObject): readonly unknown[] {
   const { createdAt, generation, labels, annotations, spec, imported, refusedEdit = null } = object;
   return [createdAt, generation, imported, labels, annotations, spec, refusedEdit];

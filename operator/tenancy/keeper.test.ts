@@ -1,4 +1,4 @@
-// The keeper together with compile, over storage in memory and a clock that the tests move.
+// Tests the keeper together with compile, using in-memory storage and a clock that the tests advance.
 
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
@@ -326,7 +326,7 @@ describe('a new host', () => {
     const plan = { claims: new Map(rest.map((name) => [name, claim])), isReleased: () => false, round: 1 };
     const filled = planShard({ hosts: [], full: [] }, plan);
     expect([filled.full, JSON.stringify(filled.hosts).length <= shardBytes.ofNamespace + 1]).toEqual([['a'], true]);
-    // Those that are served when the record begins are all kept.
+    // Hosts that are already served when recording begins are all kept.
     expect(planShard(null, plan).hosts).toHaveLength(rest.length);
     const storage = newStorage();
     storage[0]?.set(JSON.stringify(filled));
@@ -366,7 +366,7 @@ describe('whatever the tenants claim', () => {
   const grants = fc.array(fc.tuple(namespace, namespace), { maxLength: 3 });
   const edits = fc.array(fc.tuple(fc.nat(5), fc.constantFrom(...hosts)), { maxLength: 4 });
 
-  it('the first record changes nothing, no added host takes one, and a restart compiles the same', async () => {
+  it('the first record changes nothing, an added host never displaces another, and a restart compiles the same result', async () => {
     const property = fc.asyncProperty(servers, grants, edits, async (list, granted, added) => {
       const all = list.map(([tenant, own]) => ({ tenant, own: [...own] }));
       const objects = () => [

@@ -1,9 +1,9 @@
-// Keeps the record of host holders in step with the claims that compile finds valid.
+// Keeps the record of host holders in sync with the claims that compile finds valid.
 //
 //   storage ──shards──▶ compile ──valid claims──▶ keeper ──leader only──▶ storage
 //
-// Every replica reads the record and measures how long an entry has had no claim, so a change of leader does not restart
-// that time. A restart does, which only keeps a host for longer. A shard that is deleted or damaged is written again as it
+// Every replica reads the record and measures how long an entry has had no claim, so a change of leader does not reset
+// that time. A restart does reset it, which only keeps a host for longer. A deleted or damaged shard is rewritten as it
 // was last seen.
 
 import { sameValue } from '#proxy/primitives/same-value.ts';
@@ -36,14 +36,14 @@ interface KeeperDeps {
 
 interface Slot {
   readonly storage: ShardStorage;
-  /** As it was last read; null if it never was. */
+  /** The shard as last read; null if it has never been read. */
   shard: RecordShard | null;
   text: string | undefined;
   /** The storage has `shard`. */
   isStored: boolean;
   isDirty: boolean;
   readonly claims: Map<string, HostClaim>;
-  /** Since when entries have had no valid claim. By order and area, so that an assignment starts anew. */
+  /** When each entry lost its last valid claim. Keyed by order and area, so that an assignment resets the time. */
   unclaimed: Map<string, number>;
 }
 
@@ -82,7 +82,7 @@ export class HostKeeper implements Disposable {
     return this.slots.map(({ shard }) => shard);
   }
 
-  /** Numbers of hosts. */
+  /** Host counts. */
   get counts(): Record<'held' | 'reserved' | 'unrecorded', number> {
     const counts = { held: 0, reserved: 0, unrecorded: 0 };
     for (const { shard, claims } of this.slots) {
@@ -111,7 +111,9 @@ export class HostKeeper implements Disposable {
     }
   }
 
-  /** Call after the initial compile: before it, a missing claim says nothing. Resolves after the first writes. */
+  /**
+   * Call after the initial compile, because until then a missing claim means nothing. Resolves after the first writes.
+   */
   start(): Promise<void> {
     this.state = 'idle';
     return this.pass();
@@ -195,7 +197,7 @@ export class HostKeeper implements Disposable {
     }
   }
 
-  /** Returns false if it has to be tried again. */
+  /** Returns false if the write must be retried. */
   private async write(slot: Slot, round: number, now: number): Promise<boolean> {
     const { storage, shard, claims, unclaimed } = slot;
     slot.isDirty = false;

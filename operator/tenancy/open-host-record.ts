@@ -25,7 +25,7 @@ interface HostRecordDeps {
 }
 
 interface HostRecord {
-  /** Options for the control plane: the source with the shards in it, and who gets the claims. */
+  /** Options for the control plane: the source with the shards added, and the callback for claims. */
   join(source: ObjectSource): { readonly source: ObjectSource; readonly onHostClaims: HostKeeper['take'] };
   /** Call after the initial compile. */
   start(): Promise<void>;

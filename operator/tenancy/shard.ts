@@ -6,13 +6,13 @@ import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { HostClaim } from '#operator/compile/result.ts';
 import { type HostEntry, orderInRound, type RecordShard, shardCount } from '#operator/compile/tenancy/record.ts';
 
-/** Of the ConfigMaps, after the name of the release, and of the files in the state folder. */
+/** The names of the ConfigMaps, following the release name, and of the files in the state folder. */
 export const shardNames = Array.from({ length: shardCount }, (_, index) => `hosts-${index}`);
 
 /** Bytes of the entries in one shard. A ConfigMap holds 1 MiB, and no tenant may fill it for the others. */
 export const shardBytes = { all: 900_000, ofNamespace: 225_000 } as const;
 
-/** Names of namespaces have up to 63 characters, so the list fits into the rest of a ConfigMap. */
+/** Namespace names have at most 63 characters, so the list fits into the rest of a ConfigMap. */
 const maxFull = 1_000;
 
 export const shardSchema = z.object({
@@ -27,7 +27,7 @@ export const shardSchema = z.object({
   full: z.array(z.string()),
 });
 
-/** Null if the text is no shard. */
+/** Returns null if the text is not a valid shard. */
 export function parseShard(text: string): RecordShard | null {
   try {
     return shardSchema.safeParse(JSON.parse(text)).data ?? null;
@@ -50,7 +50,10 @@ interface Plan {
   readonly round: number;
 }
 
-/** The shard as the leader writes it. `shard` is null if there is none yet: its claims are served, and keep their order. */
+/**
+ * The shard as the leader writes it. `shard` is null if none exists yet; the claims are then already being served, and
+ * keep their order.
+ */
 export function planShard(shard: RecordShard | null, { claims, isReleased, round }: Plan): RecordShard {
   const kept = (shard?.hosts ?? []).filter((entry) => !isReleased(entry));
   const hosts = new Map(kept.map((entry) => [entry.area, entry]));
@@ -78,7 +81,7 @@ export function planShard(shard: RecordShard | null, { claims, isReleased, round
     }
   }
   let left = added.toSorted(byOrder).filter((entry) => !put(entry, shardBytes.ofNamespace));
-  // Hosts that are being served may exceed the share of their namespace, once all others have their place.
+  // Hosts that are being served may exceed their namespace's share, once all other hosts have been placed.
   if (shard === null) left = left.filter((entry) => !put(entry, shardBytes.all));
   const full = [...new Set(left.map(({ holder }) => holder.namespace))].toSorted().slice(0, maxFull);
   return { hosts: [...hosts.values()], full };
@@ -92,14 +95,14 @@ function byOrder(a: HostEntry, b: HostEntry): number {
   return `${a.order} ${a.area}` < `${b.order} ${b.area}` ? -1 : 1;
 }
 
-/** What an administrator asks for. */
+/** An administrator's request. */
 export interface Reassignment {
   readonly area: string;
   /** `` releases the area. */
   readonly namespace: string;
 }
 
-/** Of a reassignment that meets writes of the leader. */
+/** For a reassignment that conflicts with the leader's writes. */
 export const maxAttempts = 10;
 
 /** The entry goes into a new round, so that it displaces no holder of an overlapping area. */

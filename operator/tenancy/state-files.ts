@@ -1,5 +1,5 @@
-// The record of host holders for an operator without a namespace of its own: one file per shard in the state folder.
-// Memory has the record that counts, so a folder that cannot be written only loses it at the next start.
+// The record of host holders for an operator without its own namespace: one file per shard in the state folder. The
+// in-memory record is authoritative, so with an unwritable folder the record is lost only at the next start.
 
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

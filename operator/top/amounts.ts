@@ -1,6 +1,6 @@
 // Numbers with their units, short enough for a column of a table.
 
-/** Three significant digits. Whatever is above zero is never shown as zero. */
+/** Three significant digits. A positive value is never shown as zero. */
 export function amount(value: number): string {
   if (value >= 999_500) return `${amount(value / 1e6)}M`;
   if (value >= 9_999.5) return `${amount(value / 1e3)}k`;

@@ -12,7 +12,7 @@ type Cause = Problem['cause'];
 export interface RoutePath {
   readonly units: Units;
   readonly route: Figures;
-  /** The figures of the filters, pools and servers of the route's pipeline. */
+  /** The stats of the filters, pools and servers in the route's pipeline. */
   readonly below: readonly Figures[];
   /** Why the object of a unit is not served as it specifies. Empty if it is. */
   readonly faultOf: (unit: string) => string;
@@ -49,7 +49,7 @@ function causeOfFailures(path: RoutePath, window: RateWindow): Cause {
     bad.reduce((total, { rates }) => total + rates[window][column], 0);
   if (window === 'm15')
     return { object, text: bad.length === 0 ? `${place} failed` : `${listed(bad)} of ${place} failed` };
-  // Such requests were refused by the pool itself: it has no server, or a breaker or limit holds them back.
+  // The pool itself refused these requests: it has no server, or a breaker or limit blocked them.
   if (sum('failures') < failuresOf(pool) / 2) {
     const isEmpty = !hasServers(units, pool);
     return {
@@ -130,7 +130,7 @@ function hasServers(units: Units, pool: Figures): boolean {
   return (content?.servers.length ?? 0) > 0 || addresses.some(({ ready, terminating }) => ready || terminating);
 }
 
-/** A pool of a Service is known by the Service's name. */
+/** A Service's pool is shown under the Service's name. */
 function poolName(units: Units, pool: Figures): string {
   const content = unitOf(units, pool.unit, 'upstream')?.content;
   const service = objectOf(units, content?.endpoints ?? null);
@@ -154,7 +154,7 @@ function listed(servers: readonly Figures[]): string {
   return `${servers.length === 1 ? 'server' : 'servers'} ${named.join(', ')}${more}`;
 }
 
-/** Null if no score is above zero. Of equal ones, the first wins. */
+/** Null if no score is above zero. In a tie, the first row wins. */
 function highest(rows: readonly Figures[], scoreOf: (row: Figures) => number): Figures | null {
   return rows.filter((row) => scoreOf(row) > 0).toSorted((a, b) => scoreOf(b) - scoreOf(a))[0] ?? null;
 }

@@ -1,4 +1,4 @@
-// The status of objects in the format of Easegress's `GET /status/objects`. The figures of all proxies are merged, so
+// The status of objects in the format of Easegress's `GET /status/objects`. The stats of all proxies are merged, so
 // there is one member.
 
 import { figureId, mostNames } from '#proxy/contract/traffic.ts';
@@ -30,11 +30,11 @@ export interface MemberStatus {
   readonly timestamp: number;
 }
 
-/** Easegress's default name of a member. */
+/** Easegress's default member name. */
 const defaultMember = 'eg-default-name';
 const busiestRoutes = 10;
 
-/** By `eg-traffic-NAMESPACE/NAME/MEMBER`, as Easegress has it. Objects that do not exist are left out. */
+/** Keyed by `eg-traffic-NAMESPACE/NAME/MEMBER`, as in Easegress. Objects that do not exist are left out. */
 export async function objectStatuses(
   sources: StatusSources,
   keys: readonly ObjectKey[],
@@ -44,7 +44,7 @@ export async function objectStatuses(
   const units = sources.compiler.units();
   const own = new Map(objects.map((object): [string, AnyUnit[]] => [keyOf(object), []]));
   for (const { unit } of units.values()) {
-    // The hosts of Ingresses are shared by all that name them, so only a first origin counts.
+    // A host is shared by all Ingresses that name it, so only the first origin counts.
     if (unit.origins[0] !== undefined) own.get(keyOf(unit.origins[0]))?.push(unit);
   }
   const ids = [...own.values()].flatMap(idsOf);
@@ -94,7 +94,7 @@ function idsOf(own: readonly AnyUnit[]): string[] {
   return [...trafficIds(own), ...pools];
 }
 
-/** The owners of an HTTPServer also count the requests that no path takes. Other objects share their owners. */
+/** The owners of an HTTPServer also count requests that match no path. Other objects share their owners. */
 function trafficIds(own: readonly AnyUnit[]): string[] {
   const owners = own.filter(({ kind, name }) => kind === 'owner' && !name.startsWith('owner/Ingress/'));
   if (owners.length > 0) return owners.map(({ name }) => name);

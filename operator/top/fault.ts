@@ -9,7 +9,7 @@ export function faultOfUnit(units: Units, statuses: ReadonlyMap<string, ObjectSt
   return object === null ? '' : faultIn(statuses.get(keyOf(object))?.conditions);
 }
 
-/** The message of the first condition that says that something is wrong. Empty if there is none. */
+/** The message of the first condition that reports a fault. Empty if there is none. */
 export function faultIn(conditions: readonly Condition[] = []): string {
   const wrong = conditions.find(({ status, reason }) => status === 'False' && !intendedReasons.has(reason));
   return wrong === undefined ? '' : wrong.message || wrong.reason;

@@ -7,7 +7,7 @@ import type { Units } from './names.ts';
 import type { MeshService } from './page.ts';
 
 export interface MeshServices {
-  /** Those with a fault come first, then those without a ready instance. */
+  /** Services with a fault come first, then those without a ready instance. */
   readonly services: readonly MeshService[];
   /** A replica of the operator did not answer, so its sidecars are not counted. */
   readonly isPartial: boolean;

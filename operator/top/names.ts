@@ -1,4 +1,4 @@
-// Names for people. Proxies only send the names of units, so the rest comes from what the operator has compiled.
+// Human-readable names. Proxies send only unit names, so the rest comes from what the operator has compiled.
 
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import type { Figures } from '#operator/figures/figures.ts';
@@ -47,7 +47,10 @@ export function pathPattern({ path, pathPrefix, pathRegexp }: PathContent): stri
   return path || (pathPrefix && `${pathPrefix}*`) || (pathRegexp && `~${pathRegexp}`) || '/*';
 }
 
-/** `GET shop.test/cart* [X-Canary]`. The keys of conditions tell routes with the same path apart; values may be secret. */
+/**
+ * `GET shop.test/cart* [X-Canary]`. The keys of conditions distinguish routes with the same path; their values may be
+ * secret.
+ */
 function routeName(hosts: readonly HostMatch[], path: PathContent): string {
   const [host = '', ...others] = hosts.length === 0 ? [] : hostsOf(hosts);
   const keys = [...path.headers.map(({ key }) => key), ...path.queries.map(({ key }) => `?${key}`)];

@@ -1,4 +1,5 @@
-// The page /debug/top: what `easegress top` asks an operator, and what it gets. The command prints it with `-o json`.
+// The request and response of the page /debug/top, which `easegress top` reads. The command prints the response with
+// `-o json`.
 
 import { z } from 'zod';
 import { reportedState, statesPage } from '#proxy/contract/live-state.ts';
@@ -65,7 +66,7 @@ export type TopRow = z.infer<typeof row>;
 export const problemKinds = ['failing', 'slower', 'refusing', 'slow', 'recovered'] as const;
 
 const problem = z.object({
-  /** Of the route or listener, as in the rows. */
+  /** The id of the route or listener, as in the rows. */
   id: z.string().default(''),
   kind: z.enum(problemKinds),
   route: z.string(),
@@ -104,7 +105,7 @@ export const topPage = z.object({
   proxies: z.number(),
   /** Whether there is a port for proxies to serve. */
   hasListeners: z.boolean().default(true),
-  /** Their requests are not in the figures. */
+  /** Requests to these proxies are missing from the stats. */
   missing: z.array(z.object({ who: z.string(), reason: z.string() })),
   /** Proxies that have disconnected in the last 15 minutes, newest first. */
   gone: z.array(z.object({ proxy: z.string(), secondsAgo: z.number() })).default([]),
@@ -115,9 +116,9 @@ export const topPage = z.object({
   problems: z.array(problem),
   /** Live states that refuse or divert requests. */
   live: statesPage,
-  /** The first few unreadable files and objects that are not served as they specify, and the number of all. */
+  /** The first few unreadable files and objects that are not served as specified, and their total count. */
   broken: z.object({ objects: z.array(z.object({ object: objectKey, message: z.string() })), count: z.number() }),
-  /** The states of MQTT brokers that serve. An older operator sends neither these nor `mesh`. */
+  /** The states of running MQTT brokers. An older operator sends neither these nor `mesh`. */
   brokers: z.array(reportedState).default([]),
   /** The totals of the mesh, and the first few services with a fault or without a ready instance. */
   mesh: z

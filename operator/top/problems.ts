@@ -1,4 +1,4 @@
-// The problems at the head of `top`: which routes suffer, since when, and what causes it.
+// The problems at the top of `top`: which routes are affected, since when, and why.
 //
 //   the routes that lead by failures, errors, latency and requests ─▶ symptoms.ts ─▶ one per pipeline ─▶ causes.ts
 
@@ -32,7 +32,7 @@ interface Suspect extends Symptom {
   readonly route: Figures;
 }
 
-/** Routes that are examined, for each way to sort them. */
+/** The number of routes examined for each sort order. */
 const candidates = 20;
 const maxProblems = 10;
 /** A change counts if it happened at most this long before the problem began. */
@@ -149,7 +149,7 @@ function changesAt(since: number, route: Figures, { units, changes }: ProblemSou
   const found = new Map<string, number>();
   for (const unit of [route.unit, route.row.pipeline, ...pools, ...endpoints]) {
     const object = objectOf(units, unit);
-    // The history only tells the beginning to within two steps.
+    // The history gives the start time only to within two steps.
     const ago = changes
       .secondsAgo(unit)
       .findLast((one) => one >= since - 2 * stepSeconds && one <= since + changeSeconds);

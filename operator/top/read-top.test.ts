@@ -134,7 +134,7 @@ describe('top', () => {
     expect(await problems({ kind: 'service', name: 'cart' })).toMatchObject([expected]);
   });
 
-  it('joins the routes to one pipeline, and still tells of an incident that is over', async () => {
+  it('groups the routes to one pipeline, and still reports an incident that is over', async () => {
     const { run, problems } = gateway();
     run(16, (to, count) => call(to, { status: 500, pathIndex: count % 2 }));
     const cause = { text: '100% of the calls to all 3 servers of Service default/cart fail' };

@@ -1,4 +1,4 @@
-// Builds the page /debug/top from the figures of the whole fleet, the live states and the status of objects.
+// Builds the page /debug/top from the stats of the whole fleet, the live states and the status of objects.
 
 import { sumFigures, type Figures, type Rate } from '#operator/figures/figures.ts';
 import type { AskFleet, MissingAnswer } from '#operator/publish/ask-fleet.ts';
@@ -37,7 +37,7 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
   const matches = matcherOf(query);
   if (matches !== null && !store.list().some(matches)) return { error: notFound(query, store.list()) };
   const scope = matches === null ? null : scopeOf(units, matches);
-  // A proxy that is missing from any of the figures may hide a problem.
+  // A proxy that is missing from any of the stats may hide a problem.
   const unanswered: MissingAnswer[] = [];
   const askFleet: AskFleet = async (question, given) => {
     const result = await sources.askFleet(question, given);

@@ -1,8 +1,9 @@
-// When units last changed, so that `top` can say what changed when a problem began. The initial compile is no change.
+// Records when units last changed, so that `top` can show what changed when a problem began. The initial compile does
+// not count as a change.
 
 import type { CompileDelta } from '#operator/compile/result.ts';
 
-/** Those that changed longest ago are forgotten. */
+/** Above this limit, the least recently changed units are evicted. */
 export const maxUnits = 2_000;
 /** Endpoints change many times during a rollout. */
 export const maxPerUnit = 8;

@@ -1,5 +1,5 @@
-// Narrows `top` to some objects. The scope of an object is all that its requests pass: for a Service, for example, the
-// pipelines that call it and the routes that lead there.
+// Narrows `top` to some objects. The scope of an object is everything that its requests pass through: for a Service,
+// for example, the pipelines that call it and the routes that lead there.
 
 import type { Figures } from '#operator/figures/figures.ts';
 import { readFigures, type FleetFigures } from '#operator/figures/read-figures.ts';
@@ -10,7 +10,7 @@ import { unitOf, type Units } from './names.ts';
 import type { TopQuery } from './page.ts';
 
 export interface Scope {
-  /** The units under which the rows of each kind are. */
+  /** The parent units of the rows of each kind. */
   readonly under: Readonly<Record<FigureKind, readonly string[]>>;
   /** Only some paths of a rule may lead to the objects. */
   readonly hasRoute: (route: Figures) => boolean;
@@ -66,11 +66,11 @@ export interface RowsQuery extends Pick<FullQuery, 'sort' | 'limit'> {
   readonly kind: FigureKind;
 }
 
-/** The best rows of one kind, with their history. */
+/** The top rows of one kind, with their history. */
 export async function readRows(askFleet: AskFleet, scope: Scope | null, query: RowsQuery): Promise<FleetFigures> {
   const { kind, sort, limit } = query;
   if (scope === null) return readFigures(askFleet, { kinds: [kind], sort, limit, history: true });
-  // The best rows are found first, without their history. A large scope takes several questions.
+  // Find the top rows first, without their history. A large scope takes several questions.
   const under = scope.under[kind];
   const parts = await Promise.all(
     Array.from({ length: Math.max(1, Math.ceil(under.length / mostNames)) }, (_, part) =>

@@ -1,5 +1,5 @@
-// Decides from the figures of one route whether something is wrong with it, and since when. A route is compared with its
-// own last 15 minutes, because what is slow for one is normal for another.
+// Decides from the stats of one route whether it has a problem, and since when. A route is compared with its own last
+// 15 minutes, because what is slow for one route is normal for another.
 
 import type { Figures, HistoryPoint, Rate } from '#operator/figures/figures.ts';
 import { stepSeconds } from '#proxy/contract/traffic.ts';
@@ -7,13 +7,13 @@ import { amount, duration, percent } from './amounts.ts';
 import type { Problem } from './page.ts';
 
 export interface Symptom extends Pick<Problem, 'kind' | 'symptom' | 'since' | 'until'> {
-  /** Orders the symptoms of one kind: how much traffic suffers. */
+  /** How much traffic is affected. Orders the symptoms of one kind. */
   readonly weight: number;
 }
 
 /** Bad steps with more good traffic than this between them belong to different incidents. */
 const quietSteps = 60 / stepSeconds;
-/** A few slow or refused requests are no trend. */
+/** A few slow or refused requests are not a trend. */
 const minRequests = 5;
 const slower = { factor: 3, byMs: 50 };
 const slowMedianMs = 1_000;
@@ -36,7 +36,10 @@ export function clientsLeave({ codes }: Pick<Figures, 'codes'>): boolean {
   return frequentCodes(codes, 4)[0] === '499';
 }
 
-/** The last minute would understate a problem that has just begun. The last step says more, if it has enough failures. */
+/**
+ * The last minute would understate a problem that has just begun. The last step is more accurate, if it has enough
+ * failures.
+ */
 export function failureWindow({ rates }: Figures): 'now' | 'm1' {
   return rates.now.failures * stepSeconds >= minRequests ? 'now' : 'm1';
 }
@@ -45,7 +48,7 @@ function failing(route: Figures): Symptom | null {
   const { history, codes } = route;
   const current = route.rates[failureWindow(route)];
   if (current.failures === 0) return null;
-  // A route that always has a few failures must not hide when they became many.
+  // A route's constant trickle of failures must not hide when they spiked.
   const share = (rate: Rate): number => rate.failures / rate.requests;
   const { since } = incident(history, (point) => share(point) >= share(current) / 4) ?? { since: 60 };
   const symptom = `${percent(current.failures, current.requests)} of ${amount(current.requests)} req/s fail${withCodes(codes, 5)}`;
@@ -117,7 +120,7 @@ interface Incident {
   readonly points: readonly HistoryPoint[];
 }
 
-/** The latest run of bad steps, if it reaches into the last `within` steps. Steps without requests end no run. */
+/** The latest run of bad steps, if it reaches into the last `within` steps. Steps without requests do not end a run. */
 function incident(
   history: readonly HistoryPoint[],
   isBad: (point: HistoryPoint) => boolean,
@@ -136,13 +139,16 @@ function incident(
   return { since: oldest.secondsAgo + stepSeconds, until: newest.secondsAgo, points };
 }
 
-/** An incident of the last two steps that has enough requests to mean something. */
+/** An incident in the last two steps that has enough requests to be significant. */
 function ongoing(history: readonly HistoryPoint[], isBad: (point: HistoryPoint) => boolean): Incident | null {
   const found = incident(history, isBad, 2);
   return found !== null && sumOf(found.points, 'requests') >= minRequests ? found : null;
 }
 
-/** The lowest decile of the steps with requests. It still is the normal value when an incident fills most of the history. */
+/**
+ * The lowest decile of the steps with requests. This is still the normal value when an incident fills most of the
+ * history.
+ */
 function usual(history: readonly HistoryPoint[], valueOf: (point: HistoryPoint) => number): number {
   const values = history
     .filter(({ requests }) => requests > 0)
@@ -151,7 +157,7 @@ function usual(history: readonly HistoryPoint[], valueOf: (point: HistoryPoint) 
   return values[Math.floor(values.length / 10)] ?? 0;
 }
 
-/** Milliseconds of all requests together. */
+/** The total duration of all requests, in milliseconds. */
 function timeOf(points: readonly HistoryPoint[]): number {
   return points.reduce((sum, { meanMs, requests }) => sum + (meanMs ?? 0) * requests * stepSeconds, 0);
 }

@@ -1,4 +1,4 @@
-// Explains a request for the console, from the units that the operator has compiled. It asks the same router as
+// Explains a request for the console, from the units that the operator has compiled. It uses the same router as
 // `easegress explain`. No request is sent, and no filter runs.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
@@ -31,7 +31,7 @@ export interface WhyKit {
   readonly statuses: { readonly all: ReadonlyMap<string, ObjectStatus> };
   readonly store: { list(kind: string): readonly RawObject[]; get(key: string): RawObject | undefined };
   readonly loadRouter: LoadRouter;
-  /** What the proxy in this process adds to all ports. A URL may then name either port. */
+  /** The offset that the proxy in this process adds to all ports. A URL may then name either port. */
   readonly portOffset?: number;
 }
 

@@ -22,7 +22,7 @@ export interface RequestsKit {
   readonly compiler: { units(): Units };
 }
 
-/** Viewers who share an answer of the fleet also share the work on it. */
+/** Viewers who share a fleet answer also share the result of processing it. */
 const failuresOf = new WeakMap<FleetAnswers, Failures>();
 const samplesOf = new WeakMap<FleetAnswers, Sample>();
 
@@ -63,7 +63,7 @@ export async function readSample(kit: RequestsKit, question: SampleQuestion): Pr
   return sample;
 }
 
-/** Owners that lie wholly in the scope. Of a host that is shared with other objects, only the scope's rules. */
+/** The owners that are entirely in the scope. For a host shared with other objects, only the scope's rules. */
 function unitsIn(units: Units, { namespace, kind, name }: NonNullable<SampleQuestion['scope']>): string[] {
   const isInside = (one: Origin): boolean =>
     one.namespace === namespace && (kind ?? one.kind) === one.kind && (name ?? one.name) === one.name;

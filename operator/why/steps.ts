@@ -1,5 +1,5 @@
-// Splits an explanation into the stations of the request. The texts of a station tell only of its own objects, so that the
-// console can hide each one from viewers without rights.
+// Splits an explanation into the steps of the request. The texts of a step mention only its own objects, so that the
+// console can hide each step from viewers without permission.
 
 import type { ExplainedPipeline, ExplainedUpstream } from '#proxy/contract/explanation.ts';
 import { isServed, waitsFor, type ListenerAnswer } from '#operator/commands/explain/request.ts';
@@ -42,7 +42,7 @@ export function summaryOf(answer: ListenerAnswer): string {
 function afterListener(answer: ListenerAnswer): Step[] {
   const { owner, rule, path, pipeline, status } = answer;
   if (owner === null) {
-    // With another status, the listener answers before it looks at the host.
+    // Any other status means that the listener responded before it checked the host.
     const isUnknown = status === 404 || status === 503;
     return isUnknown ? [{ layer: 'host', unit: '', isOk: false, text: 'No object has this host.' }] : [];
   }

@@ -1,7 +1,7 @@
 // What this folder returns to the console. Only types, so that the page can import them.
 //
-// Every part names its `objects`. A viewer needs rights on all of them. A part without objects belongs to nobody, such as
-// a request for an unknown host, and needs rights on the whole cluster.
+// Every part lists its `objects`, and a viewer needs permission for all of them. A part without objects, such as a
+// request for an unknown host, requires cluster-wide permission.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { ConsideredRoute } from '#proxy/contract/explanation.ts';
@@ -17,7 +17,7 @@ export interface BadInput {
 }
 
 export interface WhyQuestion {
-  /** `shop.test/cart` or a whole URL. Without a port, every listener is asked. */
+  /** `shop.test/cart` or a full URL. Without a port, every listener is checked. */
   readonly url: string;
   /** Default: GET. */
   readonly method?: string;
@@ -27,12 +27,12 @@ export interface WhyQuestion {
   readonly ip?: string;
 }
 
-/** One station of the request. Its texts only tell of its own objects. */
+/** One step of the request. Its texts mention only its own objects. */
 export interface WhyStep {
   readonly layer: 'listener' | 'certificate' | 'host' | 'route' | 'pipeline' | 'function' | 'upstream';
   /** Empty if there is no such unit, which is why the request ends here. */
   readonly unit: string;
-  /** Empty for the listener and for an unknown host. Those two tell of no object, so anyone may see them. */
+  /** Empty for the listener and for an unknown host. Those steps mention no object, so anyone may see them. */
   readonly objects: readonly Origin[];
   readonly isOk: boolean;
   readonly text: string;
@@ -65,7 +65,7 @@ export interface WhyAnswer {
   /** Routes that the list leaves out, because there are too many. */
   readonly routesOmitted: number;
   readonly rivals: readonly WhyRival[];
-  /** Those that concern the selected route or, without one, the objects that have the host. */
+  /** The findings about the selected route or, if there is none, about the objects that own the host. */
   readonly findings: readonly Diagnostic[];
 }
 
@@ -80,9 +80,12 @@ export interface Why {
 /** A redacted request. `id` is unique in the fleet, and stays the same from one answer to the next. */
 export interface ShownRequest extends SeenRequest {
   readonly proxy: string;
-  /** The HTTPServer, Ingress or function whose traffic it is. Empty if there is none, or it was deleted since. */
+  /**
+   * The HTTPServer, Ingress or function that the request belongs to. Empty if there is none, or it has since been
+   * deleted.
+   */
   readonly objects: readonly Origin[];
-  /** The objects that `steps`, `attempts` and `failure.detail` tell of. */
+  /** The objects that `steps`, `attempts` and `failure.detail` mention. */
   readonly pipelineObjects: readonly Origin[];
 }
 
@@ -109,15 +112,17 @@ export interface SampleQuestion {
   readonly scope?: { readonly namespace: string; readonly kind?: string; readonly name?: string };
 }
 
-/** Proxies sample from the first question on, until nobody has asked for ten seconds. So the first answer is empty. */
+/**
+ * Proxies start sampling at the first question and stop after ten seconds without one, so the first answer is empty.
+ */
 export interface Sample {
   /** The latest matches, newest first. */
   readonly requests: readonly ShownRequest[];
-  /** Since sampling began. They count the whole scope, so they are only for viewers who may see all of it. */
+  /** Counted since sampling began. They cover the whole scope, so they are only for viewers who may see all of it. */
   readonly counts: {
     readonly seen: number;
     readonly matched: number;
-    /** Matches that were over the rate of the sample. */
+    /** Matches that exceeded the sample's rate limit. */
     readonly dropped: number;
     /** Requests that were not compared, because the filter had used up its CPU time. */
     readonly skipped: number;

@@ -79,7 +79,7 @@ it('says why an Ingress of another class does not serve its host', async () => {
   });
 });
 
-it('samples the own hosts of a namespace whole, and of a shared host only its rules', async () => {
+it("samples all requests for a namespace's own hosts, but only its rules on a shared host", async () => {
   const asked: unknown[] = [];
   const askFleet = (_: string, input: unknown) => {
     asked.push(input);

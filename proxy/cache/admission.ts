@@ -43,7 +43,7 @@ interface Circumstances {
   readonly timing: Timing;
 }
 
-/** They answer headers of one request, such as its range or its credentials. */
+/** These statuses depend on the headers of one request, such as its range or its credentials. */
 const neverStored: ReadonlySet<number> = new Set([101, 206, 304, 401, 407, 412, 416, 428, 429, 431, 511]);
 const droppedFields: ReadonlySet<string> = new Set([
   'age',
@@ -55,7 +55,7 @@ const droppedFields: ReadonlySet<string> = new Set([
   'proxy-authentication-info',
   'proxy-authorization',
 ]);
-/** They describe the stored bytes, so a 304 does not update them (RFC 9111 3.2). */
+/** These fields describe the stored bytes, so a 304 does not update them (RFC 9111 3.2). */
 const fixedFields: ReadonlySet<string> = new Set([
   'content-length',
   'content-encoding',
@@ -64,7 +64,7 @@ const fixedFields: ReadonlySet<string> = new Set([
   'etag',
 ]);
 
-/** `length`: of the body, or -1. */
+/** `length`: the body length, or -1. */
 export function admit(head: ResponseHead, length: number, circumstances: Circumstances): Admitted | Refusal {
   const { personal, policy, timing } = circumstances;
   const { status, reason, headers } = head;
@@ -138,7 +138,9 @@ export function updated({ status, reason, names, values }: StoredResponse, notMo
   return { status, reason, headers: new HeaderList([...kept.names, ...news.names], [...kept.values, ...news.values]) };
 }
 
-/** Browsers ask for media with `Range: bytes=0-`. A 206 that has the whole body is stored as a 200 (RFC 9110 15.3.7.3). */
+/**
+ * Browsers request media with `Range: bytes=0-`. A 206 that has the whole body is stored as a 200 (RFC 9110 15.3.7.3).
+ */
 export function completed(head: ResponseHead, length: number): ResponseHead {
   if (head.status !== 206 || head.headers.get('content-range') !== `bytes 0-${length - 1}/${length}`) return head;
   return { status: 200, reason: '', headers: filtered(head.headers, (name) => name !== 'content-range') };

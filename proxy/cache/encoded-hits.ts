@@ -14,7 +14,7 @@ export function noteHit(body: Body, store: CacheStore, entry: Entry): void {
   hits.set(body, { store, entry });
 }
 
-/** Returns what `encode` makes of `source`, or has made of the same stored response before. */
+/** Returns the result of `encode` for `source`, reusing an earlier result for the same stored response. */
 export function encodeOnce(source: Body, coding: string, encode: () => Body): Body {
   const hit = hits.get(source);
   if (hit === undefined) return encode();

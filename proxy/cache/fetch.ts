@@ -31,7 +31,9 @@ interface Occasion {
 /** How long a fetch may continue without a client. */
 const unattendedMs = 60_000;
 const unwanted = new ProxyError('ClientAbort', 'no client waits for the response');
-/** The part of `maxWait` for which others wait once the body has begun. Its first client is already reading it. */
+/**
+ * The fraction of `maxWait` that other requests wait once the body has begun. The first client is already reading it.
+ */
 const bodyShare = 1 / 20;
 /** RFC 5861 4. */
 const serverErrors: ReadonlySet<number> = new Set([500, 502, 503, 504]);
@@ -80,7 +82,7 @@ export class Fetch extends Forward {
       body?.cancel(null);
       return this.finish();
     }
-    // The stored response may be one to GET, which is now outdated (RFC 9111 4.3.5).
+    // The stored response may be a GET response, which is now outdated (RFC 9111 4.3.5).
     if (this.method === 'HEAD' && head.status === 200) this.removeStale();
     const length = body?.length ?? 0;
     const verdict = this.judge(completed(head, length), length);
@@ -105,7 +107,10 @@ export class Fetch extends Forward {
     else this.giveUp(cause);
   }
 
-  /** The client's own conditions would bring a 304, which fills no cache. They are applied to the response instead. */
+  /**
+   * The client's own conditions would produce a 304, which cannot fill the cache. They are applied to the response
+   * instead.
+   */
   private headersToSend(): HeaderList {
     const { stale, hasLease, inBackground } = this.occasion;
     const headers = this.headers.clone();
@@ -174,7 +179,7 @@ export class Fetch extends Forward {
     this.removeStale();
   }
 
-  /** What one user gets says nothing about the public response. */
+  /** A response for one user says nothing about the public response. */
   private removeStale(): void {
     const { cache, facts } = this.lookup;
     const { stale } = this.occasion;
@@ -211,7 +216,7 @@ export class Fetch extends Forward {
     const key = facts.keyIn(cache.directoryFor(directoryKey, vary), this.method, this.headers);
     const handle = store.putResponse({ ...response, key, unit, url: facts.url }, body);
     if (handle !== null) {
-      // Purges take no lock, so one may have passed during the write.
+      // Purges take no lock, so one may have run during the write.
       if (this.wasInvalidated()) store.remove(handle);
       else scope.count('cache_stored');
     }

@@ -10,7 +10,9 @@ it.each(['Sun, 06 Nov 1994 08:49:37 GMT', 'Sunday, 06-Nov-94 08:49:37 GMT', 'Sun
   (date) => expect(timeOf(date)).toBe(784_111_777_000),
 );
 
-it.each(['3600', 'Sun, 06-Nov-1994 08:49:37 GMT'])('takes %s for no date', (text) => expect(timeOf(text)).toBeNull());
+it.each(['3600', 'Sun, 06-Nov-1994 08:49:37 GMT'])('does not read %s as a date', (text) =>
+  expect(timeOf(text)).toBeNull(),
+);
 
 it('derives finite times from any headers, and never overlooks `private`', () => {
   const unit = fc.constantFrom(

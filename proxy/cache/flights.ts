@@ -34,7 +34,7 @@ export class Flights {
     this.thread = thread;
   }
 
-  /** After `acquired`, the caller must call release() once. `collision`: another key uses the place. */
+  /** After `acquired`, the caller must call release() once. `collision`: another key occupies the slot. */
   acquire({ at, tag }: Flight): 'acquired' | 'taken' | 'collision' {
     const lease = Atomics.compareExchange(this.memory.leases, at, 0, tag | this.thread);
     if (lease === 0) return 'acquired';
@@ -54,7 +54,10 @@ export class Flights {
     return (Atomics.load(this.memory.leases, at) & awaited) !== 0;
   }
 
-  /** Calls `wake` asynchronously when the lease is released or the time is over. The returned function cancels that. */
+  /**
+   * Calls `wake` asynchronously when the lease is released or the timeout expires. The returned function cancels the
+   * wait.
+   */
   wait({ at }: Flight, timeoutMs: number, wake: () => void): () => void {
     const group = this.waiting.get(at) ?? new Set();
     group.add(wake);

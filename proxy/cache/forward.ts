@@ -21,7 +21,7 @@ export interface CacheClient extends UpstreamCallbacks {
   respond(head: ResponseHead, body: Body | null): void;
 }
 
-/** The look-up that has led to the request. */
+/** The lookup that caused the request. */
 export interface Requester {
   readonly cache: PoolCache;
   readonly request: UpstreamRequest;
@@ -40,7 +40,7 @@ export abstract class Forward
   implements Required<Omit<UpstreamCallbacks, 'server' | 'sent' | 'released' | 'dueAt'>>, UpstreamCall
 {
   protected readonly lookup: Requester;
-  /** Null when the client has left or has been answered. */
+  /** Null once the client has disconnected or received a response. */
   protected receiver: CacheClient | null;
   protected call: UpstreamCall | null = null;
 

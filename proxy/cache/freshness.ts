@@ -17,10 +17,10 @@ export interface Timing {
 /** RFC 9110 15.1. */
 export const cacheableByDefault: ReadonlySet<number> = new Set([200, 203, 204, 300, 301, 308, 404, 405, 410, 414, 501]);
 
-/** What the server tells this cache. */
+/** The server's directives for this cache. */
 export interface Control {
   readonly directives: Directives;
-  /** They replace Expires and Pragma too. */
+  /** The directives also override Expires and Pragma. */
   readonly areExclusive: boolean;
 }
 
@@ -44,7 +44,7 @@ export function freshnessOf(
   const isStrict =
     directives.has('must-revalidate') || directives.has('proxy-revalidate') || directives.has('no-cache');
   const mustRevalidate = isStrict || directives.has('s-maxage');
-  // The defaults of the policy do not apply to responses that the server never meant to be reused without asking.
+  // The policy's defaults do not apply to responses that the server never meant to be reused without revalidation.
   const grace = (directive: string, byDefault: number): number =>
     isStrict ? 0 : (millisecondsOf(directives.get(directive)) ?? (mustRevalidate || stated === 0 ? 0 : byDefault));
   return {

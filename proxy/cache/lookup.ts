@@ -31,7 +31,7 @@ interface Subject {
 
 /** A request waits a second time if the first response was another variant. */
 const mostWaits = 2;
-/** After a failed refresh, the server is left alone for this long. */
+/** After a failed refresh, no further refresh is attempted for this long. */
 const refreshPauseMs = 1000;
 /** After this long without a further failure, requests wait for the server again. */
 const outageMs = 10_000;
@@ -39,14 +39,14 @@ const outageMs = 10_000;
 /** After NTLM or Negotiate, the requests of a connection are personal although they have no credentials. */
 const loggedIn = new WeakSet<ClientLink>();
 
-/** As Upstream.send(), through the cache. */
+/** Like Upstream.send(), but through the cache. */
 export function sendCached(
   cache: PoolCache,
   { ctx, request }: Omit<Subject, 'facts'>,
   client: CacheClient,
 ): UpstreamCall {
   const { arrival } = ctx;
-  // Without it, nothing is known about credentials that filters have removed.
+  // Without `arrival`, nothing is known about credentials that filters have removed.
   if (arrival === null) return cache.upstream.send(request, client, ctx.waited);
   const known = ctx.namespace === defaultNamespace ? arrival : request;
   const facts = new CacheRequest(request, known, arrival, cache.policy);
@@ -132,7 +132,7 @@ class Lookup implements Requester, UpstreamCall {
     this.serve(entry, this.waits > 0 ? 'fwd=miss; collapsed' : 'hit', now);
   }
 
-  /** HEAD uses a fresh response to GET, and otherwise has its own. */
+  /** HEAD uses a fresh GET response if there is one, and otherwise has its own entry. */
   private find(now: number): Entry | null {
     this.directory = this.cache.store.directory(this.directoryKey);
     const entry = this.variant('GET');
@@ -191,7 +191,7 @@ class Lookup implements Requester, UpstreamCall {
     return true;
   }
 
-  /** Personal and range requests often bring nothing to store, so other requests do not wait for them. */
+  /** Personal and range requests often yield nothing to store, so other requests do not wait for them. */
   private flight(): Flight {
     const { facts, request } = this;
     const key = facts.keyIn(

@@ -80,7 +80,7 @@ export class CacheManager {
     return [...byOwner.values()];
   }
 
-  /** `used`: the share of the available memory in use. If it returns true, the data threads need the new segments. */
+  /** `used`: the fraction of the available memory in use. Returns true if the data threads need the new segments. */
   adapt(used: () => number): boolean {
     const { active, wasWritten } = this.ring;
     if (!wasWritten) return false;

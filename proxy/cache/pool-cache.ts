@@ -1,5 +1,5 @@
-// The cache of one pool. It stands between the Proxy filter and the upstream, so filters before and after the Proxy run for
-// every request, including hits.
+// The cache of one pool. It sits between the Proxy filter and the upstream, so filters before and after the Proxy run
+// for every request, including hits.
 
 import { randomUUID } from 'node:crypto';
 import type { ResponseHead } from '#proxy/exchange/exchange.ts';

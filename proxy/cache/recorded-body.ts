@@ -1,6 +1,6 @@
-// A response body that is recorded for the cache while its client reads it. The recording runs at the pace of the server,
-// so a slow client does not delay those that wait for the same response. If the body turns out to be too large, the
-// recording is given up and the client's back-pressure applies again.
+// A response body that is recorded for the cache while its client reads it. The recording runs at the pace of the
+// server, so a slow client does not delay others that wait for the same response. If the body turns out to be too
+// large, the recording is abandoned and the client's back-pressure applies again.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/exchange/exchange.ts';
@@ -23,7 +23,7 @@ export class RecordedBody implements Body, BodySink {
   private readonly recorder: Recorder;
   private readonly held = holdBytes(this);
   private recording: PieceList | null = new PieceList();
-  /** What the client has not taken yet; null when it wants no more. */
+  /** Data that the client has not read yet; null once it has cancelled or finished. */
   private backlog: PieceList | null = new PieceList();
   private sink: BodySink | null = null;
   private ending: ((sink: BodySink) => void) | null = null;

@@ -11,7 +11,7 @@ export interface Reply extends ResponseHead {
   body: Body | null;
 }
 
-/** Takes over the headers of `head`. */
+/** Takes ownership of the headers of `head`. */
 export function replyTo(request: RequestHead, facts: CacheRequest, head: ResponseHead, bytes: Buffer): Reply {
   const { status, reason, headers } = head;
   if (facts.isConditional && isNotModified(request.headers, head)) return notModified(headers);

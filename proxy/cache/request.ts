@@ -14,7 +14,8 @@ type Role = 'credentials' | 'cookie' | 'key' | 'directives' | 'condition' | 'ran
 const headersByRole: Readonly<Record<Role, readonly string[]>> = {
   credentials: ['authorization', 'x-api-key', 'api-key', 'apikey', 'x-auth-token', 'x-access-token', 'private-token'],
   cookie: ['cookie'],
-  // Servers act on these without naming them in Vary, so one client could otherwise poison the response for all.
+  // Servers act on these headers without naming them in Vary, so one client could otherwise poison the response for
+  // everyone.
   key: [
     'origin',
     'x-forwarded-host',
@@ -45,12 +46,12 @@ const outlines = new Set([...roles.keys()].map(outlineOf));
 export class CacheRequest {
   /** Host and target as the client knows them. */
   readonly url: string;
-  /** Why only public responses may be stored or used for it; `` for an anonymous request. */
+  /** Why only public responses may be stored or used for this request; `` for an anonymous request. */
   personal: '' | 'credentials' | 'cookie';
   readonly directives: Directives;
   isConditional = false;
   hasRange = false;
-  /** Only the server can evaluate it (RFC 9111 4.3.2). */
+  /** The request has a precondition that only the server can evaluate (RFC 9111 4.3.2). */
   hasPrecondition = false;
   private hasCredentials = false;
   private hasCookies = false;
@@ -144,7 +145,7 @@ function hostOf(authority: string, scheme: string): string {
   return (authority.endsWith(defaultPort) ? authority.slice(0, -defaultPort.length) : authority).toLowerCase();
 }
 
-/** The length and the outer letters of a header name, in any case. */
+/** The length and the first and last letters of a header name, case-insensitive. */
 function outlineOf(name: string): number {
   return (name.length << 10) | ((name.charCodeAt(0) & 0x1f) << 5) | (name.charCodeAt(name.length - 1) & 0x1f);
 }

@@ -66,7 +66,7 @@ it('is readable while a dead thread holds the lock, and writable once that is re
   expect(put(ring, 'b', '')).toBe(true);
 });
 
-it('shrinks under memory pressure, lets go of the buffers, and grows again', () => {
+it('shrinks under memory pressure, releases the buffers, and grows again', () => {
   const manager = new CacheManager(size);
   const before = [...manager.memory.segments];
   const outdated = new Ring({ ...manager.memory, segments: before }, 0);

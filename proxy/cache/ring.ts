@@ -23,7 +23,7 @@ export interface Content {
 /** Positions count in these units, so that 32 bits address 32 GiB. */
 const unitBytes = 16;
 const prefixBytes = 4;
-/** After that a writer gives up, and the response is not stored. */
+/** After this time a writer gives up, and the response is not stored. */
 const lockTimeoutMs = 250;
 export const noBytes = Buffer.alloc(0);
 
@@ -145,7 +145,7 @@ export class Ring {
     }
   }
 
-  /** Segments that are given up get new, untouched buffers. Other threads cannot use those until they receive them. */
+  /** Released segments get new, untouched buffers. Other threads cannot use those until they receive them. */
   resize(active: number): boolean {
     if (!this.lock(lockTimeoutMs)) return false;
     try {
@@ -163,7 +163,7 @@ export class Ring {
     }
   }
 
-  /** The thread has died, possibly with the lock. */
+  /** Called when a thread has died, possibly while holding the lock. */
   forgetThread(thread: number): void {
     this.unlock(thread + 1);
   }

@@ -14,7 +14,7 @@ interface Readers {
 
 const readers = new WeakMap<Buffer, Readers>();
 
-/** The cache leaves half of the budget alone, so that it is not the reason why requests are refused. */
+/** The cache leaves half of the budget free, so that it never causes requests to be refused. */
 export function hasRoomFor(bytes: number): boolean {
   return keptBytes() + bytes <= memoryBudget.limit / 2;
 }

@@ -15,7 +15,7 @@ const partBytes = 128 * 1024;
 const joinedBytes = 80 * 1024;
 const empty = Buffer.alloc(0);
 
-/** Responses that a data thread compresses with brotli or zstd at a time. */
+/** The maximum number of responses that a data thread compresses with brotli or zstd at a time. */
 export const maxEncoderStreams = 32;
 let encoderStreams = 0;
 

@@ -129,5 +129,5 @@ class StreamEncoder implements Encoder {
   }
 }
 
-/** Those of level 3. Higher levels would take tables of 10 MB, which a small window does not need. */
+/** The table sizes of level 3. Higher levels would use tables of 10 MB, which a small window does not need. */
 const zstdTables = { [constants.ZSTD_c_hashLog]: 17, [constants.ZSTD_c_chainLog]: 16 };

@@ -1,5 +1,5 @@
-// What an object can say about the access log of its requests, and the syntax of templates. The operator checks what the
-// proxy compiles. Destinations are settings of the proxy alone: no object names a file or a collector for the log.
+// The access log settings that an object can have, and the template syntax. The operator validates what the proxy
+// compiles. Destinations are proxy settings only: no object names a file or a collector for the log.
 
 import { z } from 'zod';
 import { nearest } from '#proxy/primitives/nearest.ts';
@@ -22,9 +22,9 @@ export const accessLogLimits = {
   template: 4096,
   fields: 32,
   fieldTemplate: 256,
-  /** Bytes of a line after which further variables are empty. */
+  /** Once a line has this many bytes, further variables are empty. */
   line: 64 * 1024,
-  /** Bytes of a thread that may wait for standard output or the file. */
+  /** Bytes per thread that may be buffered for standard output or the file. */
   waiting: 2 * 1024 * 1024,
   /** The same for a collector. */
   exporting: 6 * 1024 * 1024,
@@ -113,7 +113,7 @@ export function templateFault(template: string): string | null {
 
 export const statusRangeForm = 'a status such as `429`, a class such as `5xx`, or a range such as `400-404`';
 
-/** Null if the text has none of the forms. */
+/** Returns null if the text is not a valid range. */
 export function parseStatusRange(text: string): StatusRange | null {
   const [, first, last = first] = /^([1-5](?:\d\d|xx))(?:-([1-5](?:\d\d|xx)))?$/.exec(text.trim().toLowerCase()) ?? [];
   if (first === undefined || last === undefined) return null;

@@ -3,7 +3,7 @@ import { isOlder, joined, type AsOf } from './as-of.ts';
 
 const at = (versions: Record<string, string>, cluster = 'a'): AsOf => ({ cluster, versions });
 
-describe('how recent a replica is', () => {
+describe("the version of a replica's objects", () => {
   it.each([
     ['has seen as much', { Ingress: '120', Service: '90' }, false],
     ['has seen more', { Ingress: '1000', Service: '91' }, false],
@@ -15,12 +15,12 @@ describe('how recent a replica is', () => {
     expect(isOlder(at(seen), at({ Ingress: '120', Service: '90' }))).toBe(older);
   });
 
-  it('says nothing about another cluster, or to a proxy that has nothing', () => {
+  it('is not compared with another cluster, or for a proxy that has nothing', () => {
     expect(isOlder(at({ Ingress: '1' }, 'b'), at({ Ingress: '9' }))).toBe(false);
     expect(isOlder(at({ Ingress: '1' }), null)).toBe(false);
   });
 
-  it('never goes back: of two the later one of each kind counts', () => {
+  it('never goes back, because merging takes the later version of each kind', () => {
     expect(joined(at({ Ingress: '120', Service: '90' }), at({ Ingress: '99', Secret: '5', Service: '100' }))).toEqual(
       at({ Ingress: '120', Secret: '5', Service: '100' }),
     );

@@ -20,7 +20,7 @@ export function isOlder(seen: AsOf, has: AsOf | null): boolean {
   return Object.entries(seen.versions).some(([kind, version]) => isBefore(version, has.versions[kind] ?? ''));
 }
 
-/** The later one of each kind. */
+/** The later version for each kind. */
 export function joined(has: AsOf | null, next: AsOf): AsOf {
   if (has === null || has.cluster !== next.cluster) return next;
   const versions = { ...has.versions };

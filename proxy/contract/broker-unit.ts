@@ -21,7 +21,7 @@ const redisStore = z.strictObject({
   tls: z.boolean(),
   /** PEM. The default is the system's roots. */
   ca: z.string().meta({ secret: true }).optional(),
-  /** A tenant says where it leads, which may not be inside the cluster. */
+  /** A tenant chose this address, so it must not be inside the cluster. */
   outside: z.literal(true).optional(),
 });
 
@@ -43,7 +43,7 @@ const storeLimits = z.strictObject({
 const brokerService = z.strictObject({
   anonymous: z.boolean(),
   brokerMode: z.boolean(),
-  /** The claim that replaces the user name of a client with a token. */
+  /** For a client with a token, the claim that replaces the user name. */
   usernameClaim: z.string().min(1).optional().meta({ since: 15, protects: true }),
   /** A client cannot take the id of another user's session. */
   protectsSessions: z.literal(true).optional().meta({ since: 15, protects: true }),
@@ -58,18 +58,20 @@ const brokerService = z.strictObject({
   limits: storeLimits,
   /** Packets of a type are refused while its pipeline is missing. */
   pipelines: z.partialRecord(z.enum(packetTypes), unitName),
-  /** Without it, each proxy uses its own memory. */
+  /** If absent, each proxy uses its own memory. */
   redis: redisStore.optional(),
 });
 export type BrokerService = z.infer<typeof brokerService>;
 
 export const brokerContent = z.strictObject({
   audience: z.string(),
-  /** Null while the object has errors. The broker then serves nobody, and keeps its sessions. */
+  /** Null while the object has errors. The broker then serves no clients but keeps its sessions. */
   service: brokerService.nullable(),
 });
 
-/** Makes a listener pass its connections to a broker. Its `protocol` then only says whether it has TLS. */
+/**
+ * Makes a listener pass its connections to a broker. The listener's `protocol` then only indicates whether it uses TLS.
+ */
 export const listenerMqtt = z.strictObject({ broker: unitName, certificates: z.array(unitName) });
 
 export function brokerUnitName(namespace: string, name: string): string {

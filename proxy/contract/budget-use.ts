@@ -1,5 +1,5 @@
-// What proxies tell each other about fleet-wide rate limits, in the fleet topic `limits`. Keys are digests, so addresses and
-// API keys of clients do not leave a proxy in clear.
+// The usage of fleet-wide rate limits that proxies exchange in the fleet topic `limits`. Keys are digests, so client
+// addresses and API keys never leave a proxy in cleartext.
 
 import { z } from 'zod';
 
@@ -15,10 +15,10 @@ export type BudgetUse = readonly [demand: number, end: number, used: number, res
 
 export const keyPrefix = { receipt: '@', route: 'r', client: 'c' } as const;
 
-/** Receipts included. So many fit into a report. */
+/** The number that fits into a report, including receipts. */
 export const maxSharedBudgets = 1_000;
 
-/** Use in a period that another proxy has already left no longer counts. */
+/** Usage in a period that has already ended on another proxy no longer counts. */
 export function joinUses(a: BudgetUse, b: BudgetUse): BudgetUse {
   const demand = Math.round((a[0] + b[0]) * 100) / 100;
   if (a[1] === b[1]) return [demand, a[1], a[2] + b[2], a[3] + b[3]];

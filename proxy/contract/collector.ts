@@ -1,24 +1,24 @@
-// A server that takes spans or log records, as units and settings describe it.
+// A server that receives spans or log records, as described in units and settings.
 
 import { z } from 'zod';
 
 export const collectorContent = z.strictObject({
   /** The first three are OTLP. `zipkin` is version 2 of its JSON API, and takes spans only. */
   protocol: z.enum(['grpc', 'http/protobuf', 'http/json', 'zipkin']),
-  /** With `http` or `https`. Without a path, that of the signal is used, such as `/v1/traces`. */
+  /** An `http` or `https` URL. Without a path, the signal's default path is used, such as `/v1/traces`. */
   url: z.string().refine((text) => URL.canParse(text)),
   headers: z.record(z.string(), z.string().meta({ secret: true })),
   gzip: z.boolean(),
   /** PEM. The default is the system's roots. */
   ca: z.string().optional(),
-  /** A tenant says where it leads, which may not be inside the cluster. */
+  /** A tenant chose this address, so it must not be inside the cluster. */
   outside: z.literal(true).optional(),
 });
 export type Collector = z.infer<typeof collectorContent>;
 
 /**
- * The URL of a collector from what people write: a URL, or `host:port`, which `insecure` gives a scheme. Null if it is
- * neither, or if it has a user name, which would show in logs.
+ * Builds a collector URL from user input: a URL, or `host:port`, for which `insecure` selects the scheme. Returns null
+ * if it is neither, or if it has a user name, which would appear in logs.
  */
 export function collectorUrl(endpoint: string, insecure = false): string | null {
   const text = endpoint.trim();

@@ -490,7 +490,7 @@ export interface Diagnostic {
   readonly object: Origin;
   /** Field, as `spec.rules[0].paths[2].backend`; `` for the object as a whole. */
   readonly path: string;
-  /** One sentence that names the value and says what would be right. Never a secret. */
+  /** One sentence that names the value and what is expected. Never contains a secret. */
   readonly message: string;
 }
 

@@ -12,8 +12,8 @@ export const endpointsContent = z.strictObject({
   /** If set, the requests of one client address go to the same endpoint, whatever the balancer. */
   affinity: z.literal('client').optional().meta({ since: 6 }),
   /**
-   * The services of registries that feed it. The `servers` of an upstream are then only a fallback. While one is not `known`,
-   * a proxy keeps the addresses that it has from it.
+   * The registry services that supply the addresses. An upstream's `servers` are then only a fallback. While a service
+   * is not `known`, a proxy keeps its current addresses for that service.
    */
   discovery: z
     .array(z.strictObject({ registry: z.string(), service: z.string(), known: z.boolean() }))
@@ -27,7 +27,7 @@ export const endpointsContent = z.strictObject({
       terminating: z.boolean(),
       /** Index in `discovery`. `scheme` and `protocol` do not apply to such an address. */
       from: z.number().int().min(0).optional().meta({ since: 14 }),
-      /** An address of `discovery` uses TLS. */
+      /** An address from `discovery` uses TLS. */
       secure: z.literal(true).optional().meta({ since: 14, protects: true }),
       /** The name that resolved to `ip`. */
       host: z.string().optional().meta({ since: 14 }),

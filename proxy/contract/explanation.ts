@@ -26,7 +26,7 @@ export interface ExplainedUpstream {
   readonly addresses: readonly string[];
   /** False when no server is available, so the pool responds with 503. */
   readonly usable: boolean;
-  /** Sidecars announce its addresses, and no operator was asked for them. */
+  /** Sidecars announce the pool's addresses, and no operator was queried for them. */
   readonly announced?: true;
 }
 
@@ -38,13 +38,13 @@ export interface ExplainedPipeline {
 }
 
 export interface ExplainedCertificate {
-  /** Its unit; null = one that the proxy made, since the port has none. */
+  /** The certificate's unit; null if the proxy generated the certificate because the port has none. */
   readonly name: string | null;
-  /** It is for the host that was asked. */
+  /** The certificate covers the requested host. */
   readonly fits: boolean;
 }
 
-/** A path of a rule, or a whole rule that is for other hosts, and what the router makes of it. */
+/** A path of a rule, or a whole rule for other hosts, with the router's verdict on it. */
 export interface ConsideredRoute {
   readonly rule: string;
   /** Position of the path in its rule; null = the whole rule. */
@@ -52,8 +52,8 @@ export interface ConsideredRoute {
   /** The hosts of a whole rule, or the conditions of a path. */
   readonly match: string;
   /**
-   * `shares`: it takes some of these requests. `shadowed`: it matches, but another one wins. `host`, `path`, `method`,
-   * `condition` and `address` say what does not match.
+   * `shares`: the route gets some of these requests. `shadowed`: it matches, but another route wins. `host`, `path`,
+   * `method`, `condition` and `address` name the part that does not match.
    */
   readonly verdict:
     | 'selected'
@@ -90,7 +90,7 @@ export interface Explanation {
   readonly target: string | null;
   /** The owner's paths up to the one that takes the request, each with its verdict. */
   readonly considered: readonly string[];
-  /** The same as data, including later paths. Of too many, those that come closest to matching. */
+  /** The same as structured data, including later paths. If there are too many, only the closest matches are listed. */
   readonly routes: readonly ConsideredRoute[];
   readonly routesOmitted: number;
   /** Other owners that claim the host. */

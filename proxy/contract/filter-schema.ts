@@ -4,14 +4,17 @@
 import type { z } from 'zod';
 
 export interface PoolUse {
-  /** Where the pool stands inside the spec, as `pools[0]`. */
+  /** The pool's path in the spec, such as `pools[0]`. */
   readonly path: string;
   /** Names the upstream unit instead of `path`, for a pool that keeps its identity when it moves in a list. */
   readonly id?: string;
   /** `main`, `candidate#0`: part of the upstream's title. */
   readonly role: string;
   readonly pool: Readonly<Record<string, unknown>>;
-  /** Verifies certificates without `mtls` also in Easegress's own form, because Easegress does so here. */
+  /**
+   * Certificates are verified without `mtls` even in Easegress's own form, because Easegress verifies them for this
+   * pool.
+   */
   readonly verifies?: true;
   /** The field at `path` is a URL, from which the pool was made. It stays in the spec. */
   readonly fromUrl?: true;
@@ -31,16 +34,16 @@ export interface InactiveField {
 /** The message follows the name of the source and must not quote the value. Without a code it is ValueInvalid. */
 export type ValueFinding = readonly [message: string, code?: 'SuspiciousValue'];
 
-/** Request metrics of a filter kind, by something that several filters may share, such as a function. */
+/** Request metrics of a filter kind, grouped by something that several filters may share, such as a function. */
 export interface FilterMetrics {
-  /** `easegress_function`, which the names of requests, durations and failures begin with. */
+  /** The prefix of the request, duration and failure metric names, such as `easegress_function`. */
   readonly prefix: string;
   /** The field of the spec whose value is counted, and the name of the label. Its value is `namespace/value`. */
   readonly label: string;
   /** For help texts: `for the function`. */
   readonly what: string;
   readonly failures: readonly string[];
-  /** With `failures`, 19 at most. Those of one name follow each other, and differ in `labels`. */
+  /** At most 19, including `failures`. Counters with the same name are adjacent and differ in `labels`. */
   readonly counters: readonly { readonly name: string; readonly help: string; readonly labels?: string }[];
 }
 
@@ -55,7 +58,7 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly description: string;
   /** Its own fields, without `name` and `kind`. */
   readonly spec: S;
-  /** The only legal `jumpIf` keys beside ``. */
+  /** The only legal `jumpIf` keys besides ``. */
   readonly results: readonly string[];
   /**
    * Results that mean that the filter has answered the request as intended. They end a flow like all others, but a branch
@@ -69,8 +72,9 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
    */
   readonly role?: 'guard' | 'adaptor' | 'responder' | 'forwarder';
   /**
-   * It adds headers to responses, never waits, and has no effect beyond the request. So it also runs for responses that the
-   * gateway makes before the flow starts: if nothing before it might refuse the request (`reached`), or `always`.
+   * The filter adds headers to responses, never waits, and has no effect beyond the request. It therefore also runs for
+   * responses that the gateway generates before the flow starts: either if no earlier filter might refuse the request
+   * (`reached`), or `always`.
    */
   readonly decorates?: 'reached' | 'always';
   /** For a filter with a role: whether it may change the method or the path of a request. */
@@ -83,7 +87,7 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly status: 'stable' | 'beta' | 'alpha' | 'planned';
   /** For a planned kind: the alternative, worded to follow `use …`. */
   readonly instead?: string;
-  /** Whether it may face bytes of an untrusted client. */
+  /** Whether the filter may be exposed to input from untrusted clients. */
   readonly untrusted: 'yes' | 'no';
   readonly since: string;
   readonly inactive: readonly InactiveField[];
@@ -91,15 +95,15 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly identifies?: true;
   /** It only works on MQTT packets. */
   readonly forPackets?: true;
-  /** Finds the pools of a valid spec; compile turns each into an upstream unit and empties its place. */
+  /** Finds the pools of a valid spec. Compile turns each into an upstream unit and removes it from the spec. */
   readonly pools?: (spec: z.infer<S>) => PoolUse[];
   /** The spec names a FunctionSpec. Compile replaces it with a spec of this schema, which is what proxies get. */
   readonly expandsTo?: FilterSchema;
   /** The `backendPool` of a path and the backend of an Ingress become a filter of this kind. Exactly one kind sets it. */
   readonly servesBackendPools?: true;
   /**
-   * It runs a module that people have written. Only the module knows its results, so compile allows any in `jumpIf`, and
-   * proxies check them when they have loaded it.
+   * The filter runs a user-supplied module. Only the module knows its results, so compile allows any in `jumpIf`, and
+   * proxies check them after loading it.
    */
   readonly runsModule?: true;
   /** Its values are compiled modules. Its errors may name their imports and exports, so they are not redacted. */
@@ -112,7 +116,10 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly events?: readonly string[];
   /** What it counts with `scope.meter()`, instead of `events`. */
   readonly metrics?: FilterMetrics;
-  /** Whether a filter with this spec has anything to count. Others take no counters. The spec has not been validated. */
+  /**
+   * Whether a filter with this spec has anything to count. If not, it gets no counters. The spec has not been
+   * validated.
+   */
   readonly counts?: (spec: Readonly<Record<string, unknown>>) => boolean;
   /** Findings that the field types cannot express. Without a code it is InvalidField. */
   readonly check?: (spec: z.infer<S>) => [path: string, message: string, code?: 'InvalidPool' | 'SuspiciousValue'][];

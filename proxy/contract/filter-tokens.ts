@@ -36,7 +36,7 @@ export function tokensOf(text: string): Token[] {
       continue;
     }
     signOrWord.lastIndex = position;
-    // Only white space matches nothing.
+    // The pattern fails to match only at white space.
     const [found, sign] = signOrWord.exec(text) ?? [];
     if (found !== undefined) tokens.push({ kind: sign === undefined ? 'word' : 'sign', text: found, position });
     position += found?.length ?? 1;

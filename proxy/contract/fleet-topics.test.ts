@@ -7,20 +7,20 @@ function merged(merge: FleetTopic['merge'], ...parts: Readonly<Record<string, un
   const read = parts.map((part, index) => {
     const values = readValues(topic, part);
     if (values === null) throw new Error('not of the topic');
-    // The later a part stands, the longer ago it came.
+    // Parts later in the list are older.
     return { values, ageMs: index * 1_000 };
   });
   return mergeValues(topic, read).values;
 }
 
 describe('reports of several proxies', () => {
-  it('become one by the rule of their topic', () => {
+  it('are merged by the rule of their topic', () => {
     expect(merged('sum', { a: 1, b: 2 }, { b: 3 }, { c: 0 })).toEqual({ a: 1, b: 5, c: 0 });
     expect(merged('max', { a: 1 }, { a: 7 }, { a: 3 })).toEqual({ a: 7 });
     expect(merged('set', { a: ['y', 'x'] }, { a: ['x', 'b'] })).toEqual({ a: ['b', 'x', 'y'] });
   });
 
-  it('count by the time since a value was set, wherever it has been meanwhile', () => {
+  it('are compared by the time since a value was set, including the time in transit', () => {
     const [first, second] = [
       { a: { value: 'first', ageMs: 500 }, b: { value: 1, ageMs: 5_000 } },
       { a: { value: 'second', ageMs: 0 }, b: { value: 2, ageMs: 0 } },
@@ -47,7 +47,7 @@ describe('reports of several proxies', () => {
   });
 
   it.each([null, 7, { a: 'much' }, { a: -1 }, { a: NaN }, { ['k'.repeat(600)]: 1 }])(
-    'are left out when they are not of the topic: %j',
+    'are left out if they do not match the topic: %j',
     (payload) => expect(readValues(fleetTopics.requests, payload)).toBeNull(),
   );
 });

@@ -1,6 +1,6 @@
-// State that a whole fleet shares. Every proxy reports its own part of a topic, a map of keys to values; operators merge
-// the parts, and each proxy gets the result. A topic states how two values of a key become one, and how many keys are
-// shared at most: of more, the busiest ones.
+// State that a whole fleet shares. Every proxy reports its own part of a topic, a map of keys to values. Operators
+// merge the parts, and each proxy gets the result. A topic defines how two values of a key are merged, and the maximum
+// number of shared keys. Above that limit, the busiest keys are kept.
 //
 // Any report may be lost or late. Consumers keep the last result and never treat silence as zero.
 
@@ -27,9 +27,9 @@ export const fastIntervalMs = 200;
 interface Merge<V> {
   readonly value: z.ZodType<V>;
   readonly join: (a: V, b: V, key: string) => V;
-  /** Higher = kept rather than others. */
+  /** Keys with a higher rank are kept first. */
   readonly rank: (value: V, key: string) => number;
-  /** The value as it is that many milliseconds later. */
+  /** The value after `ms` milliseconds have passed. */
   readonly later: (value: V, ms: number, key: string) => V;
 }
 
@@ -43,7 +43,7 @@ const dated = z.object({ value: z.union([z.number(), text]), ageMs: number });
 export const merges = {
   sum: { value: number, join: (a, b) => a + b, rank: same, later: same } satisfies Merge<number>,
   max: { value: number, join: (a, b) => Math.max(a, b), rank: same, later: same } satisfies Merge<number>,
-  /** The value that was set last. Ages travel instead of times, because clocks differ. */
+  /** The value that was set last. Ages are sent instead of timestamps, because clocks differ. */
   newest: {
     value: dated,
     join: (a, b) => (a.ageMs <= b.ageMs ? a : b),
@@ -76,7 +76,10 @@ export interface FleetTopic {
   readonly operatorsOnly?: true;
   /** Proxies only report such a topic while they need it. */
   readonly fast?: true;
-  /** The leader acts on it. The result goes to nobody else, a new leader has it at once, and senders that left linger. */
+  /**
+   * The leader acts on this topic. Only the leader gets the result, a new leader has it immediately, and senders that
+   * have left still count for a while.
+   */
   readonly forLeader?: true;
   /** Data threads get the result, and each other's parts. */
   readonly forThreads?: true;
@@ -104,10 +107,10 @@ export type TopicName = keyof typeof fleetTopics;
 
 export type FleetValues = Readonly<Record<string, unknown>>;
 
-/** What some proxies reported, merged. */
+/** The merged reports of several proxies. */
 export interface FleetState {
   readonly values: FleetValues;
-  /** How many proxies it comes from. */
+  /** The number of contributing proxies. */
   readonly proxies: number;
 }
 
@@ -119,7 +122,7 @@ export function isFast(topic: TopicName): boolean {
   return 'fast' in fleetTopics[topic];
 }
 
-/** Null when it is not of that topic. */
+/** Returns null if the payload is not valid for the topic. */
 export function readValues({ merge }: FleetTopic, payload: unknown): FleetValues | null {
   return recordOf(merge).safeParse(payload).data ?? null;
 }
@@ -135,18 +138,18 @@ function recordOf(merge: keyof typeof merges): z.ZodType<FleetValues> {
 interface Part {
   /** As readValues() returned them. */
   readonly values: FleetValues;
-  /** Milliseconds since they came. */
+  /** Milliseconds since the values arrived. */
   readonly ageMs: number;
 }
 
 export interface Merged {
   readonly values: FleetValues;
-  /** Keys that were left out, because there are more than the topic shares. */
+  /** The number of keys dropped because they exceed the topic's limit. */
   readonly dropped: number;
 }
 
 export function mergeValues({ merge, mostKeys }: FleetTopic, parts: Iterable<Part>): Merged {
-  // Each value was read by the schema of this very merge.
+  // Each value was validated by the schema of this same merge.
   const { join, rank, later } = merges[merge] as unknown as Merge<unknown>;
   const joined = new Map<string, unknown>();
   for (const { values, ageMs } of parts) {
@@ -160,7 +163,7 @@ export function mergeValues({ merge, mostKeys }: FleetTopic, parts: Iterable<Par
   return { values: Object.fromEntries(kept), dropped: joined.size - kept.length };
 }
 
-/** Whether keys may have been left out on the way, because there is no room for another one. */
+/** Whether the values are at the limit, so that keys may have been dropped along the way. */
 export function isFull({ mostKeys }: FleetTopic, values: FleetValues): boolean {
   return Object.keys(values).length >= mostKeys || Buffer.byteLength(JSON.stringify(values)) > maxReportBytes - 2048;
 }
@@ -168,13 +171,13 @@ export function isFull({ mostKeys }: FleetTopic, values: FleetValues): boolean {
 export interface FleetDemand {
   /** By `demandKey()`. */
   readonly revisions: ReadonlyMap<string, Demand>;
-  /** No proxy behind the result is silent and no key was left out, so revisions that are not listed are idle there. */
+  /** No contributing proxy is silent and no key was dropped, so unlisted revisions are idle on those proxies. */
   readonly isComplete: boolean;
 }
 
 /** `values`: a result of the topic `functions`. */
 export function demandOf(values: FleetValues): FleetDemand {
-  // Results only hold what the schema of their topic has read.
+  // Results contain only values that their topic's schema has validated.
   const revisions = new Map(Object.entries(values as Readonly<Record<string, Demand>>));
   const ageMs = revisions.get(heartbeatKey)?.idleMs ?? Number.POSITIVE_INFINITY;
   revisions.delete(heartbeatKey);
@@ -185,7 +188,7 @@ function hasWaiting(values: Readonly<Record<string, unknown>>): boolean {
   return Object.values(values as Readonly<Record<string, Demand>>).some(({ waiting }) => waiting > 0);
 }
 
-/** As many as fit into a report. */
+/** Returns as many entries as fit into a report. */
 function withinBytes<T>(entries: readonly (readonly [string, T])[]): readonly (readonly [string, T])[] {
   let left = maxReportBytes - 2;
   const fitting = entries.findIndex(([key, value]) => {

@@ -6,7 +6,7 @@ import { maxMessageBytes, toOperator, toProxy, type ToOperator } from './message
 const ack: ToOperator = { type: 'ack', version: '3-ff', rejected: [] };
 
 describe('framing of messages', () => {
-  it('gives back what was encoded, however the bytes are split', () => {
+  it('decodes what was encoded, however the bytes are split', () => {
     fc.assert(
       fc.property(
         fc.array(fc.record({ topic: fc.string({ maxLength: 20 }), payload: fc.jsonValue() }), { maxLength: 6 }),
@@ -28,14 +28,14 @@ describe('framing of messages', () => {
     );
   });
 
-  it('hands out several messages that came in one chunk, and none that is cut short', () => {
+  it('yields several messages from one chunk, and no incomplete message', () => {
     const bytes = encodeMessage(ack);
     const decoder = new MessageDecoder(toOperator);
     expect(decoder.push(Buffer.concat([bytes, bytes, bytes.subarray(0, -1)]))).toEqual([ack, ack]);
     expect(decoder.push(bytes.subarray(-1))).toEqual([ack]);
   });
 
-  it('uses its memory again without spoiling what it has handed out', () => {
+  it('reuses its memory without corrupting messages that it has returned', () => {
     const decoder = new MessageDecoder(toOperator, maxMessageBytes, maxMessageBytes);
     const messages = Array.from({ length: 50 }, (_, i): ToOperator => {
       return { type: 'report', topic: `t${i}`, payload: String(i).repeat((i * 977) % 20_000) };
@@ -50,13 +50,13 @@ describe('framing of messages', () => {
     expect(seen).toEqual(messages);
   });
 
-  it('refuses a length over the bound at once, without waiting for the bytes', () => {
+  it('refuses a length over the limit at once, without waiting for the bytes', () => {
     const length = Buffer.alloc(4);
     length.writeUInt32BE(maxMessageBytes + 1);
     expect(() => new MessageDecoder(toProxy).push(length)).toThrow(FramingError);
   });
 
-  it('accepts a message of exactly the bound and refuses to encode a larger one', () => {
+  it('accepts a message exactly at the limit, and refuses to encode a larger one', () => {
     const frame = (size: number): Buffer => {
       const empty = Buffer.byteLength(JSON.stringify({ type: 'goodbye', reason: '' }));
       return encodeMessage({ type: 'goodbye', reason: 'x'.repeat(size - empty) } as { type: string });

@@ -33,7 +33,7 @@ export class MessageDecoder<T> {
   private readonly schema: z.ZodType<T>;
   private readonly limit: number;
   private readonly kept: number;
-  /** Bytes from `start` to `end` are of messages that are not complete yet, their lengths included. */
+  /** The bytes from `start` to `end` belong to incomplete messages, including their length prefixes. */
   private bytes = empty;
   private start = 0;
   private end = 0;
@@ -45,7 +45,7 @@ export class MessageDecoder<T> {
     this.kept = kept;
   }
 
-  /** Whole messages that end in `chunk`. Throws a FramingError; afterwards the decoder must not be used. */
+  /** Returns the messages that `chunk` completes. Throws a FramingError, after which the decoder must not be used. */
   push(chunk: Buffer): T[] {
     this.append(chunk);
     const messages: T[] = [];

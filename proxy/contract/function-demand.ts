@@ -1,6 +1,7 @@
-// The fleet topic `functions`: how much each revision is used, for the leader's autoscaler. A proxy that serves a function
-// reports every second, and at once when a request finds no instance. Idle revisions are left out, so that their number
-// does not matter; the key `heartbeatKey` is always there and tells an idle proxy from a silent one.
+// The fleet topic `functions`: how much each revision is used, for the leader's autoscaler. A proxy that serves a
+// function reports every second, and immediately when a request finds no instance. Idle revisions are left out, so that
+// their number does not matter. The key `heartbeatKey` is always present and distinguishes an idle proxy from a silent
+// one.
 
 import { z } from 'zod';
 
@@ -14,13 +15,15 @@ export const heartbeatKey = '';
 const amount = z.number().nonnegative();
 
 export const demand = z.object({
-  /** Requests that instances work on or that wait, on average since the last report. Never less than `waiting`. */
+  /** Requests in progress or waiting, averaged since the last report. Never less than `waiting`. */
   load: amount,
-  /** Requests that wait for an instance now. */
+  /** Requests currently waiting for an instance. */
   waiting: amount,
   /** New requests per second. */
   rps: amount,
-  /** Since the last request ended; 0 while there is one. For `heartbeatKey`: the age of the oldest report. */
+  /**
+   * Time since the last request ended; 0 while a request is active. For `heartbeatKey`: the age of the oldest report.
+   */
   idleMs: amount,
 });
 export type Demand = z.infer<typeof demand>;

@@ -6,11 +6,14 @@ import { z } from 'zod';
 const ms = z.number().int().min(0);
 const count = z.number().int().min(0);
 
-/** Which CloudEvents a function wants. */
+/** Selects the CloudEvents that a function receives. */
 const eventTrigger = z.strictObject({
   /** The path as the function sees it; `` = any. */
   path: z.string(),
-  /** Attribute → value; a trailing `*` matches any rest. One of them must match in all attributes. Empty = every event. */
+  /**
+   * Attribute → value; a trailing `*` matches any suffix. An event must match all attributes of one filter. Empty =
+   * every event.
+   */
   filters: z.array(z.record(z.string(), z.string())),
 });
 export type EventTrigger = z.infer<typeof eventTrigger>;
@@ -30,11 +33,11 @@ export const functionContent = z.strictObject({
   invoke: z.enum(['http', 'cloudevent']),
   /** An event must pass one of them. Empty = every event. */
   triggers: z.array(eventTrigger),
-  /** Of one call, until its response has ended. */
+  /** Per call, until the response has ended. */
   timeout: ms.min(1),
   /** Bytes for each worker; 0 = the runner's default. */
   memory: count,
-  /** Calls that a worker has at a time; 0 = no limit. */
+  /** Concurrent calls per worker; 0 = no limit. */
   concurrency: count,
   /** Workers in each runner. */
   scale: z.strictObject({
@@ -42,7 +45,7 @@ export const functionContent = z.strictObject({
     /** 0 = the runner's default. */
     max: count,
     metric: z.enum(['concurrency', 'rps']),
-    /** Load of one worker above which another one starts; `utilization` is applied already. */
+    /** The load per worker above which another worker starts. `utilization` is already applied. */
     target: z.number().positive(),
     idleTimeout: ms,
   }),
@@ -79,12 +82,12 @@ export function runnerService(release = 'easegress'): { readonly name: string; r
 
 /** Request header with `<namespace>/<revision>`. A proxy always overwrites it, and the function does not see it. */
 export const revisionHeader = 'Easegress-Revision';
-/** Response header of an answer that the runner made instead of the function. Its value is a `RunnerFailure`. */
+/** The header on a response that the runner generated instead of the function. Its value is a `RunnerFailure`. */
 export const failureHeader = 'Easegress-Function-Error';
 /** Response header of a call that waited for a worker to start. A proxy counts and removes it. */
 export const coldStartHeader = 'Easegress-Cold-Start';
 
-/** Why a runner answered instead of the function, and with which status. */
+/** Why a runner responded instead of the function, and with which status. */
 export const runnerFailures = {
   InvalidEvent: 400,
   EventTooLarge: 413,
@@ -94,7 +97,7 @@ export const runnerFailures = {
   OutOfMemory: 500,
   /** The worker ended during the call, through no fault of that call. */
   WorkerEnded: 502,
-  /** The next three are answered before the function is called. */
+  /** The next three occur before the function is called. */
   LoadFailed: 503,
   UnknownRevision: 503,
   Overloaded: 503,

@@ -9,12 +9,12 @@ function versionOf(entries: readonly (readonly [string, string])[]): string {
 }
 
 describe('the version of a view', () => {
-  it('is the same for the same units in any order, after any detour', () => {
+  it('is the same for the same units in any order, after any intermediate changes', () => {
     const entries = fc.uniqueArray(fc.tuple(fc.string(), fc.string()), { selector: ([name]) => name, maxLength: 20 });
     fc.assert(
       fc.property(entries, entries, (kept, detour) => {
         const version = new ViewVersion();
-        // Removed before others are added: the sum is negative in between.
+        // These are removed before others are added, so the sum is temporarily negative.
         for (const [name, hash] of detour) version.remove(name, hash);
         for (const [name, hash] of [...detour, ...kept.toReversed()]) version.add(name, hash);
         expect(version.toString()).toBe(versionOf(kept));
@@ -23,7 +23,7 @@ describe('the version of a view', () => {
     );
   });
 
-  it('differs when a name, a hash or their border differs, and stays what released proxies keep on disk', () => {
+  it('differs if a name, a hash or the boundary between them differs, and matches what released proxies store on disk', () => {
     const versions = [
       [['a', 'b']],
       [['a', 'c']],
@@ -50,14 +50,14 @@ describe('the version of a view', () => {
 describe('the hash of a unit', () => {
   const origin = { kind: 'HTTPServer', namespace: 'default', name: 'web' };
 
-  it('knows the bytes of a unit without writing it out', () => {
+  it('comes with the size of the unit, without serializing it', () => {
     const content = { title: 'ä \u{1F600} "quoted"', absent: undefined, list: [undefined, 1, null] };
     const { hash, bytes } = measureUnit('rule', 'rule/ö', content, [origin]);
     const text = JSON.stringify({ kind: 'rule', name: 'rule/ö', hash, origins: [origin], content });
     expect(bytes).toBe(Buffer.byteLength(text));
   });
 
-  it('covers kind, name, content and origins, and not the order of fields', () => {
+  it('covers kind, name, content and origins, but not the order of fields', () => {
     const hash = unitHash('rule', 'rule/a', { a: 1, b: 2 }, [origin]);
     expect(unitHash('rule', 'rule/a', { b: 2, a: 1 }, [origin])).toBe(hash);
     const others = [

@@ -7,7 +7,7 @@ import { sha256Hex, shortDigest } from '#proxy/primitives/crypto/digest.ts';
 import { canonicalJson } from '#proxy/primitives/canonical.ts';
 import type { Origin, UnitKind } from './units.ts';
 
-/** Hex, 128 bits: enough to tell apart what one operator ever compiles. */
+/** Hex, 128 bits: enough to distinguish everything that one operator ever compiles. */
 export function unitHash(kind: UnitKind, name: string, content: unknown, origins: readonly Origin[]): string {
   return measureUnit(kind, name, content, origins).hash;
 }
@@ -49,7 +49,8 @@ export class ViewVersion {
 
   /** `<count>-<hex>`; the empty view is `0-0`. */
   toString(): string {
-    // Reduced only here: a sum of a million terms is 20 bits longer, reducing each time costs more than half.
+    // Reduce only here. A sum of a million terms is just 20 bits longer, and reducing at each step costs more than half
+    // of the time.
     return `${this.count}-${BigInt.asUintN(256, this.sum).toString(16)}`;
   }
 }

@@ -1,6 +1,6 @@
 import type { HostMatch } from './units.ts';
 
-/** As a person would write it, with `~` before an expression. */
+/** Formats a host as a user would write it, with `~` before a regular expression. */
 export function hostText({ kind, value }: HostMatch): string {
   switch (kind) {
     case 'exact':

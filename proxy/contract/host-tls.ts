@@ -2,7 +2,9 @@
 
 import { z } from 'zod';
 
-/** The handshake asks for a certificate and verifies it. Pipelines decide what the result means for a request. */
+/**
+ * The handshake requests a client certificate and verifies it. Pipelines decide what the result means for a request.
+ */
 const clientPolicy = z.strictObject({
   /** Digest of the other fields. */
   id: z.string().min(1),
@@ -19,7 +21,7 @@ export const hostTls = z.strictObject({
   clients: clientPolicy.optional(),
   /** Selects and orders the port's cipher suites for TLS 1.2. Ignored if the port has none of them. */
   ciphers: z.array(z.string()).optional(),
-  /** The client's order of cipher suites decides. */
+  /** The client's cipher suite order takes precedence. */
   clientOrder: z.literal(true).optional(),
   /** Name of the endpoints unit that gets the connections, still encrypted. */
   passthrough: z.string().optional(),

@@ -6,13 +6,13 @@
 
 import { z } from 'zod';
 
-/** Reads as "<subject> is <state>: <reason>". Nothing is reported for what is normal, such as a healthy server. */
+/** Reads as "<subject> is <state>: <reason>". Normal states, such as a healthy server, are not reported. */
 export interface LiveState {
-  /** For programs: `breaker`, `endpoint`, `cache`, `limit`. */
+  /** Machine-readable: `breaker`, `endpoint`, `cache`, `limit`. */
   readonly kind: string;
   /** For example `server 10.0.0.3:80`. */
   readonly subject: string;
-  /** A word or two without figures, such as `ejected`. Equal states of threads and proxies are merged. */
+  /** A word or two without numbers, such as `ejected`. Equal states of threads and proxies are merged. */
   readonly state: string;
   /** Requests are refused or diverted. */
   readonly degraded: boolean;

@@ -22,11 +22,13 @@ export const sidecarTokenAudience = 'easegress-mesh';
 const protecting = { since: 14, protects: true };
 
 export const meshFields = {
-  /** Of an `http` listener: it accepts mutual TLS with the mesh's certificates. `permissive` also accepts cleartext. */
+  /**
+   * For an `http` listener: it accepts mutual TLS with the mesh's certificates. `permissive` also accepts cleartext.
+   */
   listener: z.enum(['permissive', 'strict']).optional().meta(protecting),
-  /** Of a path: it only exists for callers with one of these SPIFFE IDs. Other requests go on to later paths. */
+  /** For a path: it matches only callers with one of these SPIFFE IDs. Other requests fall through to later paths. */
   callers: z.array(z.string()).optional().meta(protecting),
-  /** Of an upstream's TLS: it presents the certificate of the process, and only trusts the roots of the mesh. */
+  /** For an upstream's TLS: it presents the certificate of the process, and trusts only the mesh roots. */
   upstream: z.literal(true).optional().meta(protecting),
 };
 
@@ -38,7 +40,7 @@ export function meshUpstreamTls(ids: readonly string[]) {
 /** On the push port. The stream carries one request and one response, framed like push messages. */
 export const signingPath = '/mesh/v1/certificate';
 
-/** Other fields are ignored: the verified token alone decides what the certificate says. */
+/** Other fields are ignored: the verified token alone determines the content of the certificate. */
 export const signingRequest = z.object({
   type: z.literal('sign'),
   /** PEM, ECDSA P-256. */

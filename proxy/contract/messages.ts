@@ -21,8 +21,9 @@ import { z } from 'zod';
 import { asOf } from './as-of.ts';
 
 /**
- * Minor: additions that an older side is not sent, or may ignore. Major: refused. What a version brought is listed in
- * docs/push-protocol.md; one that is on main is not extended, because proxies that speak it may be running.
+ * A minor version adds things that an older peer is not sent or may ignore. A different major version is refused.
+ * docs/push-protocol.md lists what each version added. A version that is on main is never extended, because proxies
+ * that use it may be running.
  */
 export const protocolVersion = { major: 1, minor: 16 } as const;
 /** The first minor version that supports `tickets`. */
@@ -43,10 +44,10 @@ export const maxLargeUnitBytes = 12 * 1024 * 1024;
 export const maxReportBytes = 64 * 1024;
 /** Limit on the JSON of an answer's value. */
 export const maxAnswerBytes = 512 * 1024;
-/** Questions that a proxy works on at the same time. */
+/** The maximum number of questions that a proxy handles concurrently. */
 export const mostQuestions = 16;
 
-/** The content of a unit that no message can hold, as canonical JSON. */
+/** The content of a unit that is too large for one message, as canonical JSON. */
 const largeContent = z.object({
   digest: z.string().max(64),
   /** In characters (UTF-16), as `from` in `need` and `piece`. */
@@ -62,8 +63,8 @@ export const wireUnit = z.object({
   /** Unknown until the proxy has checked it against the kind's schema. */
   content: z.unknown(),
   /**
-   * Announces a large unit: `content` is null, and has to be asked for. It stays with the unit afterwards, to tell which
-   * contents there are.
+   * Announces a large unit: `content` is null and must be requested. The field stays on the unit afterwards, to
+   * identify which contents are present.
    */
   large: largeContent.optional(),
 });
@@ -102,16 +103,16 @@ export const toOperator = z.discriminatedUnion('type', [
     unitKinds: z.array(z.string()),
     filterKinds: z.array(z.string()),
   }),
-  /** What the proxy has: name → hash, live units included. Several messages, the last with `done`. */
+  /** The proxy's units: name → hash, including live units. Sent in several messages, the last with `done`. */
   z.object({ type: z.literal('table'), entries: z.record(nameText, versionText), done: z.boolean() }),
-  /** `rejected` is the whole list as it stands. Sent again for the same version when the list changes later. */
+  /** `rejected` is the complete current list. The ack is sent again for the same version if the list changes later. */
   z.object({ type: z.literal('ack'), version: versionText, rejected: z.array(rejection) }),
   z.object({ type: z.literal('nack'), version: z.string(), reason: z.string() }),
-  /** The proxy lacks a content of the change that it was sent last, from that character on. */
+  /** Requests missing content of the latest change, starting at character `from`. */
   z.object({ type: z.literal('need'), digest: versionText, from: z.number().int().nonnegative() }),
   z.object({ type: z.literal('report'), topic: z.string().max(128), payload: z.unknown() }),
   z.object({ type: z.literal('token'), token: z.string() }),
-  /** `error` says why there is no value, `` = there is one. */
+  /** `error` explains why there is no value; `` on success. */
   z.object({ type: z.literal('answer'), id: z.number().int(), value: z.unknown(), error: z.string().max(2048) }),
 ]);
 export type ToOperator = z.infer<typeof toOperator>;
@@ -132,9 +133,9 @@ export const toProxy = z.discriminatedUnion('type', [
    */
   z.object({ type: z.literal('delta'), version: z.string(), base: z.string(), removes: z.array(z.string()) }),
   z.object({ type: z.literal('units'), units: z.array(wireUnit) }),
-  /** Answers `need`: one after the other until the content is whole. */
+  /** The reply to `need`. Pieces follow in order until the content is complete. */
   z.object({ type: z.literal('piece'), digest: z.string(), from: z.number().int().nonnegative(), text: z.string() }),
-  /** Closes it: apply everything since `delta`, then ack. */
+  /** Closes the change: apply everything since `delta`, then ack. */
   z.object({ type: z.literal('commit'), version: z.string(), asOf: asOf.optional() }),
   /**
    * Allowed at any time, even inside a change. Live units are added before the change that first uses them and removed
@@ -155,7 +156,7 @@ export const toProxy = z.discriminatedUnion('type', [
     type: z.literal('fleet'),
     topic: z.string(),
     values: z.record(z.string(), z.unknown()),
-    /** How many proxies it comes from. */
+    /** The number of contributing proxies. */
     proxies: z.number().int(),
   }),
   /** `ms` is how long the operator waits for the answer. */

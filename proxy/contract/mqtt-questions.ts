@@ -1,5 +1,5 @@
 // The questions behind the operator's HTTP interface for MQTT. `mqttLocate` finds the proxies that run a broker, and
-// `mqtt` has the chosen ones publish a message, list sessions or end them.
+// `mqtt` makes the chosen proxies publish a message, list sessions or end them.
 
 import { z } from 'zod';
 
@@ -7,13 +7,13 @@ import { z } from 'zod';
 export const mqttSince = 14;
 
 export const mqttApiLimits = {
-  /** In base64 it has to fit into one message of the push protocol, together with topic and properties. */
+  /** In base64, the payload must fit into one push protocol message, together with the topic and properties. */
   payloadBytes: 512 * 1024,
   propertyBytes: 64 * 1024,
   bodyBytes: 1024 * 1024,
   /** Sessions on a page, and in a request to end them. */
   sessions: 1_000,
-  /** Of one session in a list. */
+  /** Per listed session. */
   listedSubscriptions: 20,
   /** Requests in progress at one operator, for one MQTTProxy. */
   requests: 256,
@@ -54,7 +54,7 @@ const list = z.object({
   type: z.literal('list'),
   offset: z.int().nonnegative(),
   limit: z.int().positive().max(mqttApiLimits.sessions),
-  /** Text in the client id, and in the filter of a subscription. Empty matches all. */
+  /** Substrings of the client id and of a subscription filter. Empty matches all. */
   client: z.string(),
   topic: z.string(),
 });
@@ -93,9 +93,9 @@ const outcome = z.discriminatedUnion('type', [
   z.object({ type: z.literal('tooLarge') }),
   /** Positions in `clientIds` of the sessions that existed. */
   z.object({ type: z.literal('ended'), found: z.array(z.int()) }),
-  /** Nothing was done. */
+  /** The action was not performed. */
   z.object({ type: z.literal('unavailable'), reason: z.string() }),
-  /** It is not known what was done. */
+  /** The outcome of the action is unknown. */
   z.object({ type: z.literal('failed'), reason: z.string() }),
 ]);
 export type MqttOutcome = z.infer<typeof outcome>;

@@ -9,7 +9,7 @@ import { unitKinds } from './units.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 
-/** Units as some later version may have them. */
+/** A schema as some later version might define it. */
 const schema = z.strictObject({
   scheme: z.string(),
   affinity: z.strictObject({ timeout: z.number() }).optional().meta({ since: 3 }),
@@ -34,7 +34,7 @@ const full = {
 };
 
 describe('a unit for an older proxy', () => {
-  it('lacks the fields that came later, at any depth, but keeps those that protect', () => {
+  it('lacks newer fields at any depth, but keeps protecting fields', () => {
     expect(withoutNewer(schema, full, 1)).toEqual({
       scheme: 'http',
       guard: 'on',
@@ -46,7 +46,7 @@ describe('a unit for an older proxy', () => {
     expect(withoutNewer(schema, full, 2)).not.toHaveProperty('affinity');
   });
 
-  it('is the very same when it uses nothing newer', () => {
+  it('is the same object if it uses nothing newer', () => {
     expect(withoutNewer(schema, full, 3)).toBe(full);
     const plain = { scheme: 'http', addresses: [{ ip: '10.0.0.1' }], host: null };
     expect(withoutNewer(schema, plain, 0)).toBe(plain);
@@ -60,7 +60,7 @@ describe('fields of units', () => {
     [...walkFields(content)].map((field) => ({ ...field, id: `${kind} ${field.path}` })),
   );
 
-  it('state the version that brought them, unless proxies of protocol 1.1 know them', () => {
+  it('state the version that introduced them, unless proxies of protocol 1.1 know them', () => {
     const file = join(import.meta.dirname, 'fields-1.1.txt');
     const released = new Set(readFileSync(file, 'utf8').trimEnd().split('\n'));
     const kinds = new Set([...released].map((id) => id.split(' ')[0]));
@@ -72,7 +72,7 @@ describe('fields of units', () => {
     expect(unmarked, 'add .meta({ since: N }), see the head of units.ts').toEqual([]);
   });
 
-  it('are optional when a version brought them, because older operators do not send them', () => {
+  it('are optional if a later version introduced them, because older operators do not send them', () => {
     const brought = fields.filter(({ meta }) => meta.since > 0);
     expect(brought.length).toBeGreaterThan(0);
     expect(brought.filter(({ schema: field }) => !absenceOf(field).optional).map(({ id }) => id)).toEqual([]);

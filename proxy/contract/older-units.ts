@@ -1,6 +1,6 @@
-// What a proxy that speaks an older version of the push protocol gets of a unit: the content without the fields that
-// came later. It would reject the whole unit otherwise, and keep sending requests to Pods that are gone. Fields that
-// protect stay: rejecting the unit is better than serving it without them.
+// Reduces a unit for a proxy with an older version of the push protocol by removing newer fields. Otherwise the proxy
+// would reject the whole unit and keep sending requests to Pods that are gone. Fields that restrict access stay,
+// because rejecting the unit is better than serving it without them.
 
 import type { z } from 'zod';
 import { metaOf, shapeOf, walkFields } from '#proxy/primitives/shape.ts';
@@ -9,13 +9,13 @@ import { unitKinds, type UnitContent, type UnitKind } from './units.ts';
 /** Returns the same value when nothing has to be left out. */
 type Reduce = (value: unknown) => unknown;
 
-/** Minor versions that brought fields which can be left out, ascending. */
+/** The minor versions that added removable fields, in ascending order. */
 const fieldVersions = [...new Set(Object.values(unitKinds).flatMap(({ content }) => versionsIn(content)))].toSorted(
   (a, b) => a - b,
 );
 
 /**
- * The oldest version with the same fields as `minor`, so that proxies which differ in nothing but messages share their
+ * The oldest version with the same fields as `minor`, so that proxies that differ only in their messages share their
  * units. Null = all fields are known.
  */
 export function fieldsKnownTo(minor: number): number | null {
@@ -23,13 +23,13 @@ export function fieldsKnownTo(minor: number): number | null {
   return next === -1 ? null : (fieldVersions[next - 1] ?? 0);
 }
 
-/** The very content when the proxy knows all of its fields. */
+/** Returns the same object if the proxy knows all of its fields. */
 export function contentFor<K extends UnitKind>(kind: K, content: UnitContent<K>, minor: number): UnitContent<K> {
   // Only optional fields are left out (older-units.test.ts), so the content still has its type.
   return withoutNewer(unitKinds[kind].content, content, minor) as UnitContent<K>;
 }
 
-/** Without the fields that came after `minor`; the same value when it has none. */
+/** Removes the fields added after `minor`. Returns the same value if there are none. */
 export function withoutNewer(schema: z.ZodType, value: unknown, minor: number): unknown {
   return reducer(schema, minor)?.(value) ?? value;
 }

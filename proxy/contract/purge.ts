@@ -1,4 +1,4 @@
-// The question `purge`, with which an operator has a proxy remove cached responses of one pipeline.
+// The question `purge`, with which an operator makes a proxy remove the cached responses of one pipeline.
 
 import { z } from 'zod';
 
@@ -13,7 +13,7 @@ export const purgeRequest = z
   .strictObject({
     /** Name of the unit without `pipeline/`, such as `default/shop`. */
     pipeline: z.string().min(1).max(1024),
-    /** As clients request it. The scheme is ignored, and a path matches all hosts. */
+    /** The URL as clients request it. The scheme is ignored, and a path matches all hosts. */
     url: location.optional(),
     prefix: location.optional(),
     tag: z.string().min(1).max(1024).optional(),

@@ -4,7 +4,7 @@ import type { ToOperator, ToProxy } from './messages.ts';
 
 export type FromRunner =
   | ToOperator
-  /** Opens a session, and ends the one before. Proxies reach the runner at `host` and `port`. */
+  /** Opens a session and ends the previous one. Proxies reach the runner at `host` and `port`. */
   | { readonly type: 'connect'; readonly session: number; readonly host: string; readonly port: number }
   | {
       readonly type: 'log';

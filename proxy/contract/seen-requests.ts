@@ -1,5 +1,5 @@
-// The questions `failures` and `sample`, with which an operator asks a proxy for single requests. The proxy redacts them
-// before it keeps them: they have no bodies, cookies or query values, and only the headers listed here.
+// The questions `failures` and `sample`, with which an operator asks a proxy for individual requests. The proxy redacts
+// them before it stores them: they have no bodies, cookies or query values, and only the headers listed here.
 
 import { z } from 'zod';
 
@@ -46,7 +46,10 @@ const seenRequest = z.object({
   id: z.string(),
   /** When the request began, by the proxy's clock, in milliseconds since 1970. */
   time: z.number(),
-  /** Since it ended, by a monotonic clock. Lists are ordered by it, so that a wrong clock cannot reorder them. */
+  /**
+   * Time since the request ended, by a monotonic clock. Lists are ordered by it, so that a wrong clock cannot reorder
+   * them.
+   */
   ageMs: z.number(),
   /** Names of units. Empty if the request did not get that far. */
   listener: z.string(),
@@ -82,7 +85,7 @@ const seenRequest = z.object({
     .nullable(),
   /** The last filters that ran. */
   steps: z.array(z.object({ pipeline: z.string(), filter: z.string(), result: z.string(), durationMs: z.number() })),
-  /** The last attempts at servers. */
+  /** The last upstream attempts. */
   attempts: z.array(
     z.object({
       upstream: z.string(),

@@ -9,7 +9,7 @@ import { z } from 'zod';
 
 export const dataLimits = {
   keys: 20_000,
-  /** Of all keys and values of a filter. */
+  /** The total of all keys and values of a filter. */
   bytes: 4 * 1024 * 1024,
   keyBytes: 2048,
   valueBytes: 32 * 1024,
@@ -18,11 +18,11 @@ export const dataLimits = {
   storesPerTenant: 64,
   /** How long data stays after its filter is gone. */
   keepMs: 3_600_000,
-  /** Of the file in the state folder. */
+  /** The size of the file in the state folder. */
   savedBytes: 16 * 1024 * 1024,
 } as const;
 
-/** Whose data it is. The name of the unit includes its namespace. */
+/** Identifies the filter that owns the data. The name of the unit includes its namespace. */
 export interface DataOwner {
   readonly unit: string;
   readonly filter: string;
@@ -31,11 +31,11 @@ export interface DataOwner {
 
 /** A data thread asks the main thread for the table of a filter. */
 export interface TableRequest extends DataOwner {
-  /** Those in the filter's spec. */
+  /** The values in the filter's spec. */
   readonly values: Readonly<Record<string, string>>;
 }
 
-/** Keys are divided among that many buckets, which proxies compare to find what they have missed. */
+/** Keys are divided among this many buckets, which proxies compare to find what they have missed. */
 export const bucketCount = 64;
 
 const count = z.int().nonnegative();
@@ -48,7 +48,7 @@ const common = {
   /** A digest of the filter's namespace, pipeline, name and `sharedData.version`. */
   store: short,
   era: count,
-  /** Position in the queue of its store. If a round is full, all stores get their first turns. */
+  /** The position in its store's queue. If a round is full, every store still gets its first turns. */
   turn: count,
 };
 
@@ -66,7 +66,7 @@ export const dataRecord = z.object({
 });
 export type DataRecord = z.infer<typeof dataRecord>;
 
-/** What a proxy has of a store: a checksum for each bucket, or none if it is empty. */
+/** A summary of a proxy's copy of a store: a checksum for each bucket, or none if it is empty. */
 const dataSummary = z.object({ ...common, buckets: z.array(z.int()).max(bucketCount) });
 export type DataSummary = z.infer<typeof dataSummary>;
 

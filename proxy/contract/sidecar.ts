@@ -19,7 +19,7 @@ export type SidecarSide = 'incoming' | 'outgoing';
 /** Stands for the application beside the sidecar. The name never resolves (RFC 6761 6.4). */
 export const applicationHost = 'application.invalid';
 
-/** Header of a request to the push port: `<namespace>/<service>`. It is a claim, which the token has to support. */
+/** A request header on the push port: `<namespace>/<service>`. It is a claim, which the token must back up. */
 export const serviceClaimHeader = 'easegress-service';
 
 const audiencePrefix = 'mesh/';
@@ -32,7 +32,7 @@ export function isSidecar(audiences: readonly string[]): boolean {
   return audiences.some((audience) => audience.startsWith(audiencePrefix));
 }
 
-/** Null unless the audiences are exactly that of one service. */
+/** Returns null unless the audiences are exactly the audience of one service. */
 export function serviceOfSidecar(audiences: readonly string[]): MeshServiceName | null {
   const [, namespace, name] = /^mesh\/([^/*]+)\/([^/*]+)$/.exec(audiences[0] ?? '') ?? [];
   return audiences.length !== 1 || namespace === undefined || name === undefined ? null : { namespace, name };
@@ -70,5 +70,5 @@ export type InstanceReport = z.infer<typeof instanceReport>;
  */
 export const announcedInstanceLabel = 'easegress.megaease.com/announced-instance';
 
-/** What a token of the token file may be if its line names no audience. */
+/** The audience of a token whose line in the token file names none. */
 export const anyService = 'mesh/*';

@@ -1,5 +1,5 @@
-// How requests are traced. A proxy has settings for all routes from its flags. An owner and a path may replace some of
-// them: what is absent there is inherited.
+// How requests are traced. A proxy's flags provide the settings for all routes. An owner or a path may override some of
+// them and inherits the rest.
 
 import { z } from 'zod';
 import { collectorContent } from './collector.ts';
@@ -16,7 +16,7 @@ const spanCollector = collectorContent.extend({
 export type SpanCollector = z.infer<typeof spanCollector>;
 
 export const tracingContent = z.strictObject({
-  /** The default is that of the proxy. If it is empty, spans are not exported. */
+  /** Defaults to the proxy's collectors. If the list is empty, spans are not exported. */
   collectors: z.array(spanCollector).optional(),
   /** For `collectors`. */
   batchLimits: z
@@ -35,9 +35,9 @@ export const tracingContent = z.strictObject({
 });
 export type TracingContent = z.infer<typeof tracingContent>;
 
-/** What the flags of a proxy say. */
+/** The settings from a proxy's flags. */
 export interface ProxyTracing extends TracingContent {
-  /** False: only owners and paths that ask for it are traced. */
+  /** If false, only owners and paths that opt in are traced. */
   readonly tracesAll: boolean;
   /** Name of the proxy. */
   readonly instance: string;
@@ -46,9 +46,9 @@ export interface ProxyTracing extends TracingContent {
 export const pathTracing = z.strictObject({
   enabled: z.boolean().optional(),
   trustIncoming: z.boolean().optional(),
-  /** Of the request's span. */
+  /** The name of the request's span. */
   spanName: z.string().optional(),
-  /** The object that states the path, if its rule is shared by several: `HTTPRoute/shop/items`. */
+  /** The object that defines the path, if several objects share its rule: `HTTPRoute/shop/items`. */
   route: z.string().optional().meta({ since: 16 }),
 });
 export type PathTracing = z.infer<typeof pathTracing>;

@@ -1,7 +1,8 @@
-// Adds up the answers to the question `traffic`: a proxy those of its threads, an operator those of its proxies.
+// Sums the answers to the question `traffic`. A proxy sums those of its threads, and an operator those of its proxies.
 //
-// Each source sends only its own top rows. A row that one source has left out would be too low in the sum, so the
-// winners are then asked for again by name. Figures are therefore exact; only the choice of rows near the cut may not be.
+// Each source sends only its own top rows. A row that one source has left out would be too low in the sum, so the top
+// rows are then requested again by name. The stats are therefore exact; only the selection of rows near the cutoff may
+// not be.
 
 import { mergeHistograms } from './histogram.ts';
 import {
@@ -19,10 +20,10 @@ import {
 /** Returns one answer for each source. */
 export type AskSources = (query: FullQuery) => Promise<readonly TrafficAnswer[]>;
 
-/** So many rows fit into one answer, even with wide histograms and a history. */
+/** This many rows fit into one answer, even with wide histograms and a history. */
 const namesPerQuestion = 50;
 
-/** The first rows are the best of each kind, then the second best, so that cutting the list spares every kind. */
+/** Orders the rows by rank across kinds, so that a truncated list still has the top rows of every kind. */
 export async function gatherTraffic(ask: AskSources, query: FullQuery): Promise<TrafficAnswer> {
   if (query.names !== undefined) return gatherByName(ask, query, query.names);
   const answers = await ask(query);

@@ -1,5 +1,6 @@
-// The question `traffic`: figures of listeners, owners, routes, pipelines, filters, pools and endpoints. Data threads and
-// proxies answer in the same form, which traffic-merge.ts adds up. operator/figures turns the sum into what people read.
+// The question `traffic`: stats of listeners, owners, routes, pipelines, filters, pools and endpoints. Data threads and
+// proxies answer in the same form, which traffic-merge.ts adds up. operator/figures turns the sum into human-readable
+// output.
 
 import { z } from 'zod';
 import { bucketCount } from './histogram.ts';
@@ -38,7 +39,7 @@ export const trafficQuery = z.object({
   under: ids.optional(),
   /** By the last minute, highest first. `latency` is the mean. */
   sort: z.enum(['requests', 'errors', 'failures', 'latency']).default('requests'),
-  /** Rows of each kind. */
+  /** The maximum number of rows per kind. */
   limit: z.int().min(1).max(mostRows).default(20),
   history: z.boolean().default(false),
 });
@@ -71,7 +72,7 @@ export const trafficAnswer = z.object({
   rows: z.array(trafficRow),
   /** More rows match than were sent. */
   isCut: z.boolean(),
-  /** Some requests are missing: a data thread did not answer, or had no memory left for figures. */
+  /** Some requests are missing: a data thread did not answer, or had no memory left for stats. */
   isPartial: z.boolean(),
 });
 export type TrafficAnswer = z.infer<typeof trafficAnswer>;
@@ -81,7 +82,7 @@ export function figureId(unit: string, part: string | number = ''): string {
   return part === '' ? unit : `${unit}#${part}`;
 }
 
-/** Orders rows. What happened in the last 15 minutes decides between rows that are equal in the last minute. */
+/** Orders rows. The last 15 minutes break ties between rows that are equal in the last minute. */
 export function scoreOf(sort: FullQuery['sort'], rate: (window: RateWindow, column: number) => number): number {
   const valueIn = (window: RateWindow): number =>
     sort === 'latency'

@@ -1,5 +1,5 @@
-// Units: what compile produces and a proxy runs. Each is validated, hashed and shipped alone, and names the objects
-// it came from, so that a rejection or a metric finds its way back. A unit refers to others by their name only.
+// Units: what compile produces and a proxy runs. Each is validated, hashed and sent separately. It names the objects it
+// came from, so that a rejection or a metric can be traced back to them. A unit refers to others only by name.
 //
 //   listener ◀── owner ──▶ rule ──▶ pipeline ──▶ upstream ──▶ endpoints (live)
 //                                      └───────▶ value
@@ -8,12 +8,12 @@
 //   listener, rule ──▶ broker ──▶ pipeline (broker-unit.ts)
 //   function: for runners only (function-unit.ts)
 //
-// Live units (endpoints, certificate) change in place, have a sequence of their own and are no part of a version.
-// All durations are integer milliseconds, all sizes bytes; every default has been applied by compile.
+// Live units (endpoints, certificate) change in place, have their own sequence and are not part of a version. All
+// durations are integer milliseconds and all sizes are bytes. Compile has applied every default.
 //
-// A proxy rejects a unit with a field that it does not know. So a new field is optional, and `.meta({ since: N })` states
-// the minor version of the push protocol that brings it (messages.ts): older proxies get the unit without it. A field that
-// restricts access also states `protects: true`: it is always sent, and older proxies reject the unit.
+// A proxy rejects a unit with an unknown field. A new field is therefore optional, and `.meta({ since: N })` states the
+// minor version of the push protocol that adds it (messages.ts); older proxies get the unit without it. A field that
+// restricts access also states `protects: true`. It is always sent, and older proxies reject the unit.
 
 import { z } from 'zod';
 import { accessLogContent } from './access-log.ts';
@@ -42,7 +42,7 @@ export const tlsVersions = ['TLSv1.2', 'TLSv1.3'] as const;
 export const tlsContent = z.strictObject({
   minVersion: z.enum(tlsVersions),
   maxVersion: z.enum(tlsVersions),
-  /** Names as OpenSSL writes them, best first. */
+  /** OpenSSL names, most preferred first. */
   ciphers: strings,
   curves: strings,
   /** `requested` also admits clients with an invalid certificate. Proxies before version 1.14 reject it. */
@@ -64,7 +64,7 @@ const portLimits = z.strictObject({
   bodyTimeout: ms.optional(),
   writeTimeout: ms.optional(),
   connectionLifetime: ms.optional(),
-  /** Bytes a second. */
+  /** Bytes per second. */
   minBodyRate: z.number().int().min(0).optional(),
   headerFields: z.number().int().min(1).optional().meta({ since: 2, protects: true }),
 });
@@ -100,14 +100,14 @@ const ipFilterContent = z.strictObject({ blockByDefault: z.boolean(), allowIPs: 
 const ownerContent = z.strictObject({
   listener: unitName,
   /**
-   * Claims on a host are settled by this: lower `rank` (0 HTTPServer, 1 Ingress, 2 one that only answers 503), then older
-   * `createdAt` (RFC 3339, `` = oldest), then `key`.
+   * Decides between competing claims on a host: lower `rank` (0 HTTPServer, 1 Ingress, 2 an owner that only responds
+   * with 503), then older `createdAt` (RFC 3339, `` = oldest), then `key`.
    */
   precedence: z.strictObject({ rank: z.number().int(), createdAt: z.string(), key: z.string() }),
   /**
-   * `ordered`: the first that passes, as Easegress has it. `radix`: its RadixTree router. `longest`: the longest path,
-   * exact before prefix, whatever the order; `pathPrefix` counts by elements there (`/a` is no prefix of `/ab`), and a
-   * path without any of the fields comes last.
+   * `ordered`: the first match wins, as in Easegress. `radix`: Easegress's RadixTree router. `longest`: the longest
+   * path wins, exact before prefix, regardless of order. With `longest`, `pathPrefix` matches whole segments (`/a` is
+   * not a prefix of `/ab`), and a path without any of the fields comes last.
    */
   semantics: z.enum(['ordered', 'radix', 'longest']),
   rules: z.array(unitName),
@@ -118,13 +118,19 @@ const ownerContent = z.strictObject({
   challenges: z.literal(true).optional(),
   /** As in nginx, a path that leads above the root is refused, and a rewrite starts from the normalised path. */
   normalizesPaths: z.literal(true).optional().meta({ since: 12, protects: true }),
-  /** Routes and filters compare the path merely decoded, and never normalise it. */
+  /** Routes and filters compare the decoded path and never normalise it. */
   matchesAsSent: z.literal(true).optional().meta({ since: 16 }),
   /** gRPC calls that match no rule get NOT_FOUND instead of UNIMPLEMENTED. */
   grpcNotFound: z.literal(true).optional().meta({ since: 16 }),
-  /** The owner has no hosts to itself. Its paths compete with those of others (router/merged-routes.ts). */
+  /**
+   * The owner does not hold its hosts exclusively. Its paths compete with those of other owners
+   * (router/merged-routes.ts).
+   */
   merged: z.literal(true).optional().meta({ since: 14, protects: true }),
-  /** For a merged owner: unmatched requests for its hosts do not go on to an owner of all hosts, who may be another tenant. */
+  /**
+   * For a merged owner: unmatched requests for its hosts do not fall through to a catch-all owner, which may belong to
+   * another tenant.
+   */
   keepsHosts: z.literal(true).optional().meta({ since: 14, protects: true }),
   /** For a merged owner: a listener without an exact hostname supplies certificates for its hosts only from these namespaces. */
   certificateNamespaces: strings.optional().meta({ since: 16 }),
@@ -149,7 +155,7 @@ export const hostMatch = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('exact'), value: z.string() }),
   /** `*.a.io`: value is `.a.io`, any number of labels before it. */
   z.strictObject({ kind: z.literal('suffix'), value: z.string() }),
-  /** The same with exactly one label, as Ingress has it. */
+  /** The same with exactly one label, as in Ingress. */
   z.strictObject({ kind: z.literal('label'), value: z.string() }),
   /** `www.a.*`: value is `www.a.`. */
   z.strictObject({ kind: z.literal('prefix'), value: z.string() }),
@@ -171,7 +177,7 @@ export const pathContent = z.strictObject({
   path: z.string(),
   pathPrefix: z.string(),
   pathRegexp: z.string(),
-  /** Where the longest path wins: the length that `pathRegexp` counts as. With 0 it comes after all other paths. */
+  /** With longest-path matching: the length that `pathRegexp` counts as. With 0 it comes after all other paths. */
   pathLength: z.number().int().min(0).optional().meta({ since: 12, protects: true }),
   ipFilter: ipFilterContent.nullable(),
   /** Empty = any. */
@@ -181,7 +187,10 @@ export const pathContent = z.strictObject({
   queries: z.array(valueCondition),
   matchAllQuery: z.boolean(),
   callers: meshFields.callers,
-  /** The path takes `weight` of every `weight + rest` requests that match it, at random. The others go on to later paths. */
+  /**
+   * The path gets `weight` of every `weight + rest` matching requests, at random. The others fall through to later
+   * paths.
+   */
   share: z
     .strictObject({ weight: z.number().int().min(1), rest: z.number().int().min(0) })
     .optional()
@@ -191,7 +200,9 @@ export const pathContent = z.strictObject({
   rewriteTarget: z.string(),
   /** null = the route stays in the table and responds with 503 (fail closed). */
   pipeline: unitName.nullable(),
-  /** Pipelines that run first, in order. A request only goes on if it reaches the end of each one without a response. */
+  /**
+   * Pipelines that run first, in order. A request continues only if it reaches the end of each one without a response.
+   */
   through: z.array(unitName).optional().meta({ since: 14, protects: true }),
   /** Takes precedence over the pipeline. */
   redirect: redirectContent.optional(),
@@ -236,18 +247,18 @@ const flowNode = z.strictObject({
     .meta({ since: 7, protects: true }),
 });
 
-/** When a failed request is sent again. */
+/** The retry policy for failed requests. */
 const upstreamRetry = z.strictObject({
-  /** The first one included. */
+  /** Including the first attempt. */
   attempts: z.number().int().min(1),
   wait: ms,
-  /** The wait is multiplied by it after each attempt. */
+  /** The factor by which the wait grows after each attempt. */
   growth: z.number().min(1),
   /** Largest random deviation of a wait, as a fraction of it. */
   jitter: z.number().min(0).max(1),
-  /** Also methods that are not idempotent. */
+  /** Also retries methods that are not idempotent. */
   anyMethod: z.literal(true).optional(),
-  /** Answers that count as failures; empty = 500 and above. */
+  /** Status codes that count as failures; empty = 500 and above. */
   codes: z.array(z.number().int()),
   /** Retries that the budget allows even without other requests. Absent = 10. */
   reserve: z.number().int().min(1).optional().meta({ since: 14 }),
@@ -260,14 +271,14 @@ const pipelineFilter = z.strictObject({
   spec: z.record(z.string(), z.unknown()),
   /** Path of a pool inside the spec (`pools[0]`) → its upstream unit. */
   upstreams: z.record(z.string(), unitName),
-  /** What the spec takes from elsewhere, in base64, by `sourceId`. Absent = nothing. */
+  /** Values that the spec references, in base64, by `sourceId`. Absent = none. */
   values: z
     .record(z.string(), z.string().meta({ secret: true }))
     .optional()
     .meta({ since: 4, protects: true }),
-  /** The same for long ones: their units. */
+  /** The same for long values, as the names of their units. */
   sharedValues: z.record(z.string(), unitName).optional().meta({ since: 5, protects: true }),
-  /** Hosts that may be inside the cluster when the filter asks a server by itself. Absent = any. */
+  /** Hosts that may be inside the cluster when the filter makes its own requests. Absent = any. */
   inside: strings.optional().meta({ since: 9, protects: true }),
   /** For the requests of a forward proxy. */
   retry: upstreamRetry.optional().meta({ since: 12 }),
@@ -282,8 +293,8 @@ export const pipelineContent = z.strictObject({
 });
 
 /**
- * A long text that filters take from elsewhere. Name: `value/<kind>/<namespace>/<object>/<key>/<digest>`, so that one name
- * has one content.
+ * A long value that filters reference. Name: `value/<kind>/<namespace>/<object>/<key>/<digest>`, so that a name always
+ * has the same content.
  */
 const valueContent = z.strictObject({ base64: z.string().meta({ secret: true }) });
 
@@ -302,9 +313,9 @@ const upstreamServer = z.strictObject({
   /** Name or address; IPv6 without brackets. */
   host: z.string(),
   port: z.number().int().min(1).max(65535),
-  /** A tenant says where it leads, which may not be inside the cluster. */
+  /** A tenant chose this address, so it must not be inside the cluster. */
   outside: z.literal(true).optional().meta({ since: 8, protects: true }),
-  /** Text put before the request's path; `` for none. */
+  /** A prefix for the request's path; `` for none. */
   path: z.string(),
   /** -1 = not set. */
   weight: z.number().int(),
@@ -314,7 +325,10 @@ const upstreamServer = z.strictObject({
 
 const upstreamTls = z.strictObject({
   verify: z.boolean(),
-  /** PEM; `` = the system's roots. All three may come from Secrets, whatever is really in them. */
+  /**
+   * PEM; `` = the system's roots. All three fields count as secret, because they may come from Secrets with any
+   * content.
+   */
   ca: z.string().meta({ secret: true }),
   certificate: z.string().meta({ secret: true }),
   key: z.string().meta({ secret: true }),
@@ -328,12 +342,12 @@ const upstreamTls = z.strictObject({
   mesh: meshFields.upstream,
 });
 
-/** When no request is sent any more because too many have failed or were slow. Rates in percent, both inclusive. */
+/** Stops sending requests when too many have failed or were slow. Rates are in percent, and both are inclusive. */
 const upstreamBreaker = z.strictObject({
   /** Whether `size` counts the last calls or seconds. */
   window: z.enum(['calls', 'seconds']),
   size: z.number().int().min(1),
-  /** Calls in the window before it can open. */
+  /** The minimum number of calls in the window before the breaker can open. */
   minimum: z.number().int().min(1),
   failureRate: z.number().int().min(1).max(100),
   slowRate: z.number().int().min(1).max(100),
@@ -342,9 +356,9 @@ const upstreamBreaker = z.strictObject({
   /** `openMs` grows up to this while trial calls fail. */
   maxOpenMs: ms.optional().meta({ since: 12 }),
   mode: z.enum(['metricsOnly', 'forcedOpen']).optional().meta({ since: 12, protects: true }),
-  /** Calls that are let through afterwards, and by which it closes or opens again. */
+  /** Trial calls that are allowed afterwards. They decide whether the breaker closes or opens again. */
   trials: z.number().int().min(1),
-  /** Until they are done; 0 = any time. */
+  /** The timeout for all trial calls; 0 = none. */
   trialMs: ms,
   /** As for `retry`. */
   codes: z.array(z.number().int()),
@@ -366,7 +380,7 @@ export const upstreamContent = z.strictObject({
   slowStart: ms.min(1).optional().meta({ since: 12 }),
   outliers: outliersContent.optional().meta({ since: 12 }),
   health: healthContent.optional().meta({ since: 12 }),
-  /** Requests in progress, per proxy. */
+  /** The maximum number of concurrent requests per proxy. */
   maxConcurrent: z.number().int().min(1).optional().meta({ since: 12 }),
   connectTimeout: ms.min(1).optional().meta({ since: 12 }),
   /** Replaces `--upstream-idle`, and also applies to gRPC streams and tunnels. 0 disables it. */
@@ -382,9 +396,9 @@ export const upstreamContent = z.strictObject({
   serverMaxHeaderFields: z.number().int().min(1).optional().meta({ since: 2, protects: true }),
   maxIdleConns: z.number().int().min(0),
   maxIdleConnsPerHost: z.number().int().min(0),
-  /** Every connection begins with a PROXY header of that version. Absent = none does. */
+  /** Every connection begins with a PROXY header of this version. Absent = no header. */
   proxyProtocol: z.enum(['v1', 'v2']).optional(),
-  /** Absent = only what was certainly not acted upon is sent again, once. */
+  /** If absent, a request is retried once, and only if it was certainly not processed. */
   retry: upstreamRetry.optional().meta({ since: 10 }),
   /** Maximum number of redirects to follow. */
   redirects: z.number().int().min(1).optional().meta({ since: 12 }),
@@ -418,7 +432,7 @@ const certificateContent = z.strictObject({
 
 // ── the table ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** Every kind of unit, with the schema of its content and whether it is live. The one list that everything walks. */
+/** Every kind of unit, with the schema of its content and whether it is live. All code iterates over this one list. */
 export const unitKinds = {
   listener: { content: listenerContent, live: false },
   owner: { content: ownerContent, live: false },
@@ -444,7 +458,7 @@ export type EndpointsContent = UnitContent<'endpoints'>;
 export type CertificateContent = UnitContent<'certificate'>;
 export type IpFilterContent = z.infer<typeof ipFilterContent>;
 
-/** A unit as it travels. `hash` covers kind, name, content and origins. */
+/** A unit as it is sent. `hash` covers kind, name, content and origins. */
 export interface Unit<K extends UnitKind = UnitKind> {
   readonly kind: K;
   readonly name: string;

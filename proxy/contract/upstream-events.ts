@@ -20,7 +20,7 @@ export const upstreamEvents = [
 
 export type UpstreamEvent = (typeof upstreamEvents)[number];
 
-/** Only upstreams with one of these fields take counters. */
+/** Only upstreams with one of these fields get counters. */
 export const countingFields: readonly (keyof UpstreamContent)[] = [
   'retry',
   'breaker',

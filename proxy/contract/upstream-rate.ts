@@ -5,7 +5,7 @@ import { z } from 'zod';
 export const upstreamRate = z.strictObject({
   /** The name of the policy. */
   name: z.string(),
-  /** Longest wait for a permission. */
+  /** The maximum wait for a permit. */
   timeout: z.number().min(0),
   period: z.number().min(1),
   perCycle: z.number().int().min(1),

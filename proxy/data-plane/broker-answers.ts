@@ -12,12 +12,15 @@ import type { Message, SessionSummary, Store } from '#proxy/mqtt/store/store.ts'
 
 type Action<T> = Extract<MqttAction, { type: T }>;
 
-/** Leaves room for what surrounds the sessions. */
+/** Leaves room for the rest of the answer. */
 const maxListBytes = maxAnswerBytes - 4096;
 /** Clients choose these texts, and must not be able to fill a page with them. */
 const maxListedText = 256;
 
-/** `running` is by `namespace/name`. The answers are undefined in a thread that does not run the broker, and never reject. */
+/**
+ * `running` is keyed by `namespace/name`. The handlers never reject, and return undefined in a thread that does not run
+ * the broker.
+ */
 export function brokerAnswers(running: ReadonlyMap<string, { readonly store: Store; readonly shared: boolean }>) {
   return {
     mqttLocate: (object: string): boolean | undefined => running.get(object)?.shared,
@@ -84,7 +87,7 @@ function listed(session: SessionSummary, matched: string | undefined): ListedSes
       .map(({ filter, qos }) => ({ topic: shortened(filter), qos })),
     subscriptionCount: subscriptions.length,
     queued,
-    // It is null for a session that never expires.
+    // toJSON() returns null for a session that never expires.
     expiresAt: new Date(expiresAt ?? Number.NaN).toJSON() ?? undefined,
   };
 }

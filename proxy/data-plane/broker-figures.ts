@@ -1,4 +1,4 @@
-// The figures of a thread's MQTT brokers, for metrics and as live states. They are read on demand, never per message.
+// The stats of a thread's MQTT brokers, for metrics and live states. They are read on demand, never per message.
 
 import { hostname } from 'node:os';
 import type { LiveState, UnitState } from '#proxy/contract/live-state.ts';
@@ -41,7 +41,7 @@ export class BrokerReader {
 
   *states(): Generator<UnitState> {
     for (const [object, one] of this.running) {
-      // Equal subjects of several proxies are merged into one line, which would only have the figures of the first.
+      // Equal subjects from several proxies are merged into one line, which would show only the first proxy's stats.
       const about = { unit: `broker/${object}`, kind: 'broker', subject: `broker at ${hostname()}` };
       for (const state of this.statesOf(figuresOf(object, one), one.broker)) yield { ...about, ...state };
     }

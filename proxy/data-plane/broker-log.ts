@@ -5,7 +5,7 @@ import type { Incident } from '#proxy/mqtt/broker-types.ts';
 import type { Log } from '#proxy/process/log.ts';
 
 const periodMs = 60_000;
-/** For each reason and period. A client appears once, so one that keeps failing does not hide the others. */
+/** Per reason and period. Each client appears once, so one that keeps failing does not hide the others. */
 const mostClients = 10;
 const longestText = 256;
 

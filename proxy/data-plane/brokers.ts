@@ -56,7 +56,7 @@ export class Brokers {
     };
   }
 
-  /** Takes the name of any unit. */
+  /** Accepts the name of any unit. */
   remove(name: string): void {
     if (name.startsWith(unitPrefix)) this.stop(name.slice(unitPrefix.length));
   }
@@ -98,7 +98,7 @@ export class Brokers {
     else link.forward(key, stream, peer);
   }
 
-  /** The first thread has a link to each other one. */
+  /** The first thread has a link to every other thread. */
   private async link(): Promise<void> {
     const { ThreadLink: Link } = await import('#proxy/mqtt/websocket/thread-link.ts');
     const { index, group = { id: '', count: 1 } } = this.kit;

@@ -32,7 +32,7 @@ describe('a certificate whose unit is gone', () => {
     expect(certificates.source(listener).find('c')).toBe(null);
   });
 
-  it('is forgotten at once when nobody names it, and found again when its unit comes back', () => {
+  it('is forgotten at once if nothing refers to it, and found again when its unit returns', () => {
     const certificates = new Certificates(() => null);
     certificates.set('c', content);
     certificates.set('c', null);

@@ -89,7 +89,7 @@ export class Certificates {
     return held.certificates;
   }
 
-  /** Certificates whose unit was removed and that no owner refers to any more. */
+  /** Drops certificates whose unit was removed and that no owner refers to any more. */
   private forget(certificates: readonly string[]): void {
     for (const name of certificates) {
       if (this.missing.has(name) && !this.holders.has(name)) this.set(name, null);

@@ -3,7 +3,10 @@ import type { Peer } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import type { RequestRecord } from '#proxy/records/record.ts';
 
-/** Counts and logs what has no exchange: a malformed request, or a passed-through connection, which is a tunnel (101). */
+/**
+ * Counts and logs traffic that has no exchange: a malformed request, or a passed-through connection, which counts as a
+ * tunnel (101).
+ */
 export function connectionRecord(listener: string, cause: ProxyError | null, peer: Peer): RequestRecord {
   return {
     listener,

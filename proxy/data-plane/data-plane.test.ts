@@ -24,7 +24,7 @@ type CreateArguments = Parameters<FilterDefinition['create']>;
 
 const listener = 'listener/default/a';
 
-/** One data plane with one listener on a real port; everything else is named by the test. */
+/** One data plane with one listener on a real port. The test supplies all other units. */
 class World {
   readonly clock = new FakeClock();
   readonly life: Life = [];
@@ -144,7 +144,7 @@ function scripted(name: string, version?: number): WireUnit {
   return wire({ ...pipelineText({ title: name, filters: [{ name, spec }] }), name: `pipeline/${name}` });
 }
 
-/** As from a newer operator. */
+/** Makes a unit look as if it came from a newer operator. */
 function newer(unit: WireUnit): WireUnit {
   return { ...unit, content: { ...(unit.content as object), fieldOfTomorrow: true } };
 }
@@ -170,7 +170,7 @@ describe('a kind of filter that is not loaded yet', () => {
 });
 
 describe('units that are not understood', () => {
-  it('are rejected with the place of what is unknown', async () => {
+  it('are rejected with the path of the unknown field', async () => {
     const rejected = await world.apply([
       { kind: 'teapot', name: 'teapot/a', hash: '', origins: [], content: {} },
       newer(mockPipeline('pipeline/a', 'x')),
@@ -183,7 +183,7 @@ describe('units that are not understood', () => {
     expect(await world.get('/0')).toBe('404');
   });
 
-  it('do not touch the former build of a rule', async () => {
+  it('leave the previous build of a rule in place', async () => {
     const first = rule('rule/a', 'pipeline/a');
     await world.apply([port(), owner(['rule/a']), first, mockPipeline('pipeline/a', 'one')]);
     await world.apply([newer(first), mockPipeline('pipeline/a', 'two')]);
@@ -199,7 +199,7 @@ describe('units that are not understood', () => {
       rule('rule/c', 'pipeline/a', 'a'),
       mockPipeline('pipeline/a', 'one'),
     ]);
-    // rule/c would serve the host, but rule/a stands before it and may have restricted it.
+    // rule/c would serve the host, but rule/a precedes it and may have restricted it.
     expect(await world.get('/0', 'a')).toBe('503');
     expect(await world.get('/0', 'b')).toBe('one');
     expect(await world.get('/0', 'c')).toBe('404');
@@ -207,14 +207,14 @@ describe('units that are not understood', () => {
 });
 
 describe('a rule that another thread rejects', () => {
-  it('counts as never having come, in a new owner too', async () => {
+  it('is treated as if it had never arrived, even in a new owner', async () => {
     await world.apply([port(), owner(['rule/a']), rule('rule/a', 'pipeline/a'), mockPipeline('pipeline/a', 'one')]);
     const upserts = [owner(['rule/a', 'rule/b']), rule('rule/a', 'pipeline/none'), rule('rule/b', 'pipeline/a', 'b')];
     await world.apply(upserts, [], ['rule/a']);
     expect(await world.get('/0')).toBe('one');
   });
 
-  it('is put in place when its owner is rejected and it is not', async () => {
+  it('takes effect if only its owner is rejected', async () => {
     await world.apply([port(), owner(['rule/a']), rule('rule/a', 'pipeline/a'), mockPipeline('pipeline/b', 'b')]);
     expect(await world.get('/0')).toBe('503');
     await world.apply([owner([]), rule('rule/a', 'pipeline/b')], [], ['owner/a']);
@@ -223,7 +223,7 @@ describe('a rule that another thread rejects', () => {
 });
 
 describe('units in any order', () => {
-  it('find one another whenever they come', async () => {
+  it('are linked to each other whenever they arrive', async () => {
     await world.apply([owner(['rule/a'])]);
     await world.apply([port()]);
     expect(await world.get('/0')).toBe('503');
@@ -234,7 +234,7 @@ describe('units in any order', () => {
     expect(await world.get('/0')).toBe('late');
   });
 
-  it('leave 503 behind when they go before those that need them', async () => {
+  it('cause a 503 if they are removed before the units that need them', async () => {
     await world.apply([port(), owner(['rule/a']), rule('rule/a', 'pipeline/a'), mockPipeline('pipeline/a', 'one')]);
     await world.apply([], ['pipeline/a']);
     expect(await world.get('/0')).toBe('503');
@@ -267,7 +267,7 @@ describe('instances', () => {
     expect(world.life.at(-1)).toBe('dispose s@2');
   });
 
-  it('of a change that is aborted or rejected elsewhere are disposed', async () => {
+  it('are disposed if their change is aborted or rejected elsewhere', async () => {
     await world.apply([scripted('s', 1)]);
     await world.prepare([scripted('s', 2)]);
     world.plane.abort();
@@ -278,24 +278,24 @@ describe('instances', () => {
 });
 
 describe('a port', () => {
-  it('lets requests wait that come before the commit', async () => {
+  it('holds requests that arrive before the commit', async () => {
     const units = [owner(['rule/a']), rule('rule/a', 'pipeline/a'), mockPipeline('pipeline/a', 'one')];
     await world.prepare([port(), ...units]);
     const answer = world.get('/0');
-    // Many turns, so that the request has arrived.
+    // Waits for many turns of the event loop, so that the request has arrived.
     for (let i = 0; i < 200; i++) await new Promise((resolve) => setImmediate(resolve));
     world.plane.commit([]);
     expect(await answer).toBe('one');
   });
 
-  it('is closed when another thread cannot have it', async () => {
+  it('is closed if another thread cannot bind it', async () => {
     await world.apply([port()], [], [listener]);
     const socket = connect({ host: '127.0.0.1', port: world.port });
     const [error] = (await once(socket, 'error')) as [NodeJS.ErrnoException];
     expect(error.code).toBe('ECONNREFUSED');
   });
 
-  it('that is taken is a rejection of the listener alone', async () => {
+  it('causes only the listener to be rejected if it is in use', async () => {
     const occupant = createServer().listen({ host: '127.0.0.1', port: world.port });
     await once(occupant, 'listening');
     const rejected = await world.apply([port(), mockPipeline('pipeline/a', 'x')]);
@@ -330,7 +330,7 @@ describe('a filter that takes a while to prepare', () => {
     wire({ ...pipelineText({ title, filters: [{ name: title, kind: 'Slow' }] }), hash: title });
   const routes = (title: string) => [port(), owner(['rule/a']), rule('rule/a', `pipeline/default/${title}`)];
 
-  it('serves once it is ready; one that fails is rejected alone', async () => {
+  it('serves once it is ready, and is the only one rejected if it fails', async () => {
     world.slow = (name) =>
       name === 'bad' ? Promise.reject(new Error('no policy')) : Promise.resolve({ handle: () => '' });
     const rejected = await world.apply([...routes('good'), slowly('good'), slowly('bad')]);
@@ -339,7 +339,7 @@ describe('a filter that takes a while to prepare', () => {
     ]);
   });
 
-  it('is thrown away when its change is given up meanwhile', async () => {
+  it('is discarded if its change is aborted in the meantime', async () => {
     const { promise, resolve } = Promise.withResolvers<FilterInstance>();
     world.slow = () => promise;
     const prepared = world.prepare([...routes('late'), slowly('late')]);

@@ -1,4 +1,5 @@
-// Tells for each route of an owner whether it takes a request, and why not. It runs the real router with each path alone.
+// Determines for each route of an owner whether it matches a request, and if not, why. It runs the real router on each
+// path separately.
 
 import type { ConsideredRoute } from '#proxy/contract/explanation.ts';
 import { hostText } from '#proxy/contract/host-text.ts';
@@ -37,7 +38,7 @@ type Judged = Pick<ConsideredRoute, 'verdict' | 'reason'>;
 
 /** The maximum length of a list. */
 export const mostLines = 200;
-/** Paths that are tried alone, besides the selected one. Each takes some tens of microseconds. */
+/** The maximum number of paths tried separately, besides the selected one. Each takes some tens of microseconds. */
 const mostTried = 2_000;
 
 /** Texts for errors of the router. */
@@ -55,7 +56,7 @@ export function considerRoutes(routed: Routed): Considered {
   const all: ConsideredRoute[] = [];
   let tried = 0;
   let untried = 0;
-  /** The last path that took requests leaves some of them to the next one. */
+  /** The last matching path leaves some of its requests to the next one. */
   let shared = false;
   for (const [of, rule] of routed.competing.flatMap((one) => one.ruleNames.map((name) => [one, name] as const))) {
     const asked = { ...routed, owner: of };
@@ -100,7 +101,7 @@ export function mayHaveHost({ hosts }: RuleContent, authority: string): boolean 
   return hosts.length === 0 || hosts.some((host) => host.kind !== 'exact' || compileHost(host).value === asked);
 }
 
-/** Of paths that share requests at random, the explanation always follows the first. */
+/** If paths share requests at random, the explanation always follows the first. */
 export function withoutShare({ share: _share, ...path }: PathContent): PathContent {
   return path;
 }
@@ -146,7 +147,7 @@ function judgePath(routed: Routed, { rule, content, path, shared }: Candidate): 
   return { verdict: 'shadowed', reason: `matches too, but ${winner} path wins` };
 }
 
-/** '' if the request meets them. */
+/** Returns '' if the request meets all conditions. */
 function unmetConditions(path: PathContent, head: RequestHead, fits: (only: Partial<PathContent>) => boolean): string {
   const sorts = [
     { field: 'headers', noun: 'header', read: (key: string) => headerText(head.headers.get(key.toLowerCase()) ?? '') },
@@ -194,7 +195,7 @@ const shortTexts: Partial<Record<Verdict, string>> = {
   address: refusalTexts.IpDenied,
 };
 
-/** Where the order decides, the lines end with the last path that takes such requests. */
+/** With ordered routing, the lines end at the last path that gets such requests. */
 function linesOf(all: readonly ConsideredRoute[], isOrdered: boolean): string[] {
   const last = isOrdered ? all.findLastIndex(({ verdict }) => verdict === 'selected' || verdict === 'shares') : -1;
   const told = last === -1 ? all : all.slice(0, last + 1);

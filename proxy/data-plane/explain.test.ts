@@ -41,7 +41,7 @@ function explain(query: Readonly<Record<string, string>>, offset = 0, table = un
 }
 
 describe('explain', () => {
-  it('names listener, owner, rule, path, pipeline and upstreams of what would serve a request', () => {
+  it('names the listener, owner, rule, path, pipeline and upstreams that would serve a request', () => {
     expect(explain({ url: 'http://www.test:8080/v1/a?b=c' })).toMatchObject({
       answer: 'served by pipeline/web',
       status: null,
@@ -55,7 +55,7 @@ describe('explain', () => {
     });
   });
 
-  it('follows the spelling of a path as the router does', () => {
+  it('normalises a path as the router does', () => {
     const of = (target: string) => explain({ url: `http://www.test:8080${target}` });
     expect(of('/x/../v1/a?b')).toMatchObject({
       answer: 'served by pipeline/web; the path is normalised to /v1/a',
@@ -96,7 +96,7 @@ describe('explain', () => {
     ]);
   });
 
-  it('says of every path before it why it did not take the request', () => {
+  it('says why each earlier path did not match the request', () => {
     expect(explain({ url: 'http://www.test:8080/v1/a' }).considered).toEqual([
       'rule/api: is for other hosts',
       'rule/any path 0 (/hello, POST): no path matches',
@@ -115,7 +115,7 @@ describe('explain', () => {
     expect(explain(query).status).toBe(status);
   });
 
-  it('shows that a rule which is not there closes what it might have served', () => {
+  it('shows that a missing rule closes what it might have served', () => {
     const owner = ownerUnit('owner/web', listener, { rules: ['rule/gone', 'rule/any'] });
     const answer = explain({ url: 'http://a.test:8080/v1/' }, 0, new Map([...units, ...tableOf([owner])]));
     expect(answer.status).toBe(503);
@@ -165,7 +165,7 @@ describe('explain', () => {
     expect(explain({ url: 'http://a.test:18080/v1/' }, 10_000).answer).toBe('served by pipeline/web');
   });
 
-  it('says how to ask when it was asked for nothing', () => {
+  it('explains its usage if it gets no query', () => {
     expect(explain({})).toEqual({ error: expect.stringContaining('?url=') as string });
   });
 });

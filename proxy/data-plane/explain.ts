@@ -298,7 +298,9 @@ function rivalsOf({ routers, competing, head }: Found): string[] {
   return rivals.map(({ name }) => name).toSorted();
 }
 
-/** Only with the rules that may be for the host, so that a question stays cheap among thousands of hosts. */
+/**
+ * Builds the routers only from rules that may match the host, so that a question stays cheap with thousands of hosts.
+ */
 function routersOf(units: Units, listener: string, authority: string): Router[] {
   const slot = slotOf(units);
   return ofKind(units, 'owner').flatMap(({ unit, content }) => {

@@ -166,7 +166,10 @@ export class Ports {
     port.retire(cancel, this.successorOf(port));
   }
 
-  /** A new listener for all addresses of the port number. The old one accepts for it until it closes. */
+  /**
+   * Finds a new listener for all addresses on the same port number. The old listener accepts connections for it until
+   * it closes.
+   */
   private successorOf(port: Port): Port | null {
     for (const other of this.ports.values()) {
       if (other !== port && other.takesAll && other.listener?.port === port.listener?.port) return other;

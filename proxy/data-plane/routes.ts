@@ -177,7 +177,7 @@ function readableHosts(content: unknown): RuleContent['hosts'] {
   return parsed.success ? parsed.data : [];
 }
 
-/** Whose certificates count for a server name. */
+/** The owner whose certificates apply to a server name. */
 export function hostOwnerOf<T>(table: HostTable<T>, host: string): HostOwner | null {
   const owner = table.chooseCertifier(host);
   if (owner === null) return null;

@@ -26,7 +26,7 @@ type OpenStore = (options: StoreOptions) => Store & { readonly fault?: string | 
 /** Minimum interval between log lines about errors, which clients may be able to repeat. */
 const quietMs = 10_000;
 
-/** Loads what the service needs. The result starts it, and takes `namespace/name` of the object. */
+/** Loads what the service needs. The returned function takes the object's `namespace/name` and starts the broker. */
 export async function starter(service: BrokerService): Promise<(object: string, kit: RunningKit) => RunningBroker> {
   if (service.redis === undefined) {
     return (object, kit) => new RunningBroker(object, service, kit, (options) => new MemoryStore(options));

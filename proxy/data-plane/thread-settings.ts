@@ -1,4 +1,4 @@
-// The settings of a proxy that each data thread gets as they are.
+// The proxy settings that each data thread gets unchanged.
 
 import type { ProxyTracing } from '#proxy/contract/tracing.ts';
 import type { ConnectionLimits } from '#proxy/http/limits.ts';
@@ -34,7 +34,7 @@ export interface ThreadSettings extends AccessLogStart {
   readonly clusterNetworks?: readonly string[];
   /** Folders whose files may be served. Null allows all. */
   readonly fileRoots?: readonly string[] | null;
-  /** Whether others than the owner of the process write pipelines; see FilterScope. */
+  /** Whether users other than the owner of the process can write pipelines; see FilterScope. */
   readonly isShared?: boolean;
   /** How long tunnels stay open after their route was removed. */
   readonly deadline?: number;

@@ -59,7 +59,7 @@ export interface ThreadStart extends ThreadSettings {
   readonly addresses: SharedArrayBuffer;
   /** Connection counter of all clients, shared by all threads. */
   readonly clients: SharedArrayBuffer;
-  /** Maximum number of these; 0 means unlimited. */
+  /** The maximum number of client connections; 0 means unlimited. */
   readonly maxClients: number;
   /** Secret for session tickets, which all threads accept. */
   readonly ticketSecret: TicketSecret;
@@ -208,7 +208,7 @@ export function startPlane(
   };
 }
 
-/** Resets the counter, which may still have the number of a thread that crashed. */
+/** Resets the counter, which may still hold the value from a thread that crashed. */
 function countedIdle({ cells, base }: SeriesHandle): IdleConnections {
   const at = base + threadCell.idleConnections;
   cells[at] = 0;

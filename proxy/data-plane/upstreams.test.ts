@@ -38,7 +38,7 @@ function targets(): number | undefined {
 }
 
 describe('addresses of upstreams', () => {
-  it('come from endpoints that were there before', () => {
+  it('come from endpoints that arrived earlier', () => {
     upstreams.setEndpoints('endpoints/a', endpoints('192.0.2.1', '192.0.2.2'));
     upstreams.prepare(unitOf('endpoints/a'), {}).commit();
     expect(targets()).toBe(2);
@@ -55,7 +55,7 @@ describe('addresses of upstreams', () => {
     expect(targets()).toBe(0);
   });
 
-  it('come from names that main resolved for the change, meanwhile, and later', () => {
+  it('come from names that the main thread resolved for the change, during it, and later', () => {
     upstreams.begin();
     const staged = upstreams.prepare(unitOf(null, ['a.example', 'b.example']), { 'a.example': ['192.0.2.1'] });
     upstreams.setResolved({ 'b.example': ['192.0.2.2'] });
@@ -65,7 +65,7 @@ describe('addresses of upstreams', () => {
     expect(targets()).toBe(1);
   });
 
-  it('no longer come from what a former version used', () => {
+  it('no longer come from what a previous version used', () => {
     upstreams.prepare(unitOf('endpoints/a'), {}).commit();
     upstreams.prepare(unitOf('endpoints/b'), {}).commit();
     upstreams.setEndpoints('endpoints/a', endpoints('192.0.2.1'));

@@ -1,5 +1,5 @@
 // The upstreams of a data thread, their slots and their addresses. Addresses come from DNS names, which the main thread
-// resolves, and from endpoints units. They are updated in place, only in the upstreams that use them.
+// resolves, and from endpoints units. They are updated in place, and only in the upstreams that use them.
 
 import { isIP } from 'node:net';
 import type { HasStates, UnitState } from '#proxy/contract/live-state.ts';
@@ -24,10 +24,10 @@ export class Upstreams {
   private readonly contents = new Map<string, UpstreamContent>();
   /** Upstreams by host name or endpoints unit. */
   private readonly users = new ManyMap();
-  /** By upstream. A thread that starts gets them before it has built the upstream. */
+  /** Key: the upstream. A starting thread receives this data before it has built the upstream. */
   private readonly unhealthy = new Map<string, readonly string[]>();
 
-  /** Addresses that the main thread has sent while the current change is prepared. */
+  /** Addresses that the main thread sent while the current change was being prepared. */
   private news: Record<string, readonly string[]> = {};
 
   constructor(kit: UpstreamKit) {

@@ -1,4 +1,4 @@
-// What the log says of a body over its limit, whichever protocol it came by.
+// Log messages for a body that exceeds its limit, shared by all protocols.
 
 export function requestOver(limit: number): string {
   return `body with more than ${limit} bytes; raise \`clientMaxBodySize\` of the HTTPServer or the path to allow more`;

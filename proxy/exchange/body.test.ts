@@ -4,7 +4,7 @@ import { readWhole } from './body.ts';
 
 afterEach(() => vi.restoreAllMocks());
 
-it('a body that is read whole is a few objects until then, though it came byte by byte', () => {
+it('buffers a body in a few objects while reading it whole, even if it arrives byte by byte', () => {
   const joined = vi.spyOn(Buffer, 'concat');
   const body = new PushBody();
   let text = '';
@@ -15,7 +15,7 @@ it('a body that is read whole is a few objects until then, though it came byte b
   expect(joined.mock.calls[0]?.[0].length).toBeLessThan(5);
 });
 
-it('a body that is read whole holds no read of which it is a byte', () => {
+it('does not retain a large read buffer for one byte of a body that is read whole', () => {
   const body = new PushBody();
   let whole: Buffer = Buffer.alloc(0);
   readWhole(body, 10, (_, data) => (whole = data));

@@ -61,9 +61,9 @@ export class BufferBody implements RepeatableBody {
 }
 
 /**
- * Reads a whole body of at most `limit` bytes. Over the limit (declared or counted) the body is cancelled and
- * `done` gets a PayloadTooLarge; a broken body gives its own cause. `done` is called once, maybe before this returns.
- * Returns a function that gives up.
+ * Reads a whole body of at most `limit` bytes. If the declared or counted size exceeds the limit, the body is cancelled
+ * and `done` gets a PayloadTooLarge; a failed body passes on its own error. `done` is called once, possibly before this
+ * returns. Returns a function that cancels the read.
  */
 export function readWhole(
   body: Body,

@@ -15,7 +15,7 @@ export interface Keeper {
 /** Normal usage for any connection. A client that holds no more than this is never shed. */
 const modestBytes = 256 * 1024;
 
-/** One address, or one /64 of IPv6, for as long as it has a connection. */
+/** One address, or one IPv6 /64, for as long as it has a connection. */
 class ClientMemory {
   bytes = 0;
   connections = 0;
@@ -38,7 +38,7 @@ export class ConnectionMemory {
   private bodies = 0;
   private ended = false;
   private closed = false;
-  /** Few are waited for. */
+  /** Created on demand, because few connections have close callbacks. */
   private whenClosed: (() => void)[] | null = null;
 
   /** `network` is empty when many clients share the connection; the per-address share then does not apply. */
@@ -53,7 +53,7 @@ export class ConnectionMemory {
     return this.client === null;
   }
 
-  /** The client's address takes more than its share. */
+  /** The client's address exceeds its memory share. */
   get over(): boolean {
     return this.client !== null && this.client.bytes > memoryBudget.share;
   }
@@ -87,13 +87,13 @@ export class ConnectionMemory {
     else holders.delete(this);
   }
 
-  /** Runs `fn` when the connection has gone; at once when it has already. */
+  /** Runs `fn` when the connection closes, or immediately if it is already closed. */
   onClosed(fn: () => void): void {
     if (this.closed) fn();
     else (this.whenClosed ??= []).push(fn);
   }
 
-  /** The connection has gone. */
+  /** Called when the connection has closed. */
   close(): void {
     this.closed = true;
     this.found(0);

@@ -2,7 +2,7 @@
 
 import type { HeaderList } from './headers.ts';
 
-/** Value of the first cookie of that name; `` without one. */
+/** Value of the first cookie with this name, or `` if there is none. */
 export function cookieOf(headers: HeaderList, name: string): string {
   for (let at = headers.indexOf('cookie'); at !== -1; at = headers.indexOf('cookie', at + 1)) {
     for (const part of (headers.values[at] as string).split(';')) {

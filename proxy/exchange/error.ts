@@ -1,6 +1,6 @@
-// A request that fails, as a value. The error carries who is to blame and whether another attempt is allowed, so
-// that log level, metric label and retry follow from it and not from the place that caught it. It is never shown
-// to a client: the client gets `status` and an empty body.
+// A request failure as a value. The error records who is at fault and whether a retry is allowed, so log level, metric
+// label and retry follow from the error and not from where it was caught. It is never shown to a client, which only
+// gets `status` and an empty body.
 
 export type ErrorSource = 'downstream' | 'upstream' | 'internal';
 
@@ -32,7 +32,10 @@ export const proxyErrors = {
   // pipeline
   NoResponse: { status: 503, source: 'internal', layer: 'pipeline' },
   RateLimited: { status: 429, source: 'downstream', layer: 'pipeline' },
-  /** Any filter's refusal. Status, filter and reason are in the error, so no filter needs a cause of its own here. */
+  /**
+   * A rejection by any filter. The error carries the status, filter and reason, so filters need no codes of their own
+   * here.
+   */
   FilterRejected: { status: 403, source: 'downstream', layer: 'pipeline' },
   FilterFailed: { status: 500, source: 'internal', layer: 'pipeline' },
   // upstream
@@ -50,9 +53,9 @@ export const proxyErrors = {
   UpstreamTooLarge: { status: 500, source: 'upstream', layer: 'upstream' },
   /** Not sent, because of the RateLimiter policy of the pool. */
   PoolRateLimited: { status: 429, source: 'internal', layer: 'upstream' },
-  /** Not sent, because too many requests before it failed. */
+  /** Not sent, because too many earlier requests failed. */
   CircuitOpen: { status: 503, source: 'upstream', layer: 'upstream' },
-  /** The origin is asked in HTTP/2, which has no Upgrade. */
+  /** The origin is reached over HTTP/2, which has no Upgrade. */
   UpgradeRefused: { status: 501, source: 'internal', layer: 'upstream' },
   /** Not sent, because the pool has reached `maxConcurrentRequests`. */
   PoolFull: { status: 503, source: 'internal', layer: 'upstream' },

@@ -1,4 +1,4 @@
-// Answers that are streams of events (HTML 9.2). They have no end by design and may say nothing for hours.
+// Responses that are event streams (HTML 9.2). They are endless by design and may be silent for hours.
 
 import type { HeaderList } from './headers.ts';
 

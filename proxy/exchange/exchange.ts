@@ -50,7 +50,7 @@ export interface ResponseHead {
 
 /** Receives a body. Calls come in order: chunk*, then exactly one of end and error. */
 export interface BodySink {
-  /** `data` is at least one byte long. To hold the sender back the sink calls pause() on the body. */
+  /** `data` is at least one byte long. To apply back-pressure, the sink calls pause() on the body. */
   chunk(data: Buffer): void;
   /** A clean end. `trailers` is null when there were none. */
   end(trailers: HeaderList | null): void;
@@ -65,7 +65,7 @@ export interface Body {
   start(sink: BodySink): void;
   pause(): void;
   resume(): void;
-  /** The owner wants no more of it; the sender frees what it holds. Allowed at any time, also before start(). */
+  /** Discards the rest of the body; the sender frees what it holds. Allowed at any time, even before start(). */
   cancel(cause: ProxyError | null): void;
   /**
    * Optional on both sides. Returns `data` to the sender for reuse. The receiver must have got it directly from this
@@ -82,7 +82,7 @@ export interface RepeatableBody extends Body {
   readonly repeatable: boolean;
   /** Returns a body that starts from the beginning. Cancelling it does not affect other copies. */
   copy(): Body;
-  /** No further copies are needed. One that is being read continues. */
+  /** No further copies are needed. A copy that is being read continues. */
   release(cause: ProxyError | null): void;
 }
 
@@ -109,7 +109,7 @@ export interface PeerTls {
   readonly authorized: boolean;
   /** ID of the host's settings for client certificates. The connection only reaches hosts with the same ID. */
   readonly clientPolicy?: string | undefined;
-  /** Why the certificate is not valid, as a code of OpenSSL such as `CERT_REVOKED`. */
+  /** Why the certificate is invalid, as an OpenSSL code such as `CERT_REVOKED`. */
   readonly certificateError?: string | undefined;
   readonly certificate: PeerCertificate | null;
   /** The SPIFFE ID of a certificate that the mesh has issued. */
@@ -127,7 +127,7 @@ export interface PeerCertificate {
   /** As X.509 lists it: `DNS:a.test, URI:spiffe://b`; `` = none. */
   readonly alternativeNames: string;
   readonly validTo: string;
-  /** The certificate itself; `issuerCertificate` leads to those that the client sent along with it. */
+  /** The certificate itself; `issuerCertificate` leads to the chain that the client sent with it. */
   readonly x509: X509Certificate;
 }
 
@@ -138,7 +138,7 @@ export interface Outcome {
   /** Bytes of head and body as they were on the wire. */
   bytesIn: number;
   bytesOut: number;
-  /** What cut it short, or null for a clean end. */
+  /** The error that aborted the exchange, or null for a clean end. */
   error: ProxyError | null;
 }
 
@@ -146,7 +146,7 @@ export interface Exchange {
   readonly head: RequestHead;
   /** null when the request has no body. */
   readonly body: Body | null;
-  /** Bytes of the client after an accepted upgrade (101). Non-null exactly for a request that asks for one. */
+  /** Data from the client after an accepted upgrade (101). Non-null if and only if the request asks for an upgrade. */
   readonly tunnel: Body | null;
   readonly peer: Peer;
   /** `1.0`, `1.1`, `2`. */
@@ -167,9 +167,9 @@ export interface Exchange {
   /** After 101, closes a tunnel that is no longer needed, as its protocol allows. Absent if tunnels are unsupported. */
   endTunnel?(): void;
 
-  /** Set by the owner. The client is gone (or broke the protocol) before the exchange was done. */
+  /** Set by the owner. Called if the client disconnects or violates the protocol before the exchange is done. */
   onAbort: ((cause: ProxyError) => void) | null;
-  /** Set by the owner. Called once, after the last byte was handed to the kernel or the exchange was given up. */
+  /** Set by the owner. Called once, after the last byte was handed to the kernel or the exchange was aborted. */
   onDone: ((outcome: Outcome) => void) | null;
 }
 

@@ -11,16 +11,16 @@ describe('a gRPC call', () => {
     ['application/grpc-web', true],
     ['application/json', false],
     ['text/application/grpc', false],
-  ])('is told by its content type: %s', (type, expected) => {
+  ])('is recognized by its content type: %s', (type, expected) => {
     expect(isGrpc(HeaderList.of(['a', 'b'], ['Content-Type', type]))).toBe(expected);
   });
 
-  it('is none without a content type', () => {
+  it('is not recognized without a content type', () => {
     expect(isGrpc(new HeaderList())).toBe(false);
   });
 });
 
-describe("the gateway's own answer", () => {
+describe("the gateway's own response", () => {
   it.each<[ProxyErrorCode, number, string]>([
     ['BadRequest', 400, '3'],
     ['IpDenied', 403, '7'],
@@ -44,7 +44,7 @@ describe("the gateway's own answer", () => {
     expect(headers.get('grpc-status')).toBe(expected);
   });
 
-  it('is 200 with the status in its head, and keeps other fields', () => {
+  it('is a 200 with the status in its headers, and keeps other fields', () => {
     const had = HeaderList.of(['Retry-After', '1'], ['Content-Length', '0'], ['Content-Type', 'text/html']);
     const { status, headers } = grpcAnswer('Overloaded', 503, had);
     expect(status).toBe(200);
@@ -57,7 +57,7 @@ describe("the gateway's own answer", () => {
     expect(had.get('content-type')).toBe('text/html');
   });
 
-  it('has the same words in trailers', () => {
+  it('has the same status and message in trailers', () => {
     const { names, values } = grpcTrailers('DeadlineExceeded');
     expect([names, values]).toEqual([
       ['grpc-status', 'grpc-message'],
@@ -106,7 +106,7 @@ describe('grpc-timeout', () => {
     [100_000.9, '100000m'],
     [7_200_000_000, '7200000S'],
     [1e15, '99999999S'],
-  ])('%d ms left are written %s, never more', (ms, expected) => {
+  ])('%d ms remaining are written as %s, never rounded up', (ms, expected) => {
     expect(writeTimeout(ms)).toBe(expected);
     if (ms > 0) expect(readTimeout(expected)).toBeLessThanOrEqual(ms);
   });

@@ -79,7 +79,7 @@ function messageOf(code: ProxyErrorCode, status: number): string {
   return encodeMessage(`gateway: ${status} ${STATUS_CODES[status] ?? ''}`.trimEnd());
 }
 
-/** Percent-encoding of `grpc-message`: what is not printable ASCII, and `%` itself, as bytes of UTF-8. */
+/** Percent-encodes a `grpc-message`: `%` and everything that is not printable ASCII are escaped as UTF-8 bytes. */
 export function encodeMessage(text: string): string {
   let encoded = '';
   for (const byte of Buffer.from(text, 'utf8')) {

@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import { HeaderList } from './headers.ts';
 
-describe('fields that a parser has judged', () => {
+describe('fields that a parser has validated', () => {
   const judged = (): HeaderList => {
     const list = HeaderList.of(['A', '1'], ['B', '2'], ['C', '3']);
     list.checked = 3;
     return list;
   };
 
-  it('stay judged in a copy, and when others come behind them', () => {
+  it('stay validated in a copy, and when other fields are appended', () => {
     const list = judged();
     list.append('D', '4');
     expect([list.checked, list.clone().checked]).toEqual([3, 3]);
   });
 
-  it('one that is valid by itself counts when it comes right behind them, and only then', () => {
+  it('include an appended valid field only if it directly follows them', () => {
     const list = judged();
     list.appendValid('D', '4');
     expect(list.checked).toBe(4);
@@ -23,7 +23,7 @@ describe('fields that a parser has judged', () => {
     expect([list.checked, list.length]).toEqual([4, 6]);
   });
 
-  it('a value that is put among them is not', () => {
+  it('do not include a value that is set among them', () => {
     const list = judged();
     list.set('B', 'x\r\ny');
     expect(list.checked).toBe(1);
@@ -32,14 +32,14 @@ describe('fields that a parser has judged', () => {
     expect(other.checked).toBe(3);
   });
 
-  it('what moves up into their places is not', () => {
+  it('do not include a field that moves up into their positions', () => {
     const list = judged();
     list.append('D', 'x\r\ny');
     list.delete('b');
     expect(list.checked).toBe(1);
   });
 
-  it('deleting what is not there changes nothing', () => {
+  it('are unaffected by deleting a field that does not exist', () => {
     const list = judged();
     list.delete('d');
     expect(list.checked).toBe(3);

@@ -1,6 +1,6 @@
-// The header list of a message: two parallel arrays, in the order and spelling in which the fields arrived.
-// No map is built unless someone asks; look-ups compare lower-case names (RFC 9110 5.1) and are linear, which
-// for the 5 to 20 fields of a real message is quicker than any map. Duplicates are kept (RFC 9110 5.3).
+// The header list of a message: two parallel arrays, in the order and spelling in which the fields arrived. No map is
+// built unless a caller needs one. Lookups compare lower-case names (RFC 9110 5.1) and are linear, which is faster than
+// a map for the 5 to 20 fields of a real message. Duplicates are kept (RFC 9110 5.3).
 
 export class HeaderList {
   /** Field names as received. Parallel to `values`. */
@@ -73,7 +73,7 @@ export class HeaderList {
     this.append(name, value);
   }
 
-  /** Replaces all fields of that name by one, at the place of the first. */
+  /** Replaces all fields with this name by a single field, at the position of the first. */
   set(name: string, value: string): void {
     const lower = name.toLowerCase();
     const first = this.indexOf(lower);
@@ -119,7 +119,7 @@ export class HeaderList {
 /** True when `name`, in any case, is the lower-case name `lower`. */
 export function sameName(name: string, lower: string): boolean {
   const last = name.length - 1;
-  // The last letter tells most names of one length apart, without making a new string.
+  // The last letter distinguishes most names of equal length without allocating a string.
   if (name.length !== lower.length || (name.charCodeAt(last) | 0x20) !== (lower.charCodeAt(last) | 0x20)) return false;
   return name === lower || name.toLowerCase() === lower;
 }

@@ -8,7 +8,7 @@ export const bytesOfRequest = 2048;
 
 /** One per thread. */
 export const memoryBudget = {
-  /** Bytes; Infinity = no bound. */
+  /** Bytes; Infinity = unlimited. */
   limit: Number.POSITIVE_INFINITY,
   /** The bytes of that limit that one client address may use (client-memory.ts). */
   share: Number.POSITIVE_INFINITY,
@@ -28,7 +28,7 @@ export function overBudget(): boolean {
 
 /** The memory account of the client that sends a body. */
 export interface BodyAccount {
-  /** Its address takes more than its share. */
+  /** The client's address exceeds its memory share. */
   readonly over: boolean;
   addBody(bytes: number): void;
 }
@@ -59,7 +59,7 @@ export class HeldBytes {
 /** A reader is not notified when its body is cancelled, so its bytes count until they are garbage-collected. */
 const forgotten = new FinalizationRegistry((held: HeldBytes) => held.release());
 
-/** Counts for as long as `owner` lives, or until it is released. */
+/** The bytes count until `owner` is garbage-collected or they are released. */
 export function holdBytes(owner: object, account: BodyAccount | null = null): HeldBytes {
   const held = new HeldBytes(account);
   forgotten.register(owner, held, held);

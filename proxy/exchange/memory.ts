@@ -52,7 +52,7 @@ export class PushBody implements Body {
     return this.sink !== null;
   }
 
-  /** Whether a chunk pushed now is taken at once. */
+  /** Whether a chunk pushed now is delivered immediately. */
   get wanted(): boolean {
     return this.sink !== null && !this.paused && !this.closed;
   }
@@ -113,7 +113,7 @@ export class PushBody implements Body {
   }
 }
 
-/** What the client of an exchange in memory sees and does. */
+/** The client side of an in-memory exchange. */
 export class MemoryClient implements BodySink {
   readonly exchange: MemoryExchange;
   /** Interim responses. */
@@ -137,12 +137,12 @@ export class MemoryClient implements BodySink {
     return Buffer.concat(this.chunks).toString('latin1');
   }
 
-  /** Bytes of the request's body, or of the tunnel after 101. */
+  /** Sends bytes of the request body, or of the tunnel after 101. */
   send(data: Buffer): void {
     this.input()?.push(data);
   }
 
-  /** Whether what is sent now is taken at once. */
+  /** Whether data sent now is delivered immediately. */
   get writable(): boolean {
     return this.input()?.wanted === true;
   }
@@ -151,7 +151,7 @@ export class MemoryClient implements BodySink {
     this.input()?.end(trailers);
   }
 
-  /** The client goes away. */
+  /** Simulates a client disconnect. */
   reset(): void {
     this.exchange.lose(new ProxyError('ClientAbort', 'the client closed the connection'));
   }
@@ -285,7 +285,7 @@ class MemoryExchange implements Exchange, BodySink {
     this.settle(cause);
   }
 
-  /** The client went away. */
+  /** The client has disconnected. */
   lose(cause: ProxyError): void {
     if (this.phase === 'done') return;
     const { source } = this;
@@ -314,7 +314,7 @@ class MemoryExchange implements Exchange, BodySink {
   }
 }
 
-/** A declared length reaches the client, as over any wire. */
+/** Passes a declared length on to the client, as a real protocol would. */
 function framed(head: ResponseHead, body: Body | null): ResponseHead {
   if (body === null || body.length < 0 || head.status === 101) return head;
   const headers = head.headers.clone();

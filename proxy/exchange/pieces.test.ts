@@ -10,9 +10,9 @@ function kept(queue: readonly Buffer[]): number {
   return bytes;
 }
 
-describe('pieces that wait', () => {
+describe('queued pieces', () => {
   it.each([1, 100, 1023, 1024, 2049, 5000, 15_000, 16_384])(
-    'of %i bytes each do not hold the reads that they came in',
+    'do not retain their read buffers if they have %i bytes each',
     (size) => {
       const queue: Buffer[] = [];
       const pieces = new Pieces();
@@ -26,14 +26,14 @@ describe('pieces that wait', () => {
     },
   );
 
-  it('of a byte each are few', () => {
+  it('are coalesced if they have one byte each', () => {
     const queue: Buffer[] = [];
     const pieces = new Pieces();
     for (let i = 0; i < 10_000; i++) pieces.add(queue, read(1));
     expect(queue.length).toBe(3);
   });
 
-  it('keep their order and their bytes, whatever was taken meanwhile', () => {
+  it('keep their order and their bytes, whatever is dequeued in between', () => {
     const queue: Buffer[] = [];
     const pieces = new Pieces();
     let sent = '';
@@ -47,7 +47,7 @@ describe('pieces that wait', () => {
     expect(got + queue.join('')).toBe(sent);
   });
 
-  it('large ones are not copied', () => {
+  it('are not copied if they are large', () => {
     const queue: Buffer[] = [];
     const data = read(16_384);
     expect(new Pieces().add(queue, data)).toBe(false);

@@ -22,7 +22,7 @@ export class Pieces {
   private tail: Buffer = none;
   private used = 0;
 
-  /** True when `data` was copied and is needed no more. */
+  /** Returns true if `data` was copied and is no longer needed. */
   add(queue: Buffer[], data: Buffer): boolean {
     const { length } = data;
     if (length >= smallPiece && length * waste >= data.buffer.byteLength) {

@@ -1,4 +1,4 @@
-// Parts of a file that a client asks for (RFC 9110 14).
+// Byte ranges of a file that a client requests (RFC 9110 14).
 
 import { randomBytes } from 'node:crypto';
 
@@ -8,10 +8,12 @@ export interface Range {
   readonly end: number;
 }
 
-/** More than that are not served one by one, and neither are ranges that overlap: together they would outgrow the file. */
+/**
+ * A request with more ranges gets the whole file. So does one whose overlapping ranges add up to more than the file.
+ */
 const mostRanges = 32;
 
-/** `whole`: the header has no meaning here, so the client gets the whole file; `none`: none of the ranges is in it. */
+/** `whole`: the header is ignored, so the client gets the whole file. `none`: no range lies within the file. */
 export function rangesOf(header: string, size: number): readonly Range[] | 'whole' | 'none' {
   const [, list = ''] = /^bytes=(.*)$/i.exec(header) ?? [];
   const texts = list
@@ -32,7 +34,7 @@ export function rangesOf(header: string, size: number): readonly Range[] | 'whol
   return ranges.reduce((sum, { start, end }) => sum + end - start, 0) > size ? 'whole' : ranges;
 }
 
-/** The parts of a `multipart/byteranges` (RFC 9110 14.6): texts, and the ranges between them. */
+/** The parts of a `multipart/byteranges` body (RFC 9110 14.6): delimiter strings, and the ranges between them. */
 export function multipart(
   ranges: readonly Range[],
   file: { readonly type: string; readonly size: number },

@@ -30,7 +30,7 @@ function read(body: RepeatableBody) {
   return { copy, sink };
 }
 
-/** What is kept in memory of the body. */
+/** The parts of the body that are kept in memory. */
 function kept(body: RepeatableBody): Buffer[] {
   return Object.values(body)
     .flat()
@@ -38,7 +38,7 @@ function kept(body: RepeatableBody): Buffer[] {
 }
 
 describe('a body that is sent again', () => {
-  it('comes whole when it was whole before, as often as it is wanted', () => {
+  it('is replayed in full, any number of times, if it was complete', () => {
     const { source, body, first } = begin(4);
     source.push('ab');
     source.push('cd');
@@ -50,7 +50,7 @@ describe('a body that is sent again', () => {
     expect(source.cancels).toBe(0);
   });
 
-  it('starts with what has come and goes on with the rest', () => {
+  it('starts with what has arrived, and continues with the rest', () => {
     const { source, body, first } = begin();
     source.push('ab');
     first.copy.cancel(null);
@@ -62,7 +62,7 @@ describe('a body that is sent again', () => {
     expect([first.sink.got, second.sink.got]).toEqual([['ab'], ['ab', 'cd', 'end']]);
   });
 
-  it('lets the rest come only when its reader can take it', () => {
+  it('reads the rest only when its reader can accept it', () => {
     const { source, body, first } = begin();
     source.push('ab');
     first.copy.cancel(null);
@@ -74,7 +74,7 @@ describe('a body that is sent again', () => {
     expect(source.calls.at(-1)).toBe('resume');
   });
 
-  it('fails when it was longer than 64 KiB, and the source is given up with its only reader', () => {
+  it('fails if it was longer than 64 KiB, and the source is cancelled along with its only reader', () => {
     const { source, body, first } = begin();
     source.push('x'.repeat(65_536));
     expect(body.repeatable).toBe(true);
@@ -86,7 +86,7 @@ describe('a body that is sent again', () => {
     expect([source.cancels, source.cancelCause]).toEqual([1, cause]);
   });
 
-  it('fails while another reader takes what comes', () => {
+  it('fails while another reader is still consuming it', () => {
     const { source, body, first } = begin();
     source.push('ab');
     expect(read(body).sink.got).toEqual(['error Internal']);
@@ -94,7 +94,7 @@ describe('a body that is sent again', () => {
     expect(first.sink.got).toEqual(['ab', 'end']);
   });
 
-  it('fails as its source did', () => {
+  it('fails with the error of its source', () => {
     const { source, body, first } = begin();
     source.push('ab');
     source.sink?.error(new ProxyError('ClientAbort', 'gone'));
@@ -102,7 +102,7 @@ describe('a body that is sent again', () => {
     expect(memoryBudget.bodies).toBe(0);
   });
 
-  it('can be read like any other, also after it was sent', () => {
+  it('can be read like any other body, even after it was sent', () => {
     const { source, body, first } = begin();
     source.push('ab');
     source.sink?.end(null);
@@ -117,8 +117,8 @@ describe('a body that is sent again', () => {
   });
 });
 
-describe('a body that nobody will send again', () => {
-  it('is given up when it has no reader', () => {
+describe('a body that will not be sent again', () => {
+  it('is cancelled if it has no reader', () => {
     const { source, body, first } = begin();
     source.push('ab');
     first.copy.cancel(null);
@@ -129,7 +129,7 @@ describe('a body that nobody will send again', () => {
     expect(source.cancels).toBe(1);
   });
 
-  it('goes on for the reader that it has', () => {
+  it('continues for its current reader', () => {
     const { source, body, first } = begin();
     source.push('ab');
     body.cancel(null);
@@ -140,20 +140,20 @@ describe('a body that nobody will send again', () => {
 });
 
 describe('the memory of a body that may be sent again', () => {
-  it('is a few objects, though it came byte by byte', () => {
+  it('consists of a few objects, even if the body arrived byte by byte', () => {
     const { source, body } = begin();
     for (let i = 0; i < 10_000; i++) source.push('x');
     expect(kept(body).length).toBeLessThan(5);
     expect(kept(body).reduce((sum, { length }) => sum + length, 0)).toBe(10_000);
   });
 
-  it('holds no read of which it is a byte', () => {
+  it('does not include a large read buffer for a single byte', () => {
     const { source, body } = begin();
     source.sink?.chunk(Buffer.alloc(65_536).subarray(65_535));
     expect(kept(body).map(({ buffer }) => buffer.byteLength)).toEqual([1]);
   });
 
-  it('counts for its thread until it is released or too long', () => {
+  it('counts against its thread until the body is released or grows too long', () => {
     const { source, body } = begin();
     source.push('hello');
     expect(memoryBudget.bodies).toBe(5);
@@ -165,7 +165,7 @@ describe('the memory of a body that may be sent again', () => {
     expect(memoryBudget.bodies).toBe(0);
   });
 
-  it('is not taken while memory is short', () => {
+  it('is not allocated while memory is short', () => {
     memoryBudget.limit = 10;
     const { source, body } = begin();
     for (const text of ['hello', ' world', '!']) source.push(text);

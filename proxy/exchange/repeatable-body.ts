@@ -97,7 +97,7 @@ class KeptBody extends CopiedBody implements BodySink {
     if (this.reader === null) this.stop(cause);
   }
 
-  // ── for its copies ──
+  // ── for the copies ──
 
   read(reader: Copy): void {
     if (this.failure !== null) return reader.error(this.failure);

@@ -13,7 +13,7 @@ function tee(bound = 4) {
 }
 
 describe('a body with a second reader', () => {
-  it('goes to both', () => {
+  it('goes to both readers', () => {
     const { source, copy, first, second } = tee();
     copy.start(second);
     source.push('abcde');
@@ -22,7 +22,7 @@ describe('a body with a second reader', () => {
     expect([first.got, second.got, copy.length]).toEqual([['abcde', 'fghi', 'end'], ['abcde', 'fghi', 'end'], 9]);
   });
 
-  it('waits for the second one up to the bound, in order', () => {
+  it('is buffered in order for the second reader, up to the limit', () => {
     const { source, copy, second } = tee();
     source.push('ab');
     expect(memoryBudget.bodies).toBe(2);
@@ -37,7 +37,7 @@ describe('a body with a second reader', () => {
     expect(memoryBudget.bodies).toBe(0);
   });
 
-  it('cuts the second one off beyond the bound and never holds the source back for it', () => {
+  it('cuts the second reader off beyond the limit, and never pauses the source for it', () => {
     const { source, copy, first, second } = tee();
     copy.start(second);
     copy.pause();
@@ -50,7 +50,7 @@ describe('a body with a second reader', () => {
     expect(memoryBudget.bodies).toBe(0);
   });
 
-  it('does not mind when the second one leaves', () => {
+  it('is unaffected if the second reader leaves', () => {
     const { source, copy, first } = tee();
     source.push('abc');
     copy.cancel(null);
@@ -61,7 +61,7 @@ describe('a body with a second reader', () => {
   it.each([
     ['breaks off', ({ source }: ReturnType<typeof tee>) => source.sink?.error(new ProxyError('ClientAbort', 'gone'))],
     ['is given up by the first', ({ body }: ReturnType<typeof tee>) => body.cancel(new ProxyError('ClientAbort', 'x'))],
-  ])('breaks off for the second one when it %s', (_, end) => {
+  ])('is aborted for the second reader when it %s', (_, end) => {
     const parts = tee();
     parts.source.push('ab');
     end(parts);

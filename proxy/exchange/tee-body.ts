@@ -90,7 +90,7 @@ class SecondCopy implements Body {
     this.close();
   }
 
-  // ── from the first ──
+  // ── from the first reader ──
 
   push(data: Buffer): void {
     if (this.over) return;

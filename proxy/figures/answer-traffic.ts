@@ -1,5 +1,5 @@
-// A data thread's answer to the question `traffic`. Totals of units come from the series of /metrics, so both agree, and
-// they outlast a meter and a restart of the thread.
+// A data thread's reply to the `traffic` query. Unit totals come from the series of /metrics, so the two agree and the
+// totals survive the removal of a meter or a thread restart.
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { sumRows } from '#proxy/contract/traffic-merge.ts';
@@ -51,7 +51,7 @@ export async function answerTraffic(sources: TrafficSources, query: FullQuery): 
   return { rows, isCut, isPartial: table.isPartial };
 }
 
-/** The ids of the best meters of each kind. */
+/** The IDs of the highest-ranked meters of each kind. */
 async function select(table: MeterTable, query: FullQuery): Promise<{ names: string[]; isCut: boolean }> {
   const { sort, limit } = query;
   const under = query.under === undefined ? null : new Set(query.under);
@@ -60,7 +60,7 @@ async function select(table: MeterTable, query: FullQuery): Promise<{ names: str
     const { kind, unit, from, owner } = meter.name;
     const list = lists.get(kind);
     if (list === undefined || (under !== null && !under.has(unit) && !under.has(from) && !under.has(owner))) return;
-    // A route is ranked with its siblings, once.
+    // A route and its siblings are ranked together, and only once.
     const same = kind === 'route' ? siblingsOf(table.find(unit, meter.name.part)) : [meter];
     if (same.length > 1 && list.hasSeen(same[0])) return;
     const rate = (window: RateWindow, column: number): number =>
@@ -83,7 +83,7 @@ class BestMeters {
     this.limit = limit;
   }
 
-  /** False the first time. */
+  /** Marks the meter as seen, and returns whether it was seen before. */
   hasSeen(meter: Meter | undefined): boolean {
     return this.seen.size === this.seen.add(meter).size;
   }

@@ -1,5 +1,5 @@
-// Adds a finished request to the meters of everything that it passed. Called by the observer; allocates only when a
-// meter is made or grows.
+// Adds a finished request to the meters of everything that it passed through. Called by the observer. It only allocates
+// when a meter is created or grows.
 
 import { bucketOf } from '#proxy/contract/histogram.ts';
 import type { FigureKind } from '#proxy/contract/traffic.ts';
@@ -15,7 +15,7 @@ const longestResult = 64;
 
 export class TrafficCounter implements RequestObserver {
   private readonly table: MeterTable;
-  /** Reused for everything that is counted. */
+  /** Reused for every sample. */
   private readonly sample: Sample = {
     step: 0,
     code: 0,
@@ -37,7 +37,7 @@ export class TrafficCounter implements RequestObserver {
     this.setOutcome(record);
     sample.bytesIn = record.bytesIn;
     sample.bytesOut = record.bytesOut;
-    // A tunnel lasts as long as its client likes.
+    // The duration of a tunnel is up to its client, so it is not a latency.
     if (record.status === 101) {
       sample.durationMs = 0;
       sample.bucket = -1;
@@ -85,7 +85,8 @@ export class TrafficCounter implements RequestObserver {
     const part = String(pathIndex);
     let meter = table.find(rule, part);
     while (meter !== null && (meter.name.owner !== owner || meter.name.from !== listener)) meter = meter.sibling;
-    // After an edit, another path may have this index. Requests that are refused before their pipeline do not name it.
+    // After an edit, another path may have this index. Requests that are rejected before their pipeline runs have no
+    // pipeline name.
     if (meter !== null && pipeline !== '' && meter.name.pipeline !== pipeline) {
       if (meter.name.pipeline === '') {
         meter.name.pipeline = pipeline;
@@ -98,7 +99,7 @@ export class TrafficCounter implements RequestObserver {
     meter?.add(sample);
   }
 
-  /** The error of a request is that of the filter which ended the flow with a result. */
+  /** The error of a request is attributed to the filter that ended the flow with a result. */
   private addToFilters({ unit, steps }: PipelineTrace, errors: number, failures: number): void {
     const { sample } = this;
     for (let index = 0; index < steps.length; index++) {
@@ -125,12 +126,12 @@ export class TrafficCounter implements RequestObserver {
   }
 }
 
-/** Not caused by the client, and no deliberate refusal such as 429. */
+/** Whether the error was neither caused by the client nor a deliberate rejection such as 429. */
 function isOurs(error: ProxyErrorCode, status: number): boolean {
   return status < 400 && proxyErrors[error].source !== 'downstream' && proxyErrors[error].status >= 500;
 }
 
-/** The name of a pool contains that of its pipeline, which may also be one that runs before or after the route's. */
+/** A pool's name contains the name of its pipeline, which may run before or after the route's own pipeline. */
 function pipelineOf({ upstream }: UpstreamNote, { traces, pipeline }: RequestRecord): string {
   const owns = ({ unit }: PipelineTrace): boolean => upstream.startsWith(`upstream${unit.slice('pipeline'.length)}/`);
   return traces.find(owns)?.unit ?? pipeline;

@@ -1,16 +1,16 @@
 // The meters of one data thread. A meter exists from its first request until 15 minutes after its last, so idle routes
-// cost nothing, and removed ones need no notice. Memory has a budget: near it, the quietest meters are dropped.
+// cost nothing and removed routes need no explicit cleanup. Near the memory budget, the quietest meters are dropped.
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { column, historySteps, stepSeconds } from '#proxy/contract/traffic.ts';
 import { Meter, type MeterName } from './meter.ts';
 
 export interface MeterTableKit {
-  /** Monotonic milliseconds. The time of day is never used, so setting the clock changes no figure. */
+  /** Monotonic milliseconds. The wall clock is never used, so setting it does not affect the stats. */
   readonly now: () => number;
   readonly timer: (ms: number, run: () => void) => unknown;
   readonly budgetBytes: number;
-  /** Gets the memory in use, and the number of meters that were dropped or refused since the last call. */
+  /** Receives the memory in use, and the number of meters that were dropped or refused since the last call. */
   readonly counted: (bytes: number, dropped: number) => void;
 }
 
@@ -20,7 +20,7 @@ interface Entry {
   parts: Map<string, Meter> | null;
 }
 
-/** What a meter is charged until the next sweep measures it. */
+/** The assumed size of a meter until the next sweep measures it. */
 const newMeterBytes = 900;
 /** A slice of this many meters delays requests by about a millisecond. */
 const metersPerTurn = 1_000;
@@ -40,7 +40,7 @@ export class MeterTable {
     kit.counted(0, 0);
   }
 
-  /** In steps, with a fraction. */
+  /** The current time in fractional steps. */
   now(): number {
     return (this.kit.now() - this.startedAt) / (stepSeconds * 1000);
   }
@@ -50,7 +50,7 @@ export class MeterTable {
     return this.now() - this.lastLoss <= historySteps;
   }
 
-  /** For a route, the first of its siblings. */
+  /** For a route, returns the first of its sibling meters. */
   find(unit: string, part: string): Meter | null {
     const entry = this.entries.get(unit);
     if (entry === undefined) return null;
@@ -71,7 +71,7 @@ export class MeterTable {
     return meter;
   }
 
-  /** Does nothing if the meter is gone already. */
+  /** Does nothing if the meter was already removed. */
   remove(meter: Meter): void {
     const first = this.find(meter.name.unit, meter.name.part);
     if (first === meter) return this.setFirst(meter.name, meter.sibling);
@@ -96,7 +96,7 @@ export class MeterTable {
     }
   }
 
-  /** Frees what is too old, and measures the rest. Runs every step while there are meters. */
+  /** Frees expired data and measures the rest. Runs every step while there are meters. */
   async sweep(): Promise<void> {
     const before = this.bytes;
     let bytes = 0;
@@ -105,16 +105,16 @@ export class MeterTable {
       meter.expire(now);
       bytes += meter.bytes;
     });
-    // Meters that were made meanwhile may count twice until the next sweep.
+    // Meters created during the sweep may count twice until the next sweep.
     this.bytes += bytes - before;
     if (this.bytes > this.kit.budgetBytes * 0.95) await this.dropQuietest();
     this.kit.counted(this.bytes, this.dropped);
     this.dropped = 0;
   }
 
-  /** Leaves room, so that a route which becomes busy gets a meter. */
+  /** Frees extra room, so that a route that becomes busy can get a meter. */
   private async dropQuietest(): Promise<void> {
-    // Classes of rates, a power of two each, avoid sorting all meters in one turn.
+    // Grouping rates by powers of two avoids sorting all meters in one event loop turn.
     const classes = new Map<number, number>();
     await this.visit((meter, now) => {
       const rank = rankOf(meter, now);

@@ -16,7 +16,7 @@ import {
 } from '#proxy/contract/traffic.ts';
 import { Period, type Code } from './period.ts';
 
-/** One request, one run of a filter or one attempt at an upstream. */
+/** One request, one filter run or one upstream attempt. */
 export interface Sample {
   step: number;
   code: Code;
@@ -36,13 +36,13 @@ export interface MeterName {
   readonly part: string;
   /** The unit that its requests come from; '' for listeners and pipelines. */
   readonly from: string;
-  /** Of a route, like `pipeline`; otherwise ''. */
+  /** Only set for routes, like `pipeline`; otherwise ''. */
   readonly owner: string;
   pipeline: string;
 }
 
 const stepsPerPeriod = 4;
-/** A stored step is its number and its columns. */
+/** A stored step consists of its number and its columns. */
 const stride = 1 + columnCount;
 const noSteps = new Float32Array(0);
 const columns = Array.from({ length: columnCount }, (_, index) => index);
@@ -60,10 +60,10 @@ export class Meter {
   /** Earlier steps, oldest first. */
   private steps = noSteps;
   private used = 0;
-  /** The period of the last request, and the one before. */
+  /** The period of the last request, and the previous period. */
   private period: Period | null = null;
   private previous: Period | null = null;
-  /** Without the columns of the last step. */
+  /** The totals exclude the columns of the last step. */
   private totalRequests = 0;
   private totalErrors = 0;
   private totalMs = 0;
@@ -75,7 +75,7 @@ export class Meter {
     this.step = step;
   }
 
-  /** An estimate of the memory that it takes, with its place in the table. */
+  /** Estimated memory use, including the meter's entry in the table. */
   get bytes(): number {
     const steps = this.steps === noSteps ? 0 : 200 + this.steps.byteLength;
     return 440 + steps + (this.period?.bytes ?? 0) + (this.previous?.bytes ?? 0);
@@ -101,7 +101,7 @@ export class Meter {
     if (age > 1) this.period = null;
   }
 
-  /** Per second. A thread that is younger than the window divides by its age. */
+  /** The rate per second. If the thread is younger than the window, the sum is divided by the thread's age. */
   rate(now: number, window: RateWindow, column: number): number {
     const length = rateWindows[window] / stepSeconds;
     const current = Math.floor(now);
@@ -185,7 +185,7 @@ export class Meter {
     this.requests = this.errors = this.failures = this.durationMs = 0;
   }
 
-  /** Drops the steps that have left all windows, or else grows. */
+  /** Drops the steps that are outside all windows, or else grows the array. */
   private makeRoom(step: number): void {
     let old = 0;
     while (old < this.used && step - (this.steps[old] as number) > historySteps) old += stride;
@@ -200,7 +200,7 @@ export class Meter {
   }
 }
 
-/** How much of a step of that age lies in a window of `length` steps. */
+/** The fraction of a step of this age that lies within a window of `length` steps. */
 function shareOf(age: number, length: number, now: number): number {
   if (age < length) return 1;
   return age === length ? 1 - (now % 1) : 0;

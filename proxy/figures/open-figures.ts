@@ -1,4 +1,4 @@
-// Connects the figures of one data thread: what the observer calls, and what answers the main thread.
+// Wires up the traffic stats of one data thread: the observer's callback and the replies to the main thread.
 
 import type { FullQuery, TrafficAnswer } from '#proxy/contract/traffic.ts';
 import { threadCell, type SeriesPages } from '#proxy/process/series.ts';
@@ -14,7 +14,7 @@ export interface ThreadFigures {
 
 export interface FiguresKit extends Pick<MeterTableKit, 'now' | 'timer'> {
   readonly series: SeriesPages;
-  /** The thread's memory for clients, in bytes. Figures may take a quarter of that in addition. */
+  /** The thread's memory budget for clients, in bytes. Stats may use an additional quarter of that. */
   readonly memoryBudget?: number | undefined;
 }
 

@@ -1,5 +1,5 @@
-// The durations and status codes of one minute. Most routes get few requests, so a period starts as a short list, and
-// only a busy one gets an array of counts, for the powers of two that it has seen.
+// The durations and status codes of one minute. Most routes get few requests, so a period starts as a short list. Only
+// a busy period gets an array of counts, which covers the powers of two that it has seen.
 
 import { bucketsPerOctave } from '#proxy/contract/histogram.ts';
 
@@ -7,7 +7,7 @@ import { bucketsPerOctave } from '#proxy/contract/histogram.ts';
 export type Code = number | string;
 
 const mostListed = 32;
-/** Upstreams and custom filters can make up any number of codes. */
+/** Upstreams and custom filters can produce any number of distinct codes. */
 export const mostCodes = 48;
 const noCounts = new Uint32Array(0);
 
@@ -24,7 +24,7 @@ export class Period {
     this.codes = [code, 0];
   }
 
-  /** An estimate of the memory that it takes. */
+  /** Estimated memory use. */
   get bytes(): number {
     const durations = this.counts === noCounts ? 48 + (this.listed?.length ?? 0) * 12 : 200 + this.counts.byteLength;
     return 112 + this.codes.length * 12 + durations;

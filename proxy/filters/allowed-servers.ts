@@ -1,4 +1,4 @@
-// The servers that a forward proxy may be used for: `api.test`, `*.api.test:8443`, `10.0.0.0/8`, `[::1]:80`.
+// The servers that a forward proxy may connect to: `api.test`, `*.api.test:8443`, `10.0.0.0/8`, `[::1]:80`.
 
 import { isIP } from 'node:net';
 import { CidrSet } from '#proxy/primitives/ip.ts';
@@ -34,7 +34,7 @@ function networkOf(entry: string): CidrSet | null {
   }
 }
 
-/** `usual`: the port if the authority has none. */
+/** `usual` is the default port, used if the authority has none. */
 export function serverOf(authority: string, usual: number): { readonly host: string; readonly port: number } {
   const [, host = '', port = ''] = /^(.*?)(?::(\d*))?$/.exec(authority.toLowerCase()) ?? [];
   return { host: host.replace(/^\[(.*)\]$/, '$1'), port: port === '' ? usual : Number(port) };

@@ -102,7 +102,7 @@ describe('an ordinary body of 4 MB', () => {
   });
 });
 
-describe('what a request keeps of what was built', () => {
+describe('what a request keeps of the built values', () => {
   it.each([
     ['data', () => new FilterBench(dataBuilder, { dataKey: 'all', template: '{{ .req.Body }}' }), 'gzip'],
     ['a response', () => answering('{{ repeat 20 .req.Body }}'), 'gzip'],

@@ -9,7 +9,7 @@ const contentType = requiredText('A media type or a pattern.', 256).refine(
   { error: 'a media type such as `application/json`, or a pattern such as `text/*`, `*+json` or `*/*`' },
 );
 
-/** `defaults` are texts for the documentation. */
+/** `defaults` are only shown in the documentation. */
 export function compressionSchema(defaults: { readonly encodings: string; readonly contentTypes: string }) {
   return z
     .strictObject({
@@ -52,5 +52,5 @@ export const proxyCompressionSchema = compressionSchema({
 
 export type CompressionSpec = z.infer<ReturnType<typeof compressionSchema>>;
 
-/** What a filter with `compression` counts. */
+/** The events that a filter with `compression` counts. */
 export const compressionEvents = ['zstd', 'br', 'gzip', 'encoders_exhausted'] as const;

@@ -24,8 +24,8 @@ const isCompressible = matchContentTypes(compressibleTypes);
 const postponed = new WeakMap<PipelineRequest, ((response: PipelineResponse) => void)[]>();
 
 /**
- * For a filter that changes the body in `onResponse`, where the work of later filters comes first. Their compression then
- * waits for the work that this filter registers after this call.
+ * For a filter that changes the body in `onResponse`, where the hooks of later filters run first. Their compression is
+ * postponed until after the hooks that this filter registers following this call.
  */
 export function postponeCompression(ctx: RequestContext, request: PipelineRequest): void {
   if (postponed.has(request)) return;
@@ -43,7 +43,9 @@ export class Compression {
   private readonly assumed: string;
   private last: { readonly header: string; readonly accepted: readonly Coding[] } | null = null;
 
-  /** `assumed`: what clients without Accept-Encoding accept. Tools that send none rarely decompress. */
+  /**
+   * `assumed`: the encodings assumed for clients without Accept-Encoding. Tools that omit the header rarely decompress.
+   */
   constructor(spec: CompressionSpec, scope: FilterScope, assumed = '') {
     const { contentTypes, excludedContentTypes } = spec;
     this.spec = spec;

@@ -1,4 +1,5 @@
-// Custom data: what filters know of users, tenants and the like. Easegress has it in etcd, as `/custom-data/<kind>/<name>`.
+// Custom data: what filters know about users, tenants and the like. Easegress stores it in etcd, as
+// `/custom-data/<kind>/<name>`.
 // Here the ConfigMap or Secret `custom-data` has a key for each kind, with its entries as YAML:
 //
 //   tenants: |
@@ -13,7 +14,7 @@ import { Fault } from '#proxy/template/errors.ts';
 /** Name of the ConfigMap or Secret. */
 const customDataName = 'custom-data';
 
-/** `tenants/eu-` is the kind `tenants`, whose names begin with `eu-`. */
+/** `tenants/eu-` selects the entries of kind `tenants` whose names begin with `eu-`. */
 export function splitPrefix(prefix: string): { readonly kind: string; readonly start: string } {
   const [, kind = '', start = ''] = /^\/?([^/]*)\/?(.*)$/s.exec(prefix) ?? [];
   return { kind, start };
@@ -27,10 +28,10 @@ export function customDataSource(prefix: string, field: 'configMapKeyRef' | 'sec
 
 export type Entry = Readonly<Record<string, string>>;
 
-/** The message follows the name of the field, and shows nothing of the data. */
+/** The message is appended to the field name, and never quotes the data. */
 export class CustomDataError extends Error {}
 
-/** Numbers and the like stay as they are written. Lists and maps inside an entry are left out. */
+/** Numbers and other scalars are kept as written. Lists and maps inside an entry are omitted. */
 export function readEntries(text: string): ReadonlyMap<string, Entry> {
   try {
     return entriesOf(text);
@@ -41,7 +42,7 @@ export function readEntries(text: string): ReadonlyMap<string, Entry> {
   }
 }
 
-/** What editors and web pages put into a file without anyone seeing it. */
+/** Mistakes that editors and pasting from web pages introduce unnoticed. */
 const slips: readonly (readonly [pattern: RegExp, cause: string])[] = [
   [/^```/, 'is a Markdown code fence; remove it'],
   [/^ *\t\s*\S/, 'is indented with a tab; indent with spaces'],

@@ -15,13 +15,13 @@ describe('a glob', () => {
     ['**a*b', ['ab', 'xaxbxb'], ['ba', 'xaxbx']],
     ['*', ['', 'anything'], ['a/b']],
     ['', [''], ['a']],
-  ])('%s takes %j and not %j', (pattern, yes, no) => {
+  ])('%s matches %j but not %j', (pattern, yes, no) => {
     const glob = compileGlob(pattern);
     expect(yes.filter((text) => glob?.(text) !== true)).toEqual([]);
     expect(no.filter((text) => glob?.(text) !== false)).toEqual([]);
   });
 
-  it.each(['[a', '[', 'a\\', '[a-]'])('%s is none', (pattern) => {
+  it.each(['[a', '[', 'a\\', '[a-]'])('%s is invalid', (pattern) => {
     expect(compileGlob(pattern)).toBeNull();
   });
 });

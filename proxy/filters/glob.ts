@@ -1,5 +1,6 @@
-// Patterns for file names and origins, as Go's path.Match reads them: `*` and `?` stop at `/`, `[a-z]` and `[^a-z]` are one
-// character, `\` takes the next one literally. Matching takes at most the length of the text times that of the pattern.
+// Patterns for file names and origins, with the syntax of Go's path.Match: `*` and `?` stop at `/`, `[a-z]` and
+// `[^a-z]` match one character, and `\` escapes the next character. Matching time is at most the length of the text
+// times the length of the pattern.
 
 type Part =
   | '*'
@@ -20,7 +21,7 @@ function partsOf(pattern: readonly string[]): readonly Part[] | null {
   for (let i = 0; i < pattern.length; i++) {
     const c = pattern[i] as string;
     if (c === '*' || c === '?') {
-      // Several stars mean what one does.
+      // Consecutive stars are equivalent to one.
       if (c === '?' || parts.at(-1) !== '*') parts.push(c);
     } else if (c === '[') {
       const end = pattern.indexOf(']', i + (pattern[i + 1] === '^' ? 3 : 2));
@@ -51,7 +52,7 @@ function setOf(inside: readonly string[]): Part | null {
   return { set, not };
 }
 
-/** Goes back to the last star only: what it takes may grow, what those before it took is settled. */
+/** Backtracks to the last star only: its match may grow, while the matches of earlier stars are final. */
 function matches(parts: readonly Part[], text: readonly string[]): boolean {
   let part = 0;
   let at = 0;

@@ -15,7 +15,7 @@ export function compressRequest(request: PipelineRequest): void {
   if (transformRequest(request, () => createGzip({ level }))) headers.set('Content-Encoding', 'gzip');
 }
 
-/** `request` is the one that the response belongs to. */
+/** `request` is the request that the response belongs to. */
 export function compressResponse(response: PipelineResponse, request: PipelineRequest | null): void {
   const { headers } = response;
   if (!mayCompress(headers)) return;
@@ -40,7 +40,7 @@ export function decompressResponse(response: PipelineResponse): boolean {
   return decoded(response.headers);
 }
 
-/** The fastest one. */
+/** The fastest compression level. */
 const level = 1;
 
 function decoded(headers: HeaderList): true {

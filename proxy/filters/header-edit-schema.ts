@@ -1,4 +1,4 @@
-// Changes of a header list, applied in the order del, set, add.
+// Changes to a header list, applied in the order del, set, add.
 
 import { z } from 'zod';
 import { list } from '#proxy/primitives/fields.ts';

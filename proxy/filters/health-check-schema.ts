@@ -38,7 +38,7 @@ const requestSchema = z.strictObject({
   match: healthMatchSchema.meta({ description: 'Conditions that a healthy response meets.' }).optional(),
 });
 
-/** All kinds of checks. Each filter offers a part of the fields. */
+/** All kinds of checks. Each filter offers a subset of the fields. */
 export const anyHealthCheckSchema = z.strictObject({
   interval: durationField('Interval between checks.').default('60s'),
   timeout: durationField('Timeout of a check.').default('3s'),

@@ -1,4 +1,4 @@
-// The filters that the runtime can build. Beside schemas.ts the only list of kinds.
+// The filters that the runtime can build. This and schemas.ts are the only lists of kinds.
 //
 // A thread loads a kind when a pipeline first names it, because most proxies use few kinds and every thread has its own
 // copy of their code and schemas.
@@ -51,7 +51,7 @@ const loaders: Readonly<Record<string, () => Promise<FilterDefinition>>> = {
 
 export const filterKinds: readonly string[] = Object.keys(loaders);
 
-/** The `metrics` of schemas, by kind. /metrics has their families before the kind is loaded. */
+/** The `metrics` of schemas, by kind. /metrics lists their families even before the kind is loaded. */
 export const filterMetrics: ReadonlyMap<string, FilterMetrics> = new Map([['Function', functionMetrics]]);
 
 const loaded = new Map<string, FilterDefinition>();

@@ -42,7 +42,7 @@ class Cluster implements Brokers {
     });
   }
 
-  /** Lets time pass in steps, between which calls return. */
+  /** Advances the clock in steps, and lets calls return between them. */
   async run(ms = 1000, step = 50): Promise<void> {
     for (let passed = 0; passed < ms; passed += step) {
       this.clock.advance(step);
@@ -104,7 +104,7 @@ async function warm(isIdempotent = true): Promise<Cluster> {
 }
 
 describe('messages for Kafka', () => {
-  it('are collected for 5 ms, and go in one request to each leader', async () => {
+  it('are collected for 5 ms, and sent in one request per leader', async () => {
     const cluster = await warm();
     for (const key of [0, 1, 2, 3]) cluster.add(`m${key}`, key);
     await cluster.run(4, 4);
@@ -126,7 +126,7 @@ describe('messages for Kafka', () => {
     expect([...cluster.outcomes.values()]).toEqual(['sent', 'sent', 'sent']);
   });
 
-  it('wait 10 s for a partition without a leader, which those without a key avoid', async () => {
+  it('wait 10 s for a partition without a leader, and avoid it if they have no key', async () => {
     const cluster = new Cluster();
     cluster.partitions[1] = null;
     for (const key of [0, 1, 2]) cluster.add(`m${key}`, key);
@@ -154,7 +154,7 @@ describe('messages for Kafka', () => {
     expect(cluster.outcomes.get('missing')).toContain('not sent within 6 s: missing topic');
   });
 
-  it('are refused when 16 MiB wait, but not for what a stalled partition holds', async () => {
+  it("are refused when 16 MiB are queued, but not because of a stalled partition's backlog", async () => {
     const cluster = await warm();
     cluster.partitions[1] = null;
     const fill = (key: number): number => {
@@ -169,7 +169,7 @@ describe('messages for Kafka', () => {
     expect(cluster.logs[0]).toHaveLength(16);
   });
 
-  it('go in batches that the topic takes, and only one that is too large alone fails', async () => {
+  it('are sent in batches that the topic accepts, and a message fails only if it is too large by itself', async () => {
     const cluster = await warm();
     cluster.maxBytes = 10_000;
     const texts = Array.from({ length: 100 }, (_, i) => `m${i}`);
@@ -180,13 +180,16 @@ describe('messages for Kafka', () => {
     expect(cluster.requests.length).toBeLessThan(30);
   });
 
-  it.each([true, false])('are written beside an invalid one (the broker names it: %s)', async (namesCulprits) => {
-    const cluster = Object.assign(await warm(), { namesCulprits });
-    for (const text of ['a', 'b', 'bad', 'c', 'd']) cluster.add(text, 0);
-    await cluster.run();
-    expect([cluster.logs[0], cluster.outcomes.get('bad')]).toEqual([['a', 'b', 'c', 'd'], 'invalid']);
-    expect(cluster.requests.length === 2).toBe(namesCulprits);
-  });
+  it.each([true, false])(
+    'are written even if their batch has an invalid message (the broker names it: %s)',
+    async (namesCulprits) => {
+      const cluster = Object.assign(await warm(), { namesCulprits });
+      for (const text of ['a', 'b', 'bad', 'c', 'd']) cluster.add(text, 0);
+      await cluster.run();
+      expect([cluster.logs[0], cluster.outcomes.get('bad')]).toEqual([['a', 'b', 'c', 'd'], 'invalid']);
+      expect(cluster.requests.length === 2).toBe(namesCulprits);
+    },
+  );
 
   it('use the new partitions of a topic that was idle, and are not mistaken for earlier ones', async () => {
     const cluster = new Cluster();
@@ -226,7 +229,7 @@ describe('an idempotent producer', () => {
     ['no right', { idRefusal: { kind: 'permanent', reason: 'no right' } }],
     ['loading', { idRefusal: { kind: 'transient', reason: 'loading' } }],
     ['old format', { takesIds: false }],
-  ])('sends without an ID while brokers say "%s", and asks again later', async (reason, refusal) => {
+  ])('sends without an ID while brokers respond with "%s", and requests one again later', async (reason, refusal) => {
     const cluster = Object.assign(new Cluster(), refusal);
     cluster.add('without', 0);
     await cluster.run(6000);

@@ -1,5 +1,6 @@
-// Sorts messages into partitions, finds their leaders, and sends each leader its batches. Messages are collected for a few
-// milliseconds, because a request costs as much for a hundred messages as for one. A partition that is stalled holds up no other.
+// Assigns messages to partitions, looks up their leaders, and sends each leader its batches. Messages are collected for
+// a few milliseconds, because a request costs as much for a hundred messages as for one. A stalled partition does not
+// block the others.
 
 import type { Message, ProduceRequest } from './kafka-brokers.ts';
 import { Idempotence, type IdempotenceDeps } from './kafka-idempotence.ts';
@@ -11,15 +12,15 @@ export interface BatchDeps extends IdempotenceDeps {
 }
 
 interface Topic extends TopicState {
-  /** By index. -1 has the messages that came before the first answer about the topic. */
+  /** By index. -1 holds the messages that arrived before the first metadata response for the topic. */
   readonly partitions: Map<number, Partition<Topic>>;
   /** 0 until it is known. */
   count: number;
-  /** Where the last message without a key went. */
+  /** The partition of the last message without a key. */
   turn: number;
   /** When its leaders are looked up again, even if nothing fails. */
   staleAt: number;
-  /** The earliest time of the next lookup. Infinity during one. */
+  /** The earliest time of the next lookup. Infinity during a lookup. */
   lookupAt: number;
   /** Lookups in close succession. */
   lookups: number;
@@ -33,20 +34,23 @@ const gatherMs = 5;
 /** How often retries and timeouts are checked. */
 const tickMs = 50;
 const metadataMs = 60_000;
-/** Brokers take 1 MiB a batch by default. A larger message goes alone. */
+/** By default, brokers accept 1 MiB per batch. A larger message is sent alone. */
 const maxRequestBytes = 768 * 1024;
 const maxRequestsPerBroker = 5;
 const maxLookups = 16;
-/** Bytes that wait or are under way. What stalled partitions hold does not count against the others, up to as much again. */
+/**
+ * Maximum bytes that are queued or in flight. Bytes of stalled partitions do not count against other partitions, up to
+ * the same amount again.
+ */
 export const mostHeld = 16 * 1024 * 1024;
-/** What a message takes beside its text. */
+/** Memory overhead of a message in addition to its content. */
 const messageSize = 256;
 
 export class Batches {
   private readonly deps: BatchDeps;
   private readonly idempotence: Idempotence | null;
   private readonly topics = new Map<string, Topic>();
-  /** Partitions with messages, the one that was served last at the end. */
+  /** Partitions with messages, least recently served first. */
   private readonly busy = new Set<Partition<Topic>>();
   /** Requests in progress, by broker. */
   private readonly requests = new Map<string, number>();
@@ -84,7 +88,7 @@ export class Batches {
     return true;
   }
 
-  /** Resolves when every message has been sent or given up. */
+  /** Resolves when every message has been sent or has failed. */
   emptied(): Promise<void> {
     return this.held === 0 ? Promise.resolve() : (this.empty ??= Promise.withResolvers()).promise;
   }
@@ -113,7 +117,7 @@ export class Batches {
     const { count } = topic;
     if (count === 0) return this.partitionAt(topic, -1);
     if (key !== undefined) return this.partitionAt(topic, this.deps.brokers.hash(key) % count);
-    // Without a key, any partition will do: one that works, or else one that at least has a leader.
+    // Without a key, any partition will do. Prefer a working partition, then one that at least has a leader.
     let best = this.partitionAt(topic, (topic.turn + 1) % count);
     for (let step = 2; step <= count && best.isStalled(now); step++) {
       const next = this.partitionAt(topic, (topic.turn + step) % count);
@@ -204,7 +208,7 @@ export class Batches {
     this.wake(hasBacklog ? 0 : gatherMs, now);
   }
 
-  /** Lets the others go first. */
+  /** Moves the partition to the back of the queue. */
   private requeue(partition: Partition<Topic> | undefined): void {
     if (partition !== undefined && this.busy.delete(partition)) this.busy.add(partition);
   }
@@ -214,7 +218,7 @@ export class Batches {
     topic.lookups = since - topic.lookupAt < 1000 ? topic.lookups + 1 : 0;
     topic.lookupAt = Infinity;
     this.lookups++;
-    // A broker that is cut off from its cluster keeps naming former leaders.
+    // A broker that is cut off from its cluster keeps reporting stale leaders.
     const answer = await this.deps.brokers.leaders(topic.name, topic.lookups >= 4);
     this.lookups--;
     const now = this.deps.now();

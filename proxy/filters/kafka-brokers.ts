@@ -40,7 +40,7 @@ export interface Failure {
    */
   readonly kind: 'transient' | 'permanent' | 'tooLarge' | 'invalid' | 'sequence' | 'idempotence';
   readonly reason: string;
-  /** Positions of the invalid messages in their batch, if the broker names them. */
+  /** Positions of the invalid messages in their batch, if the broker reports them. */
   readonly culprits?: readonly number[];
 }
 
@@ -48,7 +48,7 @@ export interface Failure {
 export interface Brokers {
   /** The partition of a key is this number modulo the number of partitions. */
   hash(key: Buffer): number;
-  /** The leader of each partition, or null. With `askAnother`, not from the broker that answered last. */
+  /** The leader of each partition, or null. `askAnother` skips the broker that responded last. */
   leaders(topic: string, askAnother: boolean): Promise<(string | null)[] | Failure>;
   producerId(): Promise<ProducerId | Failure>;
   /** The outcome of each batch. Null means that it is stored. */

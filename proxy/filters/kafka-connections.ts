@@ -1,4 +1,5 @@
-// Connections to Kafka brokers, and single calls on them. Sockets, SASL and the encoding are those of `@platformatic/kafka`.
+// Connections to Kafka brokers, and single calls on them. `@platformatic/kafka` provides the sockets, SASL and
+// encoding.
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -19,7 +20,7 @@ interface Apis {
 }
 
 const connectMs = 3000;
-/** Below the time after which load balancers silently drop idle connections. */
+/** Shorter than the idle timeout after which load balancers silently drop connections. */
 const idleMs = 120_000;
 
 export class Connections implements Disposable {
@@ -38,7 +39,7 @@ export class Connections implements Disposable {
     });
     const targetOf = async (host: string, port: number): Promise<string> => {
       outbound.checkHost(host);
-      // TLS needs the name, and its options take our resolver.
+      // TLS needs the host name, and its options accept our resolver.
       const target = tls === undefined ? await addressOf(host, port, outbound) : host;
       if (this.isClosed) throw new Error('the filter has ended');
       return target;
@@ -105,7 +106,7 @@ function restrict(connection: Connection, targetOf: (host: string, port: number)
       .then((address) => original(address, port, done))
       .catch((error: unknown) => {
         done(error as Error);
-        // For others who wait for the same connection.
+        // Notifies other callers that are waiting for the same connection.
         connection.emit('error', error as Error);
       });
   };

@@ -1,18 +1,19 @@
-// Keeps the producer ID with which brokers recognise repeated batches. Where they give none, messages go without one.
+// Manages the producer ID with which brokers recognise repeated batches. If the brokers provide none, messages are sent
+// without it.
 
 import type { Brokers, ProducerId } from './kafka-brokers.ts';
 
 export interface IdempotenceDeps {
   readonly brokers: Brokers;
   readonly now: () => number;
-  /** Called with the reason when messages go without a producer ID. */
+  /** Called with the reason when messages are sent without a producer ID. */
   readonly onFallback: (reason: string) => void;
 }
 
 /** How long messages wait for an ID. */
 const maxWaitMs = 5000;
 const retryMs = 100;
-/** An administrator may have granted the right by then. */
+/** An administrator may have granted the permission by then. */
 const afterRefusalMs = 300_000;
 const maxEpoch = 32_766;
 
@@ -29,7 +30,7 @@ export class Idempotence {
     this.onAnswer = onAnswer;
   }
 
-  /** The ID for a new batch. Null if it goes without one. */
+  /** The ID for a new batch. Null if the batch is sent without an ID. */
   current(): ProducerId | null | 'pending' {
     if (this.producer !== null) return this.producer;
     const now = this.deps.now();

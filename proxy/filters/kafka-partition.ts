@@ -1,4 +1,4 @@
-// The messages for one partition. Only one batch is under way at a time, so that messages keep their order.
+// The messages for one partition. Only one batch is in flight at a time, so that messages keep their order.
 //
 //   waiting ──▶ batch ──▶ stored, refused, or given up after 10 s
 //      ▲         │ ▲
@@ -37,7 +37,7 @@ export interface TopicState {
 
 /** How long a message waits to be sent, and how long its batch then waits to be confirmed. */
 export const maxWaitMs = 10_000;
-/** Shorter while no broker has named the partitions of the topic: there is no change of leaders to wait for. */
+/** Shorter while no broker has reported the topic's partitions, because there is no leader change to wait for. */
 const maxLookupWaitMs = 6000;
 const stalledMs = 1000;
 
@@ -48,18 +48,18 @@ export class Partition<Topic extends TopicState = TopicState> {
   /** -1 for messages that wait until the partitions of their topic are known. */
   readonly index: number;
   leader: string | null = null;
-  /** Of the messages that wait or are under way. */
+  /** Size of the messages that are queued or in flight. */
   bytes = 0;
   private readonly idempotence: Idempotence | null;
   private waiting: Waiting[] = [];
   private batch: Batch | null = null;
-  /** Infinity while a request has the batch. */
+  /** Infinity while the batch is in flight. */
   private sendAt = -Infinity;
   private failures = 0;
   private fault = '';
-  /** Shrinks while an invalid message is searched for. */
+  /** Shrinks while an invalid message is being isolated. */
   private maxCount = Infinity;
-  /** Of the last stored batch. */
+  /** The producer ID of the last stored batch. */
   private producer: ProducerId | null = null;
   private nextSequence = 0;
 
@@ -74,7 +74,7 @@ export class Partition<Topic extends TopicState = TopicState> {
     this.bytes += message.size;
   }
 
-  /** Removes the messages that are in no batch. */
+  /** Removes the messages that are not in a batch yet. */
   drain(count = Infinity): Waiting[] {
     const messages = this.waiting.splice(0, count);
     this.bytes -= sizeOf(messages);
@@ -129,7 +129,7 @@ export class Partition<Topic extends TopicState = TopicState> {
     return this.index < 0 ? maxLookupWaitMs : maxWaitMs;
   }
 
-  /** Gives up what has waited too long. */
+  /** Fails the messages that have waited too long. */
   expire(now: number): void {
     const { batch } = this;
     const isLate = ({ since }: { readonly since: number }): boolean => now - since >= this.maxWaitMs;
@@ -143,7 +143,7 @@ export class Partition<Topic extends TopicState = TopicState> {
     for (const { done } of this.drain(fresh < 0 ? Infinity : fresh)) done(error);
   }
 
-  /** Its sequence number is about to be forgotten. */
+  /** Called before the partition and its sequence number are discarded. */
   forget(): void {
     this.idempotence?.raiseEpoch(this.producer);
   }
@@ -161,7 +161,7 @@ export class Partition<Topic extends TopicState = TopicState> {
     return { owner: this, partition: this.index, messages, bytes, since, producer: null, sequence: 0, isOver: false };
   }
 
-  /** Fails only the messages that are to blame. The others wait again. */
+  /** Fails only the offending messages, and queues the others again. */
   private narrow(batch: Batch, { kind, reason, culprits = [] }: Failure): void {
     const { messages } = batch;
     // An earlier attempt may have used up the sequence number.

@@ -24,7 +24,7 @@ export interface ProducerOptions extends Security {
 }
 
 const questionMs = 3000;
-/** Repeating a batch that only the leader confirms can write it twice, so a slow leader gets all the time there is. */
+/** Retrying a batch that only the leader acknowledges can write it twice, so a slow leader gets the full timeout. */
 const produceMs = { durable: 5000, leader: 10_000 };
 /** How long a leader waits for its replicas. It reads no other request of the connection meanwhile. */
 const replicationMs = { idempotent: 1000, other: 4000 };
@@ -34,7 +34,7 @@ const kinds: Readonly<Record<string, Failure['kind']>> = {
   MESSAGE_TOO_LARGE: 'tooLarge',
   RECORD_LIST_TOO_LARGE: 'tooLarge',
   INVALID_RECORD: 'invalid',
-  // What brokers before 2.4 say instead, for example about a message without a key in a compacted topic.
+  // Brokers before 2.4 return this code instead, for example for a message without a key in a compacted topic.
   CORRUPT_MESSAGE: 'invalid',
   OUT_OF_ORDER_SEQUENCE_NUMBER: 'sequence',
   UNKNOWN_PRODUCER_ID: 'sequence',
@@ -48,10 +48,10 @@ const kinds: Readonly<Record<string, Failure['kind']>> = {
 export class Producer implements Brokers, Disposable {
   private readonly bootstrap: readonly string[];
   private readonly options: ProducerOptions;
-  /** Questions have their own connections, so that they do not wait behind batches. */
+  /** Queries have their own connections, so that they do not wait behind batches. */
   private readonly questions: Connections;
   private readonly data: Connections;
-  /** Whom to ask, in this order: the bootstrap brokers and those that they name. */
+  /** The brokers to query, in order: the bootstrap brokers, then those that they advertise. */
   private known: Set<string>;
 
   constructor(bootstrap: readonly string[], outbound: FilterScope['outbound'], options: ProducerOptions) {
@@ -132,7 +132,7 @@ export class Producer implements Brokers, Disposable {
     this.data[Symbol.dispose]();
   }
 
-  /** The first answer of any broker, or else why there is none. */
+  /** The first successful response of any broker, or else the failure. */
   private async askAny<Answer>(ask: (address: string) => Promise<Answer | Failure>): Promise<Answer | Failure> {
     const failures: Failure[] = [];
     for (const address of Array.from(this.known)) {

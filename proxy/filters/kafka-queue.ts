@@ -57,7 +57,7 @@ interface Choice {
   readonly dynamic?: { readonly header: string } | undefined;
 }
 
-/** Selects a topic or a key. Header values have one character per byte, as has the result. */
+/** Selects a topic or a key. Header values and the result have one character per byte. */
 export function choice({ default: fixed = '', dynamic }: Choice): (headers: HeaderList) => string {
   const other = Buffer.from(fixed).toString('latin1');
   if (dynamic === undefined) return () => other;

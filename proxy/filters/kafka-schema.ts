@@ -41,7 +41,7 @@ export const kafkaAcks = z.union([z.literal('all'), z.literal(1), z.literal(-1)]
   'x-kubernetes-int-or-string': true,
 });
 
-/** The fields that say how to reach the brokers. */
+/** The fields that describe how to connect to the brokers. */
 export interface KafkaSpec {
   readonly backend: readonly string[];
   readonly partitioner?: 'java' | undefined;

@@ -1,4 +1,4 @@
-// The `memoryCache` of a pool. The first four fields are those of Easegress. No field has a default value here, because
+// The `memoryCache` of a pool. The first four fields come from Easegress. No field has a default value here, because
 // older proxies reject fields that they do not know.
 
 import { z } from 'zod';

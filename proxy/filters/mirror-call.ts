@@ -17,7 +17,7 @@ export const mirrorLimits = {
   requests: 256,
   /** Bytes of a request body that the mirror has not read yet. */
   backlog: 4 * 1024 * 1024,
-  /** Milliseconds for a copy, until the end of its response. */
+  /** Timeout of a copy in milliseconds, until the end of its response. */
   time: 60_000,
 } as const;
 
@@ -42,7 +42,7 @@ export class Mirror {
     this.warn = scope.trouble('mirrorPool', 'a mirrored request failed');
   }
 
-  /** Call it before the request is sent to its own pool, because it may replace the body. */
+  /** Must be called before the request is sent to its own pool, because this may replace the body. */
   copy(request: PipelineRequest, ctx: RequestContext): void {
     if (request.tunnel !== null || this.pool.takes?.(request, ctx) !== true) return;
     const { method, target, authority, scheme, version, deadline, body } = request;
@@ -54,7 +54,7 @@ export class Mirror {
   }
 }
 
-/** Starts the copy when the body is first read. If that never happens, the mirror would wait for it in vain. */
+/** Starts the copy when the body is first read. Otherwise the mirror could wait for a body that is never read. */
 class MirroredBody extends TeeBody {
   private readonly call: MirrorCall;
 
@@ -74,7 +74,7 @@ class MirroredBody extends TeeBody {
   }
 }
 
-/** Copies stop well before their memory would get requests of clients refused. */
+/** Copies stop well before their memory use would cause client requests to be rejected. */
 function isMemoryLow(): boolean {
   return memoryBudget.bodies > memoryBudget.share / 2 || keptBytes() > memoryBudget.limit / 2;
 }
@@ -128,7 +128,7 @@ class MirrorCall implements UpstreamCallbacks {
     this.mirror.active--;
     this.mirror.scope.count(outcome);
     this.cancelTimer?.();
-    // By then a complete exchange has returned its connection, and cancelling it does nothing.
+    // By then a complete exchange has returned its connection, so cancelling it does nothing.
     queueMicrotask(() => {
       this.call?.cancel(abandoned);
       this.request.body?.cancel(abandoned);

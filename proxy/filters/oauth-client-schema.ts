@@ -1,4 +1,4 @@
-// The field that says how a filter sends its client secret to an authorization server.
+// The field that controls how a filter sends its client secret to an authorization server.
 
 import { z } from 'zod';
 

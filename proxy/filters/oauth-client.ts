@@ -1,5 +1,6 @@
-// Posts forms to an authorization server as a client with a secret (RFC 6749 2.3.1). A client is registered for one way
-// of sending the secret, and discovery does not say for which. So unless the spec names it, the other one is tried too.
+// Posts forms to an authorization server as a client with a secret (RFC 6749 2.3.1). A client is registered for one
+// method of sending the secret, and discovery does not reveal which. Unless the spec names the method, both are
+// therefore tried.
 
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
@@ -38,7 +39,7 @@ export class OAuthClient {
     const { method: stated } = this.credentials;
     const first = stated ?? this.accepted ?? likely;
     const answer = await this.send(call, form, first);
-    // Some servers refuse a client with 401 and a code of their own. Others refuse a token that way.
+    // Some servers reject a client with 401 and a non-standard code. Others reject a token that way.
     const mayBeMethod =
       answer.error === 'invalid_client' ||
       (answer.status === 401 && answer.json['active'] !== false && !/^invalid_grant$|token/.test(answer.error));

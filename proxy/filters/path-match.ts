@@ -1,4 +1,5 @@
-// How filters and pools decide by the path, so that no spelling leads past them (primitives/path-readings.ts).
+// Path matching for filters and pools, such that no alternative spelling of a path bypasses them
+// (primitives/path-readings.ts).
 
 import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
@@ -6,10 +7,10 @@ import { aboveRoot, PathError, plainPathOf, settledPath } from '#proxy/primitive
 import { hasParentSegment, leavesPrefix } from '#proxy/primitives/path-rewrite.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
 
-/** Gets a decoded path, maybe several times. Its results are compared with `===`. */
+/** Receives a decoded path, possibly several times. Its results are compared with `===`. */
 type Decide<T> = (path: string, request: PipelineRequest) => T;
 
-/** What `decide` makes of the path, after settlePath(). */
+/** The result of `decide` for the path, after settlePath(). */
 export function matchPath<T>(ctx: RequestContext, request: PipelineRequest, decide: Decide<T>): T {
   const plain = plainPathOf(request.target);
   if (plain !== null) return decide(plain, request);
@@ -17,7 +18,10 @@ export function matchPath<T>(ctx: RequestContext, request: PipelineRequest, deci
   return decide(decodedPathOf(request.target), request);
 }
 
-/** If `decide` depends on how the path is read, the request gets a path on which it does not. Throws PathError. */
+/**
+ * If the result of `decide` depends on how the path is interpreted, rewrites the path so that it does not. Throws
+ * PathError.
+ */
 export function settlePath(ctx: RequestContext, request: PipelineRequest, decide: Decide<unknown>): void {
   const { target } = request;
   if (ctx.matchesAsSent || plainPathOf(target) !== null) return;

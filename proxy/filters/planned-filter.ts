@@ -1,5 +1,5 @@
-// A filter kind that is known but not built: its fields are listed so that it can be documented and recognised, and a
-// pipeline that uses it is refused, because without it the pipeline would do something else than meant.
+// A filter kind that is known but not implemented. Its fields are listed so that it can be documented and recognised. A
+// pipeline that uses it is rejected, because it would not behave as intended without the filter.
 
 import type { z } from 'zod';
 import { defineFilterSchema, type FilterSchema } from '#proxy/contract/filter-schema.ts';

@@ -77,7 +77,7 @@ export function failuresOf(codes: readonly number[]): Uint8Array {
 /** The default, shared by all pools. */
 const serverErrors = new Uint8Array(1000).fill(1, 500);
 
-/** One request on its way through this filter. */
+/** One request passing through this filter. */
 export class PoolCall implements UpstreamCallbacks, AbortListener {
   protected readonly ctx: RequestContext;
   private readonly pool: CompiledPool;
@@ -158,7 +158,7 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
     return this.failureOf(cause);
   }
 
-  /** Ends a call that has no response yet. */
+  /** Aborts a call that has no response yet. */
   protected giveUp(cause: ProxyError): void {
     this.call?.cancel(cause);
     this.error(cause);
@@ -188,7 +188,7 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
         title: upstream.title,
         endpoint,
         status,
-        // A client may leave during a back-off.
+        // A client may disconnect during a back-off.
         durationMs: Math.max(0, this.scope.now() - this.startedAt),
         error: error === null ? null : error.code,
       },

@@ -1,5 +1,5 @@
-// Decides whether a candidate or mirror pool takes a request: by headers and URLs, or by a share that is hashed or random.
-// The hash is that of Easegress, so clients stay in their group after a migration.
+// Decides whether a request matches a candidate or mirror pool: by headers and URLs, or by a hashed or random share.
+// The hash is the same as in Easegress, so clients stay in their group after a migration.
 
 import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { fnv1 } from '#proxy/primitives/fnv.ts';
@@ -31,7 +31,7 @@ export function compileRequestMatcher(matcher: RequestMatcher, scope: FilterScop
 interface HeaderTest {
   readonly name: string;
   readonly test: StringTest;
-  /** Holds when the header is absent. */
+  /** Matches when the header is absent. */
   readonly empty: boolean;
 }
 
@@ -63,7 +63,7 @@ function headersFit(headers: readonly HeaderTest[], all: boolean, request: Pipel
   return all;
 }
 
-/** Any line of the header is enough. */
+/** A match on any line of the header is enough. */
 function headerFits({ name, test, empty }: HeaderTest, { headers }: PipelineRequest): boolean {
   let at = headers.indexOf(name);
   if (at === -1) return empty;

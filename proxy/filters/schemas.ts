@@ -63,7 +63,8 @@ export { checkRate, rateFields, rateOf } from './rate-schema.ts';
 export { hashFault, isHash } from '#proxy/passwords/password-hash.ts';
 export { isBuiltIn, literal, variablesIn } from '#proxy/variables/text.ts';
 
-// A list of different schemas: each `check` takes what its own `spec` has parsed, which only the caller can promise.
+// The schemas have different types. Each `check` expects the output of its own `spec`, which only the caller can
+// guarantee.
 const list = [
   aiGatewayProxySchema,
   bandwidthLimiterSchema,

@@ -20,7 +20,7 @@ export interface Signed {
   readonly bodyHash: string;
   /** S3 encodes the path once, all other services twice. */
   readonly plainPath: boolean;
-  /** Spaces of the query are signed as `+`, as Go's `url.Values` and so Easegress's own signer write them. */
+  /** Spaces in the query are signed as `+`, as written by Go's `url.Values` and therefore by Easegress's own signer. */
   readonly plusForSpace?: boolean;
 }
 

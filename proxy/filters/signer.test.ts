@@ -13,7 +13,7 @@ describe('a signature', () => {
   it.each([
     ['/', '5fa00fa31553b73ebf1942676e86291e8372ff2a2260956d9b8aae1d763fbf31'],
     ['/?Param2=value2&Param1=value1', 'b97d918cfa904a5beff61c982a1b6f458b799221646efd99d3219ec94cdf2500'],
-  ])('of GET %s is the one of AWS', (target, expected) => {
+  ])('matches that of AWS for GET %s', (target, expected) => {
     const scope = '20150830/us-east-1/service/aws4_request';
     const headers = HeaderList.of(['X-Amz-Date', '20150830T123600Z']);
     const request = testRequest(target, { authority: 'example.amazonaws.com', headers });
@@ -70,19 +70,19 @@ describe('a signer', () => {
     return headers.get('authorization') ?? '';
   }
 
-  it('takes its own names and texts', () => {
+  it('uses its own default names and strings', () => {
     expect(authorizationOf('/', [])).toMatch(
       /^HMAC-SHA256 Credential=id\/20260102\/request, SignedHeaders=host;x-content-sha256;x-date, Signature=[\da-f]{64}$/,
     );
   });
 
-  it('says the same for spellings that mean the same', () => {
+  it('gives the same signature for equivalent spellings', () => {
     const one = authorizationOf('/?a=b%20c&d', [['X-A', 'a  b']]);
     expect(authorizationOf('/?d=&a=b+c', [['x-a', ' a b ']])).toBe(one);
     expect(authorizationOf('/?d=&a=b', [['x-a', 'a b']])).not.toBe(one);
   });
 
-  it('replaces what the client says of time and body, and leaves out what is ignored', () => {
+  it("replaces the client's date and body hash, and leaves out ignored headers", () => {
     const fields: [string, string][] = [
       ['X-Date', '1'],
       ['x-content-sha256', '2'],

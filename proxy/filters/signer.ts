@@ -18,7 +18,7 @@ export interface SignerOptions {
 }
 
 interface Covered extends Pick<Signed, 'time' | 'bodyHash'> {
-  /** Of headers other than Host, in lower case. */
+  /** Lower-case names of the headers other than Host. */
   readonly names: readonly string[];
 }
 
@@ -108,7 +108,7 @@ const neverSigned = [
   'x-amzn-trace-id',
   'x-real-ip',
   'x-request-id',
-  // Each attempt at a server has a span of its own.
+  // Each upstream attempt has its own span.
   'b3',
   'traceparent',
   'tracestate',

@@ -25,7 +25,7 @@ describe('a string matcher', () => {
     expect(compileStringMatcher(stringMatcherSchema.parse(matcher))(text)).toBe(fits);
   });
 
-  it('with an expression that RE2 does not know is refused when it is built', () => {
+  it('is refused at build time if RE2 does not support its expression', () => {
     expect(() => compileStringMatcher({ regex: '(?=a)', empty: false })).toThrow(RegexpError);
   });
 });

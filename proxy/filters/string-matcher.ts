@@ -1,11 +1,11 @@
-// A StringMatcher of a spec, ready to be asked: `exact`, `prefix` and `regex` are alternatives, `empty` stands alone.
+// Compiles a StringMatcher of a spec. `exact`, `prefix` and `regex` are alternatives; `empty` stands alone.
 
 import { beginEffort, compile } from '#proxy/primitives/regexp.ts';
 import type { StringMatcher } from './string-matcher-schema.ts';
 
 export type StringTest = (text: string) => boolean;
 
-/** An absent text is asked as ``. Throws RegexpError; the test throws EffortError for texts far too long. */
+/** A missing string is tested as ``. Throws RegexpError; the test throws EffortError for excessively long strings. */
 export function compileStringMatcher(matcher: StringMatcher): StringTest {
   if (matcher.empty) return (text) => text === '';
   const { exact = '', prefix = '' } = matcher;
@@ -15,7 +15,7 @@ export function compileStringMatcher(matcher: StringMatcher): StringTest {
     (exact !== '' && text === exact) || (prefix !== '' && text.startsWith(prefix)) || matches?.(text) === true;
 }
 
-/** Each matcher has an account of its own. */
+/** Each matcher has its own effort budget. */
 function compileRegex(pattern: string): StringTest | null {
   if (pattern === '') return null;
   const regexp = compile(pattern);

@@ -233,12 +233,12 @@ function cookiesOf(headers: HeaderList, field: string): CookieObject[] {
   return typedList('[]*http.Cookie', cookies);
 }
 
-/** What requests and responses have in common. */
-/** Stands for the body of a response that has not been read. Using it throws BodyNeeded. */
+/** Base for requests and responses. */
+/** Placeholder for the body of a response that has not been read. Using it throws BodyNeeded. */
 export const unread = Buffer.alloc(0);
 
 export class BodyNeeded extends Error {
-  /** Those of the response. */
+  /** The response headers. */
   readonly headers: HeaderList;
 
   constructor(headers: HeaderList) {

@@ -1,5 +1,6 @@
-// Finds what a valid template will get wrong on every request that reaches the place: fields that do not exist, invalid
-// regular expressions, and output that is not YAML. These are warnings, because the place may never be reached.
+// Finds mistakes in a valid template that affect every request that reaches them: fields that do not exist, invalid
+// regular expressions, and output that is not YAML. These are warnings, because that part of the template may never
+// run.
 
 import { nearest } from '#proxy/primitives/nearest.ts';
 import { compile, RegexpError } from '#proxy/primitives/regexp.ts';
@@ -94,7 +95,7 @@ function outputProblems(tree: Tree, fields: readonly string[]): string[] {
     : [`\`statusCode\` is ${JSON.stringify(status.slice(0, 80))}, so the filter fails; use one from 200 to 599`];
 }
 
-/** The output with a word for each action. Null if actions may decide its structure. */
+/** The output with a placeholder word for each action. Null if actions may determine its structure. */
 function skeletonOf({ root, source }: Tree): string | null {
   if (/indent|\\n|Pretty|Yaml/.test(source)) return null;
   let text = '';

@@ -39,7 +39,10 @@ export class FilterTemplate {
     this.failing = options.keepsResponse ? keeping : replacing;
   }
 
-  /** For the filter's instance. Of another namespace the status counts too, because the client's conditions are not meant for it. */
+  /**
+   * Exposed by the filter instance. For another namespace, reading the status counts too, because the client's
+   * conditional headers are not meant for that response.
+   */
   readonly readsResponse = (namespace: string): boolean => {
     const { responses, mentionsResponse, mentionsOthers } = this.compiled.bodies;
     if (namespace === defaultNamespace) return mentionsResponse && responses?.has(namespace) !== false;
@@ -81,7 +84,10 @@ export class FilterTemplate {
     }
   }
 
-  /** The request keeps the output and what `use` parses from it. It is charged for what exceeds the bodies that were sent. */
+  /**
+   * The request retains the output and what `use` parses from it. It is charged for the amount that exceeds the bodies
+   * that were sent.
+   */
   private build(ctx: RequestContext, bodies: Bodies, use: UseOutput): ResultOrToken {
     const output = this.compiled.template.render(new TemplateData(ctx, bodies), hostOf(ctx, this.scope));
     const refusal = refusalToKeep(ctx, output.text.length);
@@ -108,7 +114,7 @@ interface Compiled {
   readonly bodies: BodyUse;
 }
 
-/** By text and delimiters: each takes some 6 KB, and thousands of routes may have the same few. */
+/** Cached by text and delimiters: each template takes about 6 KB, and thousands of routes may share the same few. */
 const compileOnce = parsedOnce((text): Compiled => {
   const [source, leftDelim, rightDelim] = JSON.parse(text) as [string, string, string];
   const template = compileTemplate(source, { leftDelim, rightDelim });
@@ -153,7 +159,7 @@ const none: Bodies = new Map();
 class TemplateData extends GoMap {
   private readonly ctx: RequestContext;
   private readonly bodies: Bodies;
-  /** One for each message whose body was read, because it keeps what was parsed. */
+  /** One object per message whose body was read, because the object caches the parsed body. */
   private objects: Map<Message, unknown> | null = null;
 
   constructor(ctx: RequestContext, bodies: Bodies) {
@@ -219,9 +225,9 @@ interface BodyUse {
   /** Namespaces; null = all. */
   readonly requests: ReadonlySet<string> | null;
   readonly responses: ReadonlySet<string> | null;
-  /** It uses `.resp` or `.responses`. */
+  /** The template uses `.resp` or `.responses`. */
   readonly mentionsResponse: boolean;
-  /** It uses `.responses`. */
+  /** The template uses `.responses`. */
   readonly mentionsOthers: boolean;
 }
 
@@ -247,7 +253,7 @@ function bodiesOf({ tree }: Template): BodyUse {
 
 interface Wanted {
   readonly message: Message;
-  /** It is not read until the template needs it. */
+  /** The body is not read until the template needs it. */
   readonly waits: boolean;
   readonly read: (done: (error: ProxyError | null, data: Buffer) => void) => void;
 }
@@ -266,7 +272,7 @@ function wantedOf(ctx: RequestContext, { requests, responses }: BodyUse): Wanted
   return wanted;
 }
 
-/** Reads one after the other, because most are in memory already. */
+/** Reads the bodies sequentially, because most are already in memory. */
 function readAll(wanted: readonly Wanted[], done: (error: ProxyError | null, bodies: Bodies) => void): void {
   const bodies = new Map<Message, Buffer>();
   const next = (index: number): void => {

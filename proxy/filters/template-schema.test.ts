@@ -43,7 +43,7 @@ it.each([
   ['statusCode: 200\n  body: {{ .req.Host }}', 'the template prints invalid YAML'],
   ['statusCode: 700\nbody: "{{ .req.Host }}"', '`statusCode` is "700"'],
   ['hello', 'must print a map'],
-])('warns of the mistake in %j', (template, message) => {
+])('warns about the mistake in %j', (template, message) => {
   expect(findings('ResponseBuilder', template)).toEqual([
     ['template', expect.stringContaining(message), 'SuspiciousValue'],
   ]);

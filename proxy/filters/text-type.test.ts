@@ -18,7 +18,7 @@ it.each([
   expect(headers.get('content-type')).toBe(type);
 });
 
-it('a stated type stays', () => {
+it('keeps an explicitly set type', () => {
   const headers = HeaderList.of(['content-type', 'application/json']);
   stateType(headers, Buffer.from('{}'));
   expect(headers.getAll('content-type')).toEqual(['application/json']);

@@ -1,10 +1,11 @@
-// The `Content-Type` of a body that a filter has made, if nobody states one. It is what browsers take the body for anyway,
-// and what Go's HTTP server, and so Easegress, tells them (https://mimesniff.spec.whatwg.org/#identifying-a-resource-with-an-unknown-mime-type).
-// Bodies that are neither text, HTML nor XML get no type.
+// The default `Content-Type` of a body that a filter has generated. It is the type that browsers would sniff anyway,
+// and that Go's HTTP server, and therefore Easegress, sends
+// (https://mimesniff.spec.whatwg.org/#identifying-a-resource-with-an-unknown-mime-type). Bodies that are not text, HTML
+// or XML get no type.
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 
-/** How far a body is looked at. */
+/** How much of a body is inspected. */
 const sniffedBytes = 512;
 
 const html = /^<(?:!doctype html|html|head|script|iframe|h1|div|font|table|a|style|title|b|body|br|p)[ >]|^<!--/i;

@@ -6,7 +6,7 @@ import { HeaderList, sameName } from '#proxy/exchange/headers.ts';
 import type { ResponseHead } from '#proxy/exchange/exchange.ts';
 import type { PipelineResponse } from '#proxy/pipeline/filter.ts';
 
-/** A response made by a server, which remembers the headers it started from. */
+/** A response from a server, which remembers the headers it started from. */
 export class UpstreamResponse implements PipelineResponse {
   status: number;
   reason: string;
@@ -14,7 +14,7 @@ export class UpstreamResponse implements PipelineResponse {
   body: Body | null;
   hasIdleTimeout: boolean;
   upstream: PipelineResponse['upstream'];
-  /** Headers of a response that some other filter had made, or null. */
+  /** Headers of a response that another filter had created, or null. */
   readonly base: HeaderList | null;
 
   constructor(head: ResponseHead, body: Body | null, base: HeaderList | null) {
@@ -33,7 +33,7 @@ export function baseOf(earlier: PipelineResponse | null): HeaderList | null {
   return earlier instanceof UpstreamResponse ? earlier.base : earlier.headers;
 }
 
-/** `Access-Control-*` of the upstream replaces, everything else is added. */
+/** The upstream's `Access-Control-*` fields replace existing fields; all others are appended. */
 function merge(base: HeaderList, headers: HeaderList): HeaderList {
   const merged = new HeaderList();
   for (let i = 0; i < base.length; i++) {
@@ -49,7 +49,7 @@ function isAccessControl(name: string): boolean {
   return name.length > 15 && sameName(name.slice(0, 15), 'access-control-');
 }
 
-/** Fields that are about the body which the upstream's replaces. */
+/** Fields that describe the earlier body, which the upstream's body replaces. */
 function describesBody(name: string): boolean {
   return bodyFields.has(name.toLowerCase());
 }

@@ -14,7 +14,7 @@ const redirects: readonly number[] = [300, 301, 302, 303, 304, 307, 308];
 
 export function redirectCode() {
   return integer('Status code. Only 307 and 308 make clients keep the method and body.', 300, 308).refine(
-    // A code outside the range is reported already.
+    // A code outside the range is already reported elsewhere.
     (code) => redirects.includes(code) || code < 300 || code > 308,
     { error: `one of ${redirects.join(', ')}` },
   );

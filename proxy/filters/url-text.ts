@@ -1,4 +1,4 @@
-// URLs of servers that filters ask themselves.
+// URLs of servers that filters call directly.
 
 import { requiredText } from '#proxy/primitives/fields.ts';
 

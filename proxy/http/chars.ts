@@ -55,7 +55,7 @@ export function validToken(text: string): boolean {
   return text.length > 0;
 }
 
-/** True for text that may stand in a field value: no control characters, one byte per character. */
+/** True for text that is valid in a field value: no control characters, one byte per character. */
 export function validValue(text: string): boolean {
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);

@@ -6,8 +6,8 @@ import { answer, startRawOrigin } from '#test/support/raw-origin.ts';
 import { Answer, makeRequest, PushBody } from '#test/support/upstream-call.ts';
 import { answerLimits } from './limits.ts';
 
-describe('an answer before the request is whole', () => {
-  it('stops the request when the origin refuses it, is passed on whole, and the connection is closed', async () => {
+describe('a response before the request is complete', () => {
+  it('stops the request if the origin refuses it, is forwarded in full, and closes the connection', async () => {
     await using raw = await startRawOrigin((connection) => {
       connection.send('HTTP/1.1 413 Too Large\r\nContent-Length: 2\r\n\r\nno');
     });
@@ -21,7 +21,7 @@ describe('an answer before the request is whole', () => {
     expect([client.frees, client.closes]).toEqual([0, 1]);
   });
 
-  it('lets both directions go on while the origin answers as it reads', async () => {
+  it('lets both directions continue while the origin responds as it reads', async () => {
     await using raw = await startRawOrigin((connection) => {
       connection.send('HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\n');
       void connection.until((each) => each.received.endsWith('abc')).then(() => connection.send('ABC'));
@@ -43,7 +43,7 @@ describe('an answer before the request is whole', () => {
     ['with a body', okAnswer, 1, 0],
     ['without a body', 'HTTP/1.1 204 No Content\r\n\r\n', 1, 0],
     ['that ends the connection', okAnswer.replace('\r\n', '\r\nConnection: close\r\n'), 0, 1],
-  ])('lets the rest of the request follow when it is whole first, %s', async (_name, text, frees, closes) => {
+  ])('lets the rest of the request follow if the response completes first, %s', async (_name, text, frees, closes) => {
     await using raw = await startRawOrigin((connection) => connection.send(text));
     const client = await new TestConnection().open(raw);
     const body = new PushBody(6);
@@ -58,7 +58,7 @@ describe('an answer before the request is whole', () => {
     expect([client.frees, client.closes, client.doneWith, body.cancelled]).toEqual([frees, closes, [null], undefined]);
   });
 
-  it('ends the request when it is an error', async () => {
+  it('ends the request if the response is an error', async () => {
     await using raw = await startRawOrigin((connection) => connection.send(okAnswer.replace('200', '403')));
     const client = await new TestConnection().open(raw);
     const body = new PushBody();
@@ -67,7 +67,7 @@ describe('an answer before the request is whole', () => {
   });
 });
 
-describe('back-pressure on the answer', () => {
+describe('back-pressure on the response', () => {
   it('reads nothing before the body is started', async () => {
     await using raw = await origin(answer('hello'));
     const client = await new TestConnection().open(raw);
@@ -79,7 +79,7 @@ describe('back-pressure on the answer', () => {
     expect(client.frees).toBe(1);
   });
 
-  it('stops after the chunk in which the receiver paused and goes on where it stopped', async () => {
+  it('stops after the chunk in which the receiver paused, and resumes from there', async () => {
     const chunks = ['one', 'two', 'three'].map((text) => `${text.length}\r\n${text}\r\n`).join('');
     await using raw = await origin(`HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n${chunks}0\r\n\r\n`);
     const client = await new TestConnection().open(raw);
@@ -104,7 +104,7 @@ describe('back-pressure on the answer', () => {
     expect([ended, client.frees]).toEqual([true, 1]);
   });
 
-  it('holds an origin back that sends more than anybody reads', async () => {
+  it('holds back an origin that sends faster than the receiver reads', async () => {
     await using raw = await startRawOrigin((connection) => {
       connection.onRequest(() => connection.send('HTTP/1.1 200 OK\r\n\r\n'));
     });
@@ -122,7 +122,7 @@ describe('back-pressure on the answer', () => {
     client.connection.destroy();
   });
 
-  it('hears of the end that came while the receiver paused', async () => {
+  it('delivers an end that arrived while the receiver was paused', async () => {
     await using raw = await origin('HTTP/1.1 200 OK\r\n\r\nrest', (connection) => connection.end());
     const client = await new TestConnection().open(raw);
     const received = client.send({}, { read: false });
@@ -133,8 +133,8 @@ describe('back-pressure on the answer', () => {
   });
 });
 
-describe('giving up', () => {
-  it('closes the connection at once and calls nothing any more', async () => {
+describe('aborting', () => {
+  it('closes the connection at once and makes no further callbacks', async () => {
     await using raw = await startRawOrigin(() => {});
     const client = await new TestConnection().open(raw);
     const received = new Answer();
@@ -151,7 +151,7 @@ describe('giving up', () => {
     expect([received.failure, client.closes]).toEqual([null, 1]);
   });
 
-  it('keeps the connection when the rest of the unwanted answer is there already', async () => {
+  it('keeps the connection if the rest of the unwanted response has already arrived', async () => {
     await using raw = await origin(answer('hello'));
     const client = await new TestConnection().open(raw);
     const received = client.send({}, { read: false });
@@ -161,7 +161,7 @@ describe('giving up', () => {
     expect((await client.send().finished()).text).toBe('hello');
   });
 
-  it('closes the connection when the rest of the unwanted answer is still to come', async () => {
+  it('closes the connection if the rest of the unwanted response is still to come', async () => {
     await using raw = await origin('HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhello');
     const client = await new TestConnection().open(raw);
     const received = client.send();
@@ -176,7 +176,7 @@ describe('giving up', () => {
 describe('upgrades', () => {
   const upgradeHeaders = () => HeaderList.of(['Upgrade', 'websocket'], ['Sec-WebSocket-Key', 'x']);
 
-  it('become a tunnel in which both sides speak, and each ends its own half', async () => {
+  it('become a tunnel in which both sides send data, and each ends its own half', async () => {
     await using raw = await startRawOrigin((connection) => {
       connection.onRequest(() => {
         connection.send('HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\nfirst');
@@ -203,7 +203,7 @@ describe('upgrades', () => {
     expect([client.doneWith, client.frees, client.closes]).toEqual([[null], 0, 1]);
   });
 
-  it('break on both sides when one breaks', async () => {
+  it('fail on both sides when one side fails', async () => {
     await using raw = await startRawOrigin((connection) => {
       connection.onRequest(() =>
         connection.send('HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n'),
@@ -226,7 +226,7 @@ describe('upgrades', () => {
     await raw.connections[1]?.until((each) => each.closed || each.ended);
   });
 
-  it('that the origin refuses are plain answers', async () => {
+  it('are ordinary responses if the origin refuses them', async () => {
     const { received, reused } = await exchange(answer('no', 'HTTP/1.1 403 Forbidden'), undefined, {
       headers: upgradeHeaders(),
       tunnel: new PushBody(),
@@ -234,7 +234,7 @@ describe('upgrades', () => {
     expect([received.status, received.text, reused]).toEqual([403, 'no', true]);
   });
 
-  it('to HTTP/2 are never asked for', async () => {
+  it('are never requested for HTTP/2', async () => {
     const { requests } = await exchange(okAnswer, undefined, {
       headers: HeaderList.of(['Upgrade', 'h2c'], ['HTTP2-Settings', 'x']),
       tunnel: new PushBody(),

@@ -56,7 +56,7 @@ export interface ExchangeConnection {
   /** Reads the data that has already arrived, then calls abandon() unless the response is complete. */
   skipRest(): void;
   halfClose(): void;
-  /** The complete request is queued, and its response was complete before. */
+  /** Called when the whole request is queued, if the response was already complete. */
   uploaded(): void;
   /** `reset`: resets the connection, so that the server does not mistake this for the end of the request. */
   destroy(reset?: boolean): void;
@@ -182,7 +182,7 @@ export class ClientExchange implements Body, BodySink {
     else this.body?.resume();
   }
 
-  // ── body of the answer ──
+  // ── body of the response ──
 
   start(sink: BodySink): void {
     this.sink = sink;
@@ -233,7 +233,7 @@ export class ClientExchange implements Body, BodySink {
 
   // ── from the connection ──
 
-  /** A chunk of it is about to be delivered. */
+  /** Called before a chunk of `slab` is delivered. */
   lend(slab: Slab): void {
     if (slab.lent++ > 0) return;
     if (this.slabs === noSlabs) {
@@ -396,7 +396,7 @@ export class ClientExchange implements Body, BodySink {
   }
 }
 
-/** Data of the client after an accepted upgrade. */
+/** Receives the client's data after an accepted upgrade. */
 class TunnelSink implements BodySink {
   private readonly exchange: ClientExchange;
 

@@ -21,7 +21,7 @@ describe('the request as it goes upstream', () => {
     );
   });
 
-  it('adds its Via after the ones that came', async () => {
+  it('appends its Via to the existing values', async () => {
     expect(await sent({ headers: HeaderList.of(['Via', '1.0 other']) })).toContain(
       'Via: 1.0 other\r\nVia: 1.1 easegress\r\n',
     );
@@ -40,7 +40,7 @@ describe('the request as it goes upstream', () => {
     expect(await sent(change, options)).toContain(`\r\nHost: ${host}\r\n`);
   });
 
-  it('leaves out what belongs to a connection, whatever a filter put there', async () => {
+  it('leaves out hop-by-hop fields, even if a filter added them', async () => {
     const names = [
       'Connection',
       'Keep-Alive',
@@ -59,16 +59,16 @@ describe('the request as it goes upstream', () => {
     expect(await sent({ headers })).toBe('GET / HTTP/1.1\r\nHost: a.test\r\nX-Stay: 1\r\nVia: 1.1 easegress\r\n\r\n');
   });
 
-  it('passes bytes beyond ASCII unchanged', async () => {
+  it('passes non-ASCII bytes unchanged', async () => {
     expect(await sent({ headers: HeaderList.of(['X-N', '\xe4\xf6']) })).toContain('X-N: \xe4\xf6\r\n');
   });
 
-  it('states a length of 0 for methods that usually have a body', async () => {
+  it('declares a length of 0 for methods that usually have a body', async () => {
     expect(await sent({ method: 'POST' })).toContain('\r\nContent-Length: 0\r\n\r\n');
     expect(await sent({ method: 'GET' })).not.toContain('Content-Length');
   });
 
-  it('frames a body of known length by Content-Length, also with GET', async () => {
+  it('frames a body of known length with Content-Length, even for GET', async () => {
     expect(await sent({ body: textBody('12345') })).toMatch(/\r\nContent-Length: 5\r\n\r\n12345$/);
   });
 
@@ -94,13 +94,13 @@ describe('the request as it goes upstream', () => {
     [{ target: '/ HTTP/1.1\r\nX-Evil: 1' }],
     [{ authority: 'a\r\nX-Evil: 1' }],
     [{ method: 'GET /' }],
-  ])('refuses to write what would break the head: %o', async (change) => {
+  ])('refuses to write what would corrupt the head: %o', async (change) => {
     const { received, requests } = await exchange(okAnswer, undefined, change);
     expect(received.failure?.code).toBe('Internal');
     expect(requests).toEqual([]);
   });
 
-  it('aborts when the request body breaks off, so that the origin never sees a whole request', async () => {
+  it('aborts if the request body is cut off, so that the origin never sees a complete request', async () => {
     await using raw = await startRawOrigin(() => {});
     const client = await new TestConnection().open(raw);
     const body = new PushBody(10);
@@ -125,7 +125,7 @@ describe('the request as it goes upstream', () => {
     expect(raw.requests).toEqual([]);
   });
 
-  it('holds the request body back while the origin does not read, and goes on when it does', async () => {
+  it('holds the request body back while the origin does not read, and resumes when it does', async () => {
     await using raw = await startRawOrigin((connection) => connection.socket.pause());
     const client = await new TestConnection().open(raw);
     const size = 64 * 1024 * 1024;

@@ -104,5 +104,5 @@ export const connectionLimits: ConnectionLimits = {
 export const headsPerTurn = 32;
 /** How long idle connections stay open while the listener closes, for requests that are already on their way. */
 export const idleWhenClosing = 1000;
-/** Interval of the connection clock in milliseconds. */
+/** The shortest delay in milliseconds, for a check that repeats as soon as the connection clock allows. */
 export const nextLook = 1;

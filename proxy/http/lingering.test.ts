@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Lingering } from './lingering.ts';
 
-/** Periods until the connection is closed, of a client that sends so many bytes in each. */
+/** Returns the number of periods until the connection is closed, for a client that sends `sent` bytes in each. */
 function periods(sent: (period: number) => number, inRequest: boolean): number {
   const lingering = new Lingering();
   let bytes = 0;
@@ -16,6 +16,6 @@ it.each([
   ['sends now and then', (period: number) => (period % 5 === 0 ? 1 : 0), true, 30],
   ['has gone silent in the middle of its request', () => 0, true, 5],
   ['has nothing to send', () => 0, false, 1],
-])('a client that %s is read away for so many periods', (_name, sent, inRequest, expected) => {
+])('drains a client that %s for the expected number of periods', (_name, sent, inRequest, expected) => {
   expect(periods(sent, inRequest)).toBe(expected);
 });

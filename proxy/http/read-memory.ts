@@ -25,7 +25,7 @@ export function takeSlab(): Slab {
   return slab;
 }
 
-/** The memory is no longer in use. */
+/** Called when the buffer is no longer in use. */
 export function freeSlab(slab: Slab): void {
   if (free.length < maxFree) free.push(slab);
 }

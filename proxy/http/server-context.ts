@@ -53,7 +53,7 @@ export interface ServerContext {
   onTunnelEnded?: ((reason: TunnelEnd) => void) | undefined;
 }
 
-/** Idle timeout; the listener or process is closing; the route was removed. */
+/** `idle`: idle timeout. `shutdown`: the listener or process is closing. `route`: the route was removed. */
 export type TunnelEnd = 'idle' | 'shutdown' | 'route';
 
 /** Error codes for refusals of the parser. */

@@ -3,7 +3,7 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
 import { readShared } from './shared-reads.ts';
 
-it('is possible with this Node: what comes is told in copies, a pause keeps it back, and the end is told', async () => {
+it('works on this Node: data is delivered as copies, a pause holds it back, and the end is reported', async () => {
   await using open = new AsyncDisposableStack();
   const { near, far } = await pair(open);
   const told: Buffer[] = [];
@@ -31,7 +31,7 @@ it('is possible with this Node: what comes is told in copies, a pause keeps it b
   expect(told.map(String)).toEqual(['first', 'SECOND', 'third']);
 });
 
-it('leaves a socket as it is that has read what nobody took yet', async () => {
+it('leaves a socket alone if it has buffered data that was not consumed yet', async () => {
   await using open = new AsyncDisposableStack();
   const { near, far } = await pair(open);
   far.write('early');

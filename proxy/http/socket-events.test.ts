@@ -2,7 +2,7 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
 import { ownSocket } from './socket-events.ts';
 
-it('tells what is read while the socket flows; a pause keeps it back, in order, and the end behind it', async () => {
+it('delivers data while the socket flows, and holds data and the end back in order during a pause', async () => {
   await using open = new AsyncDisposableStack();
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

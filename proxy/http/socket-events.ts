@@ -34,7 +34,7 @@ export function ownSocket(socket: Socket, owner: SocketOwner): void {
   socket.on('close', onClose);
 }
 
-/** Makes it an ordinary stream again. Its errors stay ignored. */
+/** Makes the socket an ordinary stream again. Its errors are still ignored. */
 export function disownSocket(socket: Socket): void {
   if ((socket as Partial<OwnedSocket>)[ownerOf] === undefined) return;
   socket.push = plainPush;

@@ -56,7 +56,7 @@ function read(socket: Socket, length: number): Promise<Buffer> {
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** Both ends of a TLS connection, which takes bytes later than it is handed them. */
+/** Both ends of a TLS connection, which consumes bytes some time after they are written. */
 async function securePair(): Promise<Pair> {
   const sockets = await pair();
   const { certificate: cert, key } = testAuthority('a').server('a.test');
@@ -67,11 +67,11 @@ async function securePair(): Promise<Pair> {
   return { near, far, [Symbol.asyncDispose]: () => sockets[Symbol.asyncDispose]() };
 }
 
-describe('memory that was lent', () => {
+describe('borrowed memory', () => {
   it.each([
     ['a bare socket', pair],
     ['TLS', securePair],
-  ])('goes back once it is written to %s, however small it was', async (_, connected) => {
+  ])('is returned once it is written to %s, however small it is', async (_, connected) => {
     await using sockets = await connected();
     sockets.far.resume();
     const batch = new WriteBatch(sockets.near, new Owner());
@@ -97,7 +97,7 @@ describe('a batch of writes', () => {
     expect([owner.flushes, batch.written]).toEqual([1, 6]);
   });
 
-  it('sends large parts unharmed and tells when it is full and when not', async () => {
+  it('sends large parts intact, and reports whether it is full', async () => {
     await using sockets = await pair();
     const owner = new Owner();
     const batch = new WriteBatch(sockets.near, owner, 1024);
@@ -118,7 +118,7 @@ describe('a batch of writes', () => {
     expect(batch.full).toBe(false);
   });
 
-  it('keeps few objects of a turn that brings thousands of small parts', async () => {
+  it('keeps few objects for a turn with thousands of small parts', async () => {
     await using sockets = await pair();
     const batch = new WriteBatch(sockets.near, new Owner(), 1 << 20);
     let [sent, most, back] = ['', 0, 0];
@@ -134,7 +134,7 @@ describe('a batch of writes', () => {
     expect(back).toBe(5000);
   });
 
-  it('ends the socket after what is queued', async () => {
+  it('ends the socket after the queued data', async () => {
     await using sockets = await pair();
     const batch = new WriteBatch(sockets.near, new Owner());
     const ended = new Promise((resolve) => sockets.far.once('end', resolve));
@@ -145,7 +145,7 @@ describe('a batch of writes', () => {
     await ended;
   });
 
-  it('forgets what is queued when it is dropped', async () => {
+  it('discards the queued data when it is dropped', async () => {
     await using sockets = await pair();
     const owner = new Owner();
     const batch = new WriteBatch(sockets.near, owner);
@@ -156,8 +156,8 @@ describe('a batch of writes', () => {
   });
 });
 
-describe('lent parts', () => {
-  it('go back when the kernel has them', async () => {
+describe('borrowed parts', () => {
+  it('are returned once the kernel has them', async () => {
     await using sockets = await pair();
     const back: Buffer[] = [];
     const batch = new WriteBatch(sockets.near, new Owner());
@@ -170,7 +170,7 @@ describe('lent parts', () => {
     expect(back).toEqual([part]);
   });
 
-  it('stay lent while the socket still has bytes to send, and go back when it has drained', async () => {
+  it('are kept while the socket still has bytes to send, and are returned once it has drained', async () => {
     await using sockets = await pair();
     const back: Buffer[] = [];
     const batch = new WriteBatch(sockets.near, new Owner());
@@ -187,7 +187,7 @@ describe('lent parts', () => {
     expect(back.length).toBeGreaterThan(0);
   });
 
-  it('that are small are copied, and go back although the client takes nothing', async () => {
+  it('are copied if they are small, and are returned even if the client reads nothing', async () => {
     await using sockets = await pair();
     const batch = new WriteBatch(sockets.near, new Owner());
     batch.add(Buffer.alloc(32 * 1024 * 1024, 'x'));
@@ -210,7 +210,7 @@ describe('lent parts', () => {
     expect(got.subarray(32 * 1024 * 1024).toString('latin1') === sent).toBe(true);
   });
 
-  it('are never given back once the batch is dropped', async () => {
+  it('are never returned once the batch is dropped', async () => {
     await using sockets = await pair();
     const back: Buffer[] = [];
     const batch = new WriteBatch(sockets.near, new Owner());

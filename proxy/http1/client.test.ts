@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { exchange, okAnswer, origin, TestConnection } from '#test/support/client-connection.ts';
 import { answer, startRawOrigin } from '#test/support/raw-origin.ts';
 
-describe('the answer', () => {
-  it('comes with head, body and the gateway in Via, and the connection is free again', async () => {
+describe('the response', () => {
+  it('arrives with its head, body and the gateway in Via, and frees the connection', async () => {
     const text =
       'HTTP/1.1 201 Made\r\nDate: Mon, 01 Jan 2024 00:00:00 GMT\r\nContent-Length: 2\r\nSet-Cookie: a\r\nSet-Cookie: b\r\n\r\nok';
     const { received, reused } = await exchange(text);
@@ -16,26 +16,26 @@ describe('the answer', () => {
     expect(reused).toBe(true);
   });
 
-  it('keeps the name of a server that says its own', async () => {
+  it("keeps the origin's own Server field", async () => {
     const { received } = await exchange('HTTP/1.1 200 OK\r\nServer: origin/1\r\nContent-Length: 0\r\n\r\n');
     expect(received.headers.getAll('server')).toEqual(['origin/1']);
   });
 
-  it('loses the fields of the connection and those that Connection names', async () => {
+  it('loses hop-by-hop fields and those that Connection names', async () => {
     const { received } = await exchange(
       'HTTP/1.1 200 OK\r\nConnection: x-s\r\nX-S: 1\r\nKeep-Alive: timeout=99\r\nX-K: 1\r\nContent-Length: 0\r\n\r\n',
     );
     expect(received.headers.names).toEqual(['X-K', 'Content-Length', 'Via', 'Server']);
   });
 
-  it('loses what an origin asks of a proxy', async () => {
+  it("loses the origin's Proxy-Authenticate field", async () => {
     const { received } = await exchange(
       'HTTP/1.1 407 Proxy Authentication Required\r\nProxy-Authenticate: Basic\r\nContent-Length: 0\r\n\r\n',
     );
     expect([received.status, received.headers.names]).toEqual([407, ['Content-Length', 'Via', 'Server']]);
   });
 
-  it('takes several requests one after the other', async () => {
+  it('leaves the connection usable for several requests in a row', async () => {
     await using raw = await origin(okAnswer);
     const client = await new TestConnection().open(raw);
     for (let i = 0; i < 3; i++) expect((await client.send().finished()).text).toBe('ok');
@@ -48,7 +48,7 @@ describe('the answer', () => {
     ['GET', 304, 'HTTP/1.1 304 Not Modified\r\nContent-Length: 1000\r\n\r\n', '1000'],
     ['GET', 204, 'HTTP/1.1 204 No Content\r\n\r\n', undefined],
     ['HEAD', 200, 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n', undefined],
-  ])('has no body for %s %i and swallows nothing of the next one', async (method, status, first, length) => {
+  ])('has no body for %s %i, and consumes nothing of the next response', async (method, status, first, length) => {
     let count = 0;
     await using raw = await startRawOrigin((connection) => {
       connection.onRequest(() => connection.send(count++ === 0 ? first : okAnswer));
@@ -69,7 +69,7 @@ describe('the answer', () => {
     expect(reused).toBe(true);
   });
 
-  it('that may rest for hours has no memory of its own waiting for what comes next', async () => {
+  it('holds no read buffer of its own if it may stay idle for hours', async () => {
     const head = 'HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n';
     await using raw = await origin(head + 'x'.repeat(30_000));
     const [one, other] = [await new TestConnection().open(raw), await new TestConnection().open(raw)];
@@ -79,13 +79,13 @@ describe('the answer', () => {
     expect(next(one) === next(other)).toBe(true);
   });
 
-  it('may last until the origin closes, and then the connection is not used again', async () => {
+  it('may last until the origin closes, and then the connection is not reused', async () => {
     const { received, reused } = await exchange('HTTP/1.1 200 OK\r\n\r\nall of it', (connection) => connection.end());
     expect([received.text, received.ended, received.bodyError]).toEqual(['all of it', true, null]);
     expect(reused).toBe(false);
   });
 
-  it('breaks off when the origin resets in a body that lasts until close', async () => {
+  it('fails if the origin resets during a body that is delimited by close', async () => {
     await using raw = await origin('HTTP/1.1 200 OK\r\n\r\npart');
     const client = await new TestConnection().open(raw);
     const received = client.send();
@@ -116,24 +116,24 @@ describe('the answer', () => {
     ['a folded line', 'HTTP/1.1 200 OK\r\nX-A: 1\r\n 2\r\nContent-Length: 2\r\n\r\nok'],
     ['an unknown coding', 'HTTP/1.1 200 OK\r\nTransfer-Encoding: gzip\r\n\r\nok'],
     ['101 unasked', 'HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\nConnection: upgrade\r\n\r\n'],
-  ])('is a 502 when it is doubtful: %s', async (_name, text) => {
+  ])('is a 502 if it is ambiguous: %s', async (_name, text) => {
     const { received, reused, closed } = await exchange(text);
     expect([received.failure?.code, received.failure?.status]).toEqual(['UpstreamProtocol', 502]);
     expect([reused, closed]).toEqual([false, true]);
   });
 
-  it('breaks off when a chunk is malformed', async () => {
+  it('fails if a chunk is malformed', async () => {
     const { received } = await exchange('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nokX\r\n0\r\n\r\n');
     expect(received.bodyError?.code).toBe('UpstreamProtocol');
   });
 
-  it('does not use a connection again on which more came than the answer', async () => {
+  it('prevents reuse of the connection if extra bytes follow it', async () => {
     const { received, reused, closed } = await exchange(`${okAnswer}HTTP/1.1 200 OK\r\n`);
     expect(received.text).toBe('ok');
     expect([reused, closed]).toEqual([false, true]);
   });
 
-  it('closes an idle connection on which the origin speaks or which it closes', async () => {
+  it('closes an idle connection if the origin sends data on it or closes it', async () => {
     for (const act of ['speak', 'end', 'reset'] as const) {
       await using raw = await origin(okAnswer);
       const client = await new TestConnection().open(raw);
@@ -162,7 +162,7 @@ describe('the answer', () => {
     expect(received.failure?.code).toBe(code);
   });
 
-  it('says whether a lost request may be repeated', async () => {
+  it('indicates whether a lost request may be retried', async () => {
     const { received } = await exchange('', (connection) => connection.reset());
     expect(received.failure?.retry).toBe('idempotent');
     await using raw = await origin(okAnswer);
@@ -176,7 +176,7 @@ describe('the answer', () => {
     expect((await early.finished()).failure?.retry).toBe('unsent');
   });
 
-  it('arrives whole when it comes byte by byte', async () => {
+  it('is complete even if it arrives byte by byte', async () => {
     await using raw = await startRawOrigin((connection) => {
       connection.onRequest(() => {
         void (async () => {
@@ -192,7 +192,7 @@ describe('the answer', () => {
     expect([received.text, received.trailers?.get('x-t'), client.frees]).toEqual(['hello', '1', 1]);
   });
 
-  it('arrives unharmed when it is long, and no chunk is written to again', async () => {
+  it('arrives intact if it is long, and no chunk is overwritten', async () => {
     const long = Buffer.alloc(3 * 1024 * 1024);
     for (let i = 0; i < long.length; i++) long[i] = (i * 31 + (i >> 8)) & 255;
     await using raw = await startRawOrigin((connection) => {
@@ -217,7 +217,7 @@ describe('memory of a long body', () => {
     return bytes;
   }
 
-  it('is used again when the receiver gives it back, and never before', async () => {
+  it('is reused once the receiver returns it, and never before', async () => {
     const long = counting(4 * 1024 * 1024);
     await using raw = await startRawOrigin((connection) => {
       connection.onRequest(() => {
@@ -240,7 +240,7 @@ describe('memory of a long body', () => {
           size += data.length;
           chunks++;
           memories.add(data.buffer);
-          // Every fourth one is kept, as by somebody who needs it for longer.
+          // Every fourth chunk is kept, as by a receiver that needs it for longer.
           if (chunks % 4 === 0) kept.push(data, long.subarray(size - data.length, size));
           else received.source?.recycle?.(data);
         },
@@ -253,7 +253,7 @@ describe('memory of a long body', () => {
     expect(memories.size).toBeLessThan(chunks);
   });
 
-  it('that comes back twice, or is not its own, does no harm', async () => {
+  it('does no harm if it is returned twice or comes from elsewhere', async () => {
     const { received } = await exchange(answer('x'.repeat(40_000)));
     const [chunk] = received.chunks;
     for (let i = 0; i < 3; i++) received.source?.recycle?.(chunk as Buffer);
@@ -262,13 +262,13 @@ describe('memory of a long body', () => {
   });
 });
 
-describe('limits of the answer', () => {
-  it('refuses a declared body over the limit before anything is passed on', async () => {
+describe('the response size limit', () => {
+  it('refuses a declared body over the limit before anything is forwarded', async () => {
     const { received } = await exchange(answer('12345'), undefined, {}, { maxBody: 4 });
     expect([received.failure?.code, received.status]).toEqual(['UpstreamTooLarge', 0]);
   });
 
-  it('breaks off a body that turns out to be over the limit', async () => {
+  it('aborts a body that turns out to be over the limit', async () => {
     const { received } = await exchange(
       'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\n1234\r\n1\r\n5\r\n0\r\n\r\n',
       undefined,
@@ -278,7 +278,7 @@ describe('limits of the answer', () => {
     expect([received.text, received.bodyError?.code]).toEqual(['1234', 'UpstreamTooLarge']);
   });
 
-  it('passes an answer to HEAD whatever length it states', async () => {
+  it('passes a response to HEAD, whatever length it declares', async () => {
     const { received } = await exchange(
       'HTTP/1.1 200 OK\r\nContent-Length: 9999\r\n\r\n',
       undefined,
@@ -289,8 +289,8 @@ describe('limits of the answer', () => {
   });
 });
 
-describe('interim answers', () => {
-  it('are passed on in order, but for 100', async () => {
+describe('interim responses', () => {
+  it('are forwarded in order, except for 100', async () => {
     const { received } = await exchange(
       `HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\nHTTP/1.1 199 Odd\r\n\r\n${okAnswer}`,
     );
@@ -299,7 +299,7 @@ describe('interim answers', () => {
     expect(received.text).toBe('ok');
   });
 
-  it('are bounded in number', async () => {
+  it('are limited in number', async () => {
     const { received } = await exchange('HTTP/1.1 103 Early Hints\r\n\r\n'.repeat(17));
     expect([received.failure?.code, received.interim.length]).toEqual(['UpstreamProtocol', 16]);
   });

@@ -29,7 +29,7 @@ import { wasOffered } from './upgrade.ts';
 import { WriteBatch, type WriteOwner } from '#proxy/http/write-batch.ts';
 
 export interface ConnectionOwner {
-  /** The exchange ended cleanly; another may be sent. */
+  /** The exchange ended cleanly, so another request may be sent. */
   free(): void;
   /** Value of Keep-Alive in a response. */
   announced?(terms: string): void;
@@ -94,7 +94,7 @@ export class ClientConnection implements WriteOwner {
     return this.parser.buffered + (this.writer?.buffered ?? 0) + (this.held?.length ?? 0);
   }
 
-  /** False if the connection is already unusable, but the owner has not been told yet. */
+  /** False if the connection is already unusable, even if the owner has not been notified yet. */
   get usable(): boolean {
     return !this.gone && !this.over && this.exchange === null && this.socket !== null && !this.socket.destroyed;
   }

@@ -1,6 +1,6 @@
-// Valid messages with a few bytes changed, and random bytes, from a fixed seed: whatever comes, the parser neither
-// throws nor stops, it never reads the same bytes in two ways, and nothing it accepts could end a line elsewhere. What
-// chance finds in more time than a test has, `npm run fuzz` does with the same inputs.
+// Feeds the parser valid messages with a few bytes changed, and random bytes, from a fixed seed. The parser must never
+// throw or stall, never read the same bytes in two ways, and accept nothing that could end a line elsewhere. `npm run
+// fuzz` runs the same kinds of input for longer than a test can.
 
 import { describe, expect, it } from 'vitest';
 import { Draw } from '#test/conformance/http/draw.ts';
@@ -9,7 +9,7 @@ import { read } from '#test/fuzz/readings.ts';
 import { startHttp1 } from '#test/support/http1-kit.ts';
 
 describe('mutated messages', () => {
-  it.each(['request', 'response'] as const)('%s: one reading, however it is cut', (role) => {
+  it.each(['request', 'response'] as const)('%s: parse the same way, however they are split', (role) => {
     const draw = new Draw(20261124);
     let accepted = 0;
     for (let round = 0; round < 12_000; round++) {
@@ -23,12 +23,12 @@ describe('mutated messages', () => {
         if (inPieces !== expected) expect([JSON.stringify(text), inPieces]).toEqual([JSON.stringify(text), expected]);
       }
     }
-    // Both outcomes are frequent, so that both are tried.
+    // Both outcomes must be frequent, so that both are tested.
     expect(accepted).toBeGreaterThan(1000);
     expect(accepted).toBeLessThan(11_000);
   });
 
-  it('on a socket: every connection ends, every request reached the handler whole or not at all', async () => {
+  it('end every connection on a socket, and reach the handler complete or not at all', async () => {
     const draw = new Draw(7);
     await using kit = await startHttp1();
     for (let round = 0; round < 300; round++) {

@@ -7,7 +7,7 @@ const get = (lines: string): string => `GET / HTTP/1.1\r\nHost: a.test\r\n${line
 const post = (lines: string, body: string): string => `POST / HTTP/1.1\r\nHost: a.test\r\n${lines}\r\n${body}`;
 const chunked = (body: string): string => post('Transfer-Encoding: chunked\r\n', body);
 
-describe('requests that are read', () => {
+describe('accepted requests', () => {
   const table: [name: string, input: string, expected: string[]][] = [
     ['a plain GET', get(''), ['GET / @a.test | no body | ']],
     [
@@ -94,7 +94,7 @@ describe('requests that are read', () => {
   });
 });
 
-describe('requests that are refused', () => {
+describe('refused requests', () => {
   const table: [name: string, status: number, input: string][] = [
     ['no Host header', 400, 'GET / HTTP/1.1\r\n\r\n'],
     ['two Host fields', 400, get('Host: a.test\r\n')],
@@ -203,22 +203,22 @@ describe('requests that are refused', () => {
   });
 });
 
-describe('limits', () => {
+describe('the parser with limits', () => {
   const small = { maxHeaderBytes: 200, maxFields: 3, maxTargetBytes: 20, maxCrumbs: 6, setting: '`a`' };
-  it('counts fields, with Host among them', () => {
+  it('counts fields, including Host', () => {
     expect(parse('request', get('A: 1\r\nB: 1\r\n'), { limits: small })).toHaveLength(1);
     expect(parse('request', get('A: 1\r\nB: 1\r\nC: 1\r\n'), { limits: small })).toEqual([
       'failed 431 more than 3 header fields; raise `a` to allow more',
     ]);
   });
 
-  it('refuses a header block as soon as it is over the limit, without its end', () => {
+  it('refuses a header block as soon as it exceeds the limit, without waiting for its end', () => {
     expect(parse('request', `GET / HTTP/1.1\r\nA: ${'x'.repeat(300)}`, { limits: small })).toEqual([
       'failed 431 header fields with more than 200 bytes in total; raise `a`, which allows 256 bytes per field',
     ]);
   });
 
-  it('takes a header block of exactly the limit', () => {
+  it('accepts a header block exactly at the limit', () => {
     const head = get(`A: ${'x'.repeat(200 - get('A: \r\n').length)}\r\n`);
     expect(head).toHaveLength(200);
     expect(parse('request', head, { limits: small })).toHaveLength(1);
@@ -228,7 +228,7 @@ describe('limits', () => {
   it.each([
     ['version 1', 'PROXY TCP4 10.0.0.1 10.0.0.2 1 2\r\nGET / HTTP/1.1\r\nHost: a\r\n\r\n'],
     ['version 2', '\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x0c'],
-  ])('names a PROXY header of %s, so that who sends it is found', (_, input) => {
+  ])('names a PROXY header of %s in the error, so that its sender can be found', (_, input) => {
     expect(parse('request', input)).toEqual([
       expect.stringMatching(/^failed 400 .*PROXY protocol header.* not in proxyProtocolFrom$/),
     ]);
@@ -240,7 +240,7 @@ describe('limits', () => {
     ]);
   });
 
-  it('reads as many fields as it may, whole and in parts, and then a short head', () => {
+  it('reads the maximum number of fields, at once and in parts, and then a short head', () => {
     const input = get('A: 1\r\n'.repeat(999));
     for (const step of [input.length, 1000]) {
       const parser = new MessageParser('request', answerLimits);
@@ -283,7 +283,7 @@ describe('limits', () => {
     expect(parse('request', chunked(`1;${'e'.repeat(17_000)}`)).at(-1)).toMatch(/^failed 400/);
   });
 
-  it('refuses a Connection field that names more than any message has', () => {
+  it('refuses a Connection field that names more fields than any message has', () => {
     expect(parse('request', get(`Connection: ${'a,'.repeat(200)}\r\n`))).toEqual([
       'failed 400 too many connection options',
     ]);
@@ -439,30 +439,33 @@ describe('the parser', () => {
     expect(parser.chunk.length).toBe(0);
   });
 
-  it.each([1, 7, 100, 5000, 1_000_000])('hands many small chunks on together, read in pieces of %i bytes', (piece) => {
-    const sizes = Array.from({ length: 3000 }, (_, i) => (i % 500 === 499 ? 20_000 : 1 + (i % 5)));
-    const data = sizes.map((size, i) => String.fromCharCode(97 + (i % 26)).repeat(size));
-    const lines = data.map((each) => `${each.length.toString(16)};x\r\n${each}\r\n`);
-    const input = latin1(`${chunked(`${lines.join('')}0\r\nX-T: 1\r\n\r\n`)}${get('')}`);
-    const parser = new MessageParser('request', parserLimits);
-    let [body, events, ended] = ['', 0, false];
-    for (let at = 0; at < input.length && !ended; at += piece) {
-      const part = input.subarray(at, at + piece);
-      for (let event = parser.next(part, 0); event !== parseEvent.more; event = parser.next(part, parser.offset)) {
-        expect(event).not.toBe(parseEvent.failed);
-        if ((ended = event === parseEvent.end)) break;
-        if (event !== parseEvent.chunk) continue;
-        body += parser.chunk.toString('latin1');
-        events++;
+  it.each([1, 7, 100, 5000, 1_000_000])(
+    'delivers many small chunks together, when read in pieces of %i bytes',
+    (piece) => {
+      const sizes = Array.from({ length: 3000 }, (_, i) => (i % 500 === 499 ? 20_000 : 1 + (i % 5)));
+      const data = sizes.map((size, i) => String.fromCharCode(97 + (i % 26)).repeat(size));
+      const lines = data.map((each) => `${each.length.toString(16)};x\r\n${each}\r\n`);
+      const input = latin1(`${chunked(`${lines.join('')}0\r\nX-T: 1\r\n\r\n`)}${get('')}`);
+      const parser = new MessageParser('request', parserLimits);
+      let [body, events, ended] = ['', 0, false];
+      for (let at = 0; at < input.length && !ended; at += piece) {
+        const part = input.subarray(at, at + piece);
+        for (let event = parser.next(part, 0); event !== parseEvent.more; event = parser.next(part, parser.offset)) {
+          expect(event).not.toBe(parseEvent.failed);
+          if ((ended = event === parseEvent.end)) break;
+          if (event !== parseEvent.chunk) continue;
+          body += parser.chunk.toString('latin1');
+          events++;
+        }
       }
-    }
-    expect([body === data.join(''), parser.trailers?.get('x-t'), parser.bytes]).toEqual([
-      true,
-      '1',
-      input.length - get('').length,
-    ]);
-    if (piece > input.length) expect(events).toBeLessThan(100);
-  });
+      expect([body === data.join(''), parser.trailers?.get('x-t'), parser.bytes]).toEqual([
+        true,
+        '1',
+        input.length - get('').length,
+      ]);
+      if (piece > input.length) expect(events).toBeLessThan(100);
+    },
+  );
 
   it('is idle before, between and after messages, and after an empty line', () => {
     const parser = new MessageParser('request', parserLimits);
@@ -486,7 +489,7 @@ describe('the parser', () => {
     expect([two.target, fieldsOf(two.headers)]).toEqual(['/twotwo', 'X-Two-Two=22']);
   });
 
-  it('says nothing more after a failure', () => {
+  it('emits nothing more after a failure', () => {
     const parser = new MessageParser('request', parserLimits);
     parser.next(latin1('GET\r\n'), 0);
     expect(parser.next(latin1(get('')), 0)).toBe(parseEvent.failed);

@@ -100,7 +100,7 @@ export class MessageParser {
     this.restart();
   }
 
-  /** Limits from the next section on. */
+  /** New limits apply from the next section. */
   set limits(limits: ParserLimits) {
     this.scanner.limits = limits;
   }
@@ -219,7 +219,7 @@ export class MessageParser {
     this.authority = place.authority;
     if (this.method === 'CONNECT') {
       if (framing.chunked || framing.contentLength > 0) return this.refuse(400, 'CONNECT with a body');
-      // A client that takes a refusal for a tunnel must not have its bytes read as requests.
+      // If a client mistakes a refusal for an open tunnel, its data must not be parsed as requests.
       this.keepAlive = false;
     }
     const { limits } = this.scanner;

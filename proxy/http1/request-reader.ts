@@ -20,7 +20,7 @@ export interface ReaderOwner {
   onNeedsMore(): void;
   /** The reader pauses. The data from `at` on was neither processed nor held. */
   onStopped(data: Buffer, at: number): void;
-  /** Called when it is the turn of this connection again. */
+  /** Called when it is this connection's turn again. */
   goOn(): void;
 }
 

@@ -1,4 +1,4 @@
-// What a connection keeps between two messages: nothing of the last one. Thousands rest at a time.
+// An idle connection must keep nothing of its last message, because thousands are idle at a time.
 
 import { expect, it } from 'vitest';
 import { trimHeap } from '#proxy/process/trim.ts';
@@ -15,11 +15,11 @@ it('a client’s connection forgets the head of its last request', async () => {
     await client.send(request).untilReceived('\r\n\r\n');
     for (const { head } of kit.exchanges.splice(0)) seen.push(new WeakRef(head.headers));
   }
-  // The last head of all is still where heads are read.
+  // The very last head is still held by the code that reads heads.
   expect((await gone(seen))[0]).toBe(true);
 });
 
-it('a connection to an origin forgets the head of its last answer', async () => {
+it('a connection to an origin forgets the head of its last response', async () => {
   await using raw = await origin(okAnswer);
   const seen: WeakRef<object>[] = [];
   const clients = [new TestConnection(), new TestConnection()];
@@ -31,7 +31,7 @@ it('a connection to an origin forgets the head of its last answer', async () => 
   for (const { connection } of clients) connection.destroy();
 });
 
-/** A WeakRef holds what it was made of until the turn is over. */
+/** A WeakRef keeps its target alive until the end of the turn. */
 async function gone(seen: readonly WeakRef<object>[]): Promise<boolean[]> {
   await new Promise((resolve) => setImmediate(resolve));
   trimHeap();

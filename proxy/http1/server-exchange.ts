@@ -33,7 +33,7 @@ export interface ExchangeOwner {
   mustClose(exchange: ServerExchange): boolean;
   /** The request was read completely, so that the following data may belong to a tunnel. */
   readonly requestDone: boolean;
-  /** A 101 was sent, so the following data of the client belongs to the tunnel. */
+  /** A 101 was sent, so further data from the client belongs to the tunnel. */
   onSwitched(exchange: ServerExchange): void;
   leaveTunnel(reason: TunnelEnd): void;
   /** The complete response is queued. The rest of the request may still be streaming. */

@@ -1,5 +1,5 @@
-// Rows of RFC 9110 and 9112 that concern what a client sends: what is refused, and with what it is read. Every row
-// is raw bytes on a socket; "closed" means that a valid request behind it is not answered.
+// The requirements of RFC 9110 and 9112 for what a client sends: what is refused, and how the rest is read. Every row
+// is raw bytes on a socket. "Closed" means that a valid request that follows gets no response.
 
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { startHttp1, type Http1Kit } from '#test/support/http1-kit.ts';
@@ -208,7 +208,7 @@ describe('what a client sends', () => {
     ],
     ['cl0-post', '9110 8.6', post('Content-Length: 0\r\n', ''), 'POST / @a.test Content-Length=0', null],
   ];
-  it.each(read)('%s (%s) is read as it is meant', async (...row) => {
+  it.each(read)('%s (%s) is read as intended', async (...row) => {
     const [, , input, request, body] = row;
     const client = kit.client().send(input + (input.includes('HTTP/1.0') ? '' : follower));
     await client.untilEnd();
@@ -219,25 +219,25 @@ describe('what a client sends', () => {
 
   it('preface-on-h1 (9113 3.4) is answered in HTTP/2', async () => {
     const client = kit.client().send('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-    // The head of a SETTINGS frame on stream 0.
+    // The header of a SETTINGS frame on stream 0.
     await client.untilReceived('\x04\x00\x00\x00\x00\x00');
     expect(client.received).not.toContain('HTTP/');
     expect(kit.requests).toEqual([]);
     client.reset();
   });
 
-  it('a preface in pieces, or a request that only starts like one', async () => {
+  it('a request that only starts like a preface is read as HTTP/1.1', async () => {
     const slow = kit.client().send('PR');
     slow.send('OPFIND / HTTP/1.1\r\nHost: a.test\r\nConnection: close\r\n\r\n');
     expect(await slow.untilEnd()).toMatch(/^HTTP\/1.1 200/);
     expect(kit.requests).toEqual(['PROPFIND / @a.test']);
   });
 
-  it('a TLS hello on a cleartext port is closed without a word', async () => {
+  it('a TLS hello on a cleartext port is closed without a response', async () => {
     expect(await kit.client().send('\x16\x03\x01\x02\x00\x01').untilEnd()).toBe('');
   });
 
-  it('every row also when it comes byte by byte', async () => {
+  it('a chunked request and its successor are also read if they arrive byte by byte', async () => {
     const client = kit.client();
     for (const byte of chunked('2;a=b\r\nok\r\n0\r\nX: 1\r\n\r\n') + follower) {
       client.send(byte);

@@ -1,5 +1,5 @@
-// The life of a connection: time-outs on a clock that only moves when a test says so, clients that leave, bodies that
-// nobody wants, and closing without losing an answer.
+// The lifetime of a connection: timeouts on a clock that the tests advance, clients that leave, unwanted bodies, and
+// closing without losing a response.
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Exchange } from '#proxy/exchange/exchange.ts';
@@ -17,7 +17,7 @@ const head = (status: number): { status: number; reason: string; headers: Header
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 20));
 
-describe('time-outs', () => {
+describe('timeouts', () => {
   beforeEach(() => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance', 'Date'] });
   });
@@ -25,7 +25,7 @@ describe('time-outs', () => {
     vi.useRealTimers();
   });
 
-  it('a client that pauses in the middle of a refused upload still gets its answer', async () => {
+  it('a client that pauses in the middle of a refused upload still gets its response', async () => {
     await using kit = await startHttp1({ handler: (exchange) => exchange.respond(head(413), null) });
     const client = kit.client().send(post(10 * 1024 * 1024));
     await client.untilReceived('\r\n\r\n');
@@ -39,7 +39,7 @@ describe('time-outs', () => {
     expect(client.error).toBe('');
   });
 
-  it('idle-header-timeout (9110 15.5.9): a head that drips in is answered 408', async () => {
+  it('idle-header-timeout (9110 15.5.9): a head that trickles in gets 408', async () => {
     await using kit = await startHttp1();
     const client = kit.client().send('GET / HTTP/1.1\r\nHo');
     await client.until(() => client.socket.readyState === 'open');
@@ -57,7 +57,7 @@ describe('time-outs', () => {
     expect(kit.requests).toEqual([]);
   });
 
-  it('keepalive-idle (9112 9.5): an idle connection is closed at its time, without a word, and not before', async () => {
+  it('keepalive-idle (9112 9.5): an idle connection is closed silently at its timeout, and not before', async () => {
     await using kit = await startHttp1({ content: { keepAliveTimeout: 5000 } });
     const client = kit.client().send(get);
     await client.untilReceived('\r\n\r\n');
@@ -70,7 +70,7 @@ describe('time-outs', () => {
     expect(client.error).toBe('');
   });
 
-  it('a connection that never says anything is closed at the same time', async () => {
+  it('a connection that never sends anything is closed after the same timeout', async () => {
     await using kit = await startHttp1({ content: { keepAliveTimeout: 5000 } });
     const client = kit.client();
     await client.until(() => client.socket.readyState === 'open');
@@ -79,7 +79,7 @@ describe('time-outs', () => {
     expect(await client.untilEnd()).toBe('');
   });
 
-  it('a body that stops coming is answered 408 and breaks off', async () => {
+  it('a body that stalls gets 408 and is aborted', async () => {
     await using kit = await startHttp1({ limits: { bodyTimeout: 5000 } });
     const client = kit.client().send(`${post(10)}abc`);
     await kit.until(() => kit.exchanges.length === 1);
@@ -90,7 +90,7 @@ describe('time-outs', () => {
     expect(kit.outcomes).toMatchObject([{ status: 408, error: { code: 'RequestTimeout' } }]);
   });
 
-  it('a body that nobody reads, and a handler that thinks, have all the time of the world', async () => {
+  it('neither an unread body nor a slow handler times out', async () => {
     await using kit = await startHttp1({ handler: () => {} });
     const client = kit.client().send(`${post(10)}abc`);
     await kit.until(() => kit.exchanges.length === 1);
@@ -103,7 +103,7 @@ describe('time-outs', () => {
     await client.untilReceived('abcdefghij');
   });
 
-  it('a client that takes nothing of its answer is reset', async () => {
+  it('a client that reads nothing of its response is reset', async () => {
     const source = new PushBody();
     const causes: unknown[] = [];
     source.onCancel = (cause) => causes.push(cause?.code);
@@ -126,7 +126,7 @@ describe('time-outs', () => {
 });
 
 describe('clients that leave', () => {
-  it('half-closed while the handler thinks, a client has some seconds, not for ever', async () => {
+  it('a client that half-closes while the handler is working gets only a few seconds', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance', 'Date'] });
     try {
       await using kit = await startHttp1({ handler: () => {}, limits: { halfCloseTimeout: 5000 } });
@@ -142,7 +142,7 @@ describe('clients that leave', () => {
     }
   });
 
-  it('half-closed, a client gets an answer of stated length whole, whatever the clock says', async () => {
+  it('a half-closed client gets the whole of a response with a declared length, however long that takes', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance', 'Date'] });
     try {
       const source = new PushBody(5);
@@ -159,7 +159,7 @@ describe('clients that leave', () => {
     }
   });
 
-  it('half-closed, a client gets a stream as long as it moves; one that stands still is given up', async () => {
+  it('a half-closed client gets a stream as long as it progresses, and a stalled stream is aborted', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance', 'Date'] });
     try {
       const source = new PushBody();
@@ -180,7 +180,7 @@ describe('clients that leave', () => {
     }
   });
 
-  it('client-abort: a reset is noticed while the handler thinks', async () => {
+  it('client-abort: a reset is noticed while the handler is working', async () => {
     await using kit = await startHttp1({ handler: () => {} });
     const client = kit.client().send(get);
     await kit.until(() => kit.exchanges.length === 1);
@@ -198,7 +198,7 @@ describe('clients that leave', () => {
     expect(kit.outcomes[0]?.error?.code).toBe('ClientAbort');
   });
 
-  it('incomplete-body (9112 8): a body that ends early is never taken for a whole one', async () => {
+  it('incomplete-body (9112 8): a body that ends early is never treated as complete', async () => {
     await using kit = await startHttp1();
     kit
       .client()
@@ -209,14 +209,14 @@ describe('clients that leave', () => {
     expect(kit.outcomes[0]?.error?.code).toBe('ClientAbort');
   });
 
-  it('incomplete-body: nor half a chunk', async () => {
+  it('incomplete-body: half a chunk is never treated as complete', async () => {
     await using kit = await startHttp1();
     kit.client().send('POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nab').end();
     await kit.until(() => kit.outcomes.length === 1);
     expect(kit.bodies).toEqual(['error ClientAbort']);
   });
 
-  it('half-closed after its request, a client gets its answer, then the end', async () => {
+  it('a client that half-closes after its request gets its response, and then the connection ends', async () => {
     await using kit = await startHttp1({ handler: () => {} });
     const client = kit.client().send(get).end();
     await kit.until(() => kit.exchanges.length === 1);
@@ -225,7 +225,7 @@ describe('clients that leave', () => {
     expect(await client.untilEnd()).toMatch(/Connection: close\r\n\r\nstill here$/);
   });
 
-  it('half-closed after pipelined requests, it gets all of them answered', async () => {
+  it('a client that half-closes after pipelined requests gets all responses', async () => {
     await using kit = await startHttp1();
     const client = kit
       .client()
@@ -234,28 +234,28 @@ describe('clients that leave', () => {
     expect((await client.untilEnd()).match(/HTTP\/1\.1 200/g)).toHaveLength(3);
   });
 
-  it('half-closed in the middle of a head it is just closed', async () => {
+  it('a client that half-closes in the middle of a head is simply disconnected', async () => {
     await using kit = await startHttp1();
     expect(await kit.client().send('GET / HT').end().untilEnd()).toBe('');
     expect(kit.requests).toEqual([]);
   });
 });
 
-describe('bodies that nobody wants', () => {
-  it('early-response (9112 9.3): a 413 reaches a client that goes on sending 10 MB', async () => {
+describe('unwanted bodies', () => {
+  it('early-response (9112 9.3): a 413 reaches a client that keeps sending 10 MB', async () => {
     await using kit = await startHttp1({ handler: (exchange) => exchange.respond(head(413), null) });
     const client = kit.client().send(post(10 * 1024 * 1024));
     const block = Buffer.alloc(64 * 1024);
     for (let sent = 0; sent < 10 * 1024 * 1024; sent += block.length) client.send(block);
     expect(await client.untilEnd()).toMatch(/^HTTP\/1\.1 413 [^]*Connection: close\r\n\r\n$/);
-    // All of it is read away, so that no reset overtakes the answer.
+    // The whole body is drained, so that no reset overtakes the response.
     client.end();
     await client.until(() => client.closed);
     expect(client.error).toBe('');
     expect(kit.outcomes).toMatchObject([{ status: 413, error: null }]);
   });
 
-  it('a small one is read away and the connection goes on', async () => {
+  it('a small body is drained, and the connection stays open', async () => {
     await using kit = await startHttp1({ handler: (exchange) => answer(exchange, 'x') });
     const client = kit.client().send(post(1000));
     await client.untilReceived('\r\n\r\nx');
@@ -264,13 +264,13 @@ describe('bodies that nobody wants', () => {
     expect(kit.requests[1]).toBe('GET /next @a');
   });
 
-  it('a small one whose answer is early and whose bytes are bad ends the connection, without a second answer', async () => {
+  it('a small malformed body after an early response ends the connection, without a second response', async () => {
     await using kit = await startHttp1({ handler: (exchange) => answer(exchange, 'x') });
     const client = kit.client().send('POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n');
     expect((await client.untilEnd()).match(/HTTP\/1\.1/g)).toHaveLength(1);
   });
 
-  it('a cancelled one is read away while the answer is still open', async () => {
+  it('a cancelled body is drained while the response is still open', async () => {
     await using kit = await startHttp1({
       handler(exchange) {
         exchange.body?.cancel(null);
@@ -284,7 +284,7 @@ describe('bodies that nobody wants', () => {
     expect(client.received).not.toContain('Connection: close');
   });
 
-  it('an error that ends before its request is read breaks the reader off', async () => {
+  it("an error response that ends before its request is read aborts the body's reader", async () => {
     await using kit = await startHttp1({
       handler(exchange) {
         exchange.body?.start({
@@ -305,7 +305,7 @@ describe('bodies that nobody wants', () => {
 });
 
 describe('back-pressure', () => {
-  it('pipelining is bounded: requests beyond the open answer stay in the socket', async () => {
+  it('pipelining is bounded: requests beyond the open response stay in the socket', async () => {
     const sources: PushBody[] = [];
     await using kit = await startHttp1({
       handler(exchange) {
@@ -323,7 +323,7 @@ describe('back-pressure', () => {
     await kit.until(() => kit.exchanges.length === 2);
   });
 
-  it('a slow reader of many small answers holds the parser back', async () => {
+  it('a slow reader of many small responses holds the parser back', async () => {
     const text = 'x'.repeat(10_000);
     let answered = 0;
     await using kit = await startHttp1({

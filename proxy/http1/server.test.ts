@@ -1,5 +1,5 @@
-// What a client gets: framing of answers, order, interim answers, upgrades, the end of connections. Raw bytes on both
-// sides; row ids as in the conformance table.
+// What a client receives: framing and order of responses, interim responses, upgrades, and the end of connections. Both
+// sides use raw bytes. Row ids are those of the conformance table.
 
 import { describe, expect, it } from 'vitest';
 import { BufferBody } from '#proxy/exchange/body.ts';
@@ -32,8 +32,8 @@ async function received(request: string, handler: (exchange: Exchange) => void):
 
 const closing = get('Connection: close\r\n');
 
-describe('answers', () => {
-  it('state the length of a body that is known, and no other framing', async () => {
+describe('responses', () => {
+  it('declare the length of a known body, and use no other framing', async () => {
     const text = await received(closing, (exchange) =>
       exchange.respond(
         ok(['Content-Length', '99'], ['Transfer-Encoding', 'gzip'], ['X-A', '1']),
@@ -61,7 +61,7 @@ describe('answers', () => {
     expect(text).toMatch(/^HTTP\/1\.1 200 OK\r\nDate: [^\r]+\r\nConnection: close\r\n\r\nonetwo$/);
   });
 
-  it('http10-close (9112 9.3): HTTP/1.0 is closed, or kept with a word about it', async () => {
+  it('http10-close (9112 9.3): close an HTTP/1.0 connection, or keep it with Connection: keep-alive', async () => {
     const closed = await received('GET / HTTP/1.0\r\n\r\n', (exchange) => answer(exchange, 'x'));
     expect(closed).toMatch(/Connection: close\r\n\r\nx$/);
     const kept = await received('GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\nGET / HTTP/1.0\r\n\r\n', (exchange) =>
@@ -70,7 +70,7 @@ describe('answers', () => {
     expect(kept).toMatch(/Connection: keep-alive\r\n\r\nxHTTP\/1\.1 200 OK[^]+Connection: close\r\n\r\nx$/);
   });
 
-  it('resp-chunked-trailers (9110 6.5): go with trailers to those who asked', async () => {
+  it('resp-chunked-trailers (9110 6.5): include trailers for clients that asked for them', async () => {
     const trailers = HeaderList.of(['X-Tr', '1'], ['X-Bad', 'a\r\nb'], ['Transfer-Encoding', 'x']);
     const asked = await received(get('TE: trailers\r\nConnection: close, TE\r\n'), (exchange) =>
       exchange.respond(ok(), streamed(trailers, 'x')),
@@ -80,7 +80,7 @@ describe('answers', () => {
     expect(silent).toMatch(/\r\n0\r\n\r\n$/);
   });
 
-  it('head-no-body (9110 9.3.2): HEAD keeps the length and the next answer stays intact', async () => {
+  it('head-no-body (9110 9.3.2): HEAD keeps the length and the next response stays intact', async () => {
     const text = await received(`HEAD / HTTP/1.1\r\nHost: a\r\n\r\n${closing}`, (exchange) =>
       answer(exchange, 'hello'),
     );
@@ -136,7 +136,7 @@ describe('answers', () => {
     expect(text).not.toMatch(/Date:/);
   });
 
-  it('keep reasons and status codes that nobody knows', async () => {
+  it('keep unknown reason phrases and status codes', async () => {
     const text = await received(closing, (exchange) =>
       exchange.respond({ status: 299, reason: 'Odd \xe4', headers: new HeaderList() }, null),
     );
@@ -168,7 +168,7 @@ describe('answers', () => {
   it.each([
     ['longer', 'abcdef'],
     ['shorter', 'ab'],
-  ])('whose body is %s than declared break off', async (_name, text) => {
+  ])('are aborted if their body is %s than declared', async (_name, text) => {
     await using kit = await startHttp1({
       handler(exchange) {
         const body = new PushBody(3);
@@ -187,7 +187,7 @@ describe('answers', () => {
     expect(client.received).not.toContain('abcd');
   });
 
-  it('resp-truncated-chunked (9112 8): never end cleanly when the source broke off', async () => {
+  it('resp-truncated-chunked (9112 8): never end cleanly if the source failed', async () => {
     await using kit = await startHttp1({
       handler(exchange) {
         const body = new PushBody();
@@ -202,7 +202,7 @@ describe('answers', () => {
     expect(client.error).toBe('ECONNRESET');
   });
 
-  it('tell log and metrics the bytes that were on the wire', async () => {
+  it('report their size on the wire to the log and metrics', async () => {
     await using kit = await startHttp1({ handler: (exchange) => exchange.respond(ok(), streamed(null, 'one', 'two')) });
     const request =
       'POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n2;x\r\nok\r\n0\r\n\r\n';
@@ -217,7 +217,7 @@ describe('answers', () => {
     });
   });
 
-  it('count a request body as it came, chunk lines included', async () => {
+  it('count a request body as it was received, including chunk lines', async () => {
     await using kit = await startHttp1();
     const request = 'POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2;x\r\nok\r\n0\r\n\r\n';
     kit.client().send(request);
@@ -226,8 +226,8 @@ describe('answers', () => {
   });
 });
 
-describe('order and interim answers', () => {
-  it('pipeline-order (9112 9.3.2): answers come in the order of requests, the handler sees one at a time', async () => {
+describe('order and interim responses', () => {
+  it('pipeline-order (9112 9.3.2): responses follow the order of requests, and the handler sees one at a time', async () => {
     const parked: Exchange[] = [];
     await using kit = await startHttp1({ handler: (exchange) => void parked.push(exchange) });
     const client = kit.client().send(get('', '/1') + get('', '/2') + get('Connection: close\r\n', '/3'));
@@ -240,7 +240,7 @@ describe('order and interim answers', () => {
     expect((await client.untilEnd()).match(/<[^>]+>/g)).toEqual(['</1>', '</2>', '</3>']);
   });
 
-  it('lets others have their turn between pipelined requests', async () => {
+  it('the server yields to the event loop between pipelined requests', async () => {
     let handled = 0;
     let atNextTurn = -1;
     await using kit = await startHttp1({
@@ -257,7 +257,7 @@ describe('order and interim answers', () => {
     expect(atNextTurn).toBeLessThanOrEqual(64);
   });
 
-  it('answers thousands of pipelined requests in order, without recursion and within its buffers', async () => {
+  it('the server answers thousands of pipelined requests in order, without recursion and within its buffers', async () => {
     await using kit = await startHttp1({ handler: (exchange) => answer(exchange, `<${exchange.head.target}>`) });
     const count = 5000;
     const client = kit.client();
@@ -267,7 +267,7 @@ describe('order and interim answers', () => {
     expect(order).toEqual(Array.from({ length: count }, (_, i) => `</${i}>`));
   });
 
-  it('expect-100 (9110 10.1.1): 100 comes when the handler wants the body, then the answer', async () => {
+  it('expect-100 (9110 10.1.1): 100 is sent when the handler asks for the body, followed by the response', async () => {
     const parked: Exchange[] = [];
     await using kit = await startHttp1({ handler: (exchange) => void parked.push(exchange) });
     const client = kit
@@ -282,7 +282,7 @@ describe('order and interim answers', () => {
     expect(await client.untilEnd()).toMatch(/^HTTP\/1\.1 100 Continue\r\n\r\nHTTP\/1\.1 200 OK[^]+ok$/);
   });
 
-  it('expect-100-final-417 (9110 10.1.1): a final answer instead of 100 closes, for the body may or may not follow', async () => {
+  it('expect-100-final-417 (9110 10.1.1): a final response instead of 100 closes the connection, because the body may or may not follow', async () => {
     const text = await received(
       'POST / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n',
       (exchange) => exchange.respond({ status: 417, reason: '', headers: new HeaderList() }, null),
@@ -295,7 +295,7 @@ describe('order and interim answers', () => {
     expect(text).toMatch(/^HTTP\/1\.1 200/);
   });
 
-  it('103-forwarded, unknown-1xx (9110 15.2), and not after the final answer', async () => {
+  it('103-forwarded, unknown-1xx (9110 15.2), but not after the final response', async () => {
     const text = await received(closing, (exchange) => {
       exchange.inform(103, HeaderList.of(['Link', '</a>'], ['Connection', 'x']));
       exchange.inform(199, new HeaderList());
@@ -322,7 +322,7 @@ describe('order and interim answers', () => {
 describe('upgrades', () => {
   const websocket = get('Connection: keep-alive, Upgrade\r\nUpgrade: websocket\r\n');
 
-  it('ws-upgrade-tunnel, ws-early-data (9110 7.8): bytes of both sides pass, those before the 101 too', async () => {
+  it('ws-upgrade-tunnel, ws-early-data (9110 7.8): bytes pass in both directions, including those sent before the 101', async () => {
     const parked: Exchange[] = [];
     await using kit = await startHttp1({ handler: (exchange) => void parked.push(exchange) });
     const client = kit.client().send(`${websocket}early `);
@@ -365,7 +365,7 @@ describe('upgrades', () => {
     expect(kit.requests).toHaveLength(2);
   });
 
-  it('closes after a refused upgrade that bytes followed: nobody knows what they are', async () => {
+  it('the connection closes if bytes follow a refused upgrade, because their protocol is unknown', async () => {
     const text = await received(websocket + get(), (exchange) => answer(exchange, 'no'));
     expect(text.match(/HTTP\/1\.1/g)).toHaveLength(1);
     expect(text).toMatch(/Connection: close/);
@@ -382,7 +382,7 @@ describe('upgrades', () => {
     expect(kit.exchanges[0]?.head.headers.has('upgrade')).toBe(false);
   });
 
-  it('switches no protocol in the middle of a request', async () => {
+  it('the protocol is not switched in the middle of a request', async () => {
     const request = 'POST / HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: x\r\nContent-Length: 9\r\n\r\nhalf';
     const text = await received(request, (exchange) =>
       exchange.respond({ status: 101, reason: '', headers: new HeaderList() }, new PushBody()),

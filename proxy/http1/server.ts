@@ -250,7 +250,7 @@ export class ServerConnection implements ExchangeOwner, ReaderOwner, WriteOwner,
     }
   }
 
-  // ── answering ─────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── responding ────────────────────────────────────────────────────────────────────────────────────────────────
 
   mustClose(exchange: ServerExchange): boolean {
     const { context } = this;
@@ -309,7 +309,7 @@ export class ServerConnection implements ExchangeOwner, ReaderOwner, WriteOwner,
     this.leave(exchange);
   }
 
-  /** The response was complete before the request. A small rest is discarded, otherwise the connection closes. */
+  /** The response was complete before the request. A small remainder is discarded; otherwise the connection closes. */
   private leaveBody(exchange: ServerExchange): void {
     const { body } = exchange;
     if (body === null) return;
@@ -383,7 +383,7 @@ export class ServerConnection implements ExchangeOwner, ReaderOwner, WriteOwner,
     this.linger();
   }
 
-  // ── the end ───────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── closing ───────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Half-closes the connection and discards further data, so that a reset does not destroy the response (RFC 9112 9.6). */
   private linger(): void {
@@ -395,7 +395,7 @@ export class ServerConnection implements ExchangeOwner, ReaderOwner, WriteOwner,
     this.reader.release();
   }
 
-  /** An error of the client: sends an error response unless one is in progress, and closes the connection. */
+  /** Handles a client error: sends an error response unless a response is in progress, and closes the connection. */
   private refuse(code: ProxyErrorCode, detail: string): void {
     this.refuseFor(new ProxyError(code, detail));
   }

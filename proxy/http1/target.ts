@@ -18,7 +18,7 @@ export function readTarget(method: string, target: string, host: string): Readon
   return absoluteForm(method, target);
 }
 
-/** `a.test:443`, the server to connect to. Host is of no interest (RFC 9112 3.2.3). */
+/** `a.test:443`, the server to connect to. Host is ignored (RFC 9112 3.2.3). */
 function authorityForm(target: string): Readonly<typeof place> {
   if (!validAuthority(target) || !/:\d+$/.test(target)) return fail(400, 'CONNECT without a host and a port');
   place.authority = target;

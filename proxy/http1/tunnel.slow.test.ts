@@ -7,12 +7,13 @@ import type { RawClient } from '#test/support/raw-client.ts';
 import type { TunnelEnd } from '#proxy/http/server-context.ts';
 import { goingAway } from './tunnel.ts';
 
-// What a tunnel's client hears when the gateway wants it to end. The origin's side is a body that the test pushes.
+// What the client of a tunnel receives when the gateway ends the tunnel. The origin's side is a body that the test
+// pushes.
 
 const ask = (protocol: string): string =>
   `GET / HTTP/1.1\r\nHost: a.test\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`;
 const close = goingAway.toString('latin1');
-/** A frame of text. */
+/** A text frame. */
 const text = (payload: string): string => `\x81${String.fromCharCode(payload.length)}${payload}`;
 
 class Pushed implements Body {
@@ -41,10 +42,10 @@ interface Tunnel extends AsyncDisposable {
   readonly client: RawClient;
   readonly down: Pushed;
   readonly exchange: Exchange;
-  /** What the client sent through. */
+  /** What the client sent through the tunnel. */
   readonly up: { text: string; ended: boolean; error: ProxyError | null };
   readonly reasons: TunnelEnd[];
-  /** Bytes of the tunnel that the client got. */
+  /** The bytes that the client received through the tunnel. */
   readonly got: () => string;
 }
 
@@ -85,7 +86,7 @@ async function openTunnel(
 
 describe('a WebSocket that has to end', () => {
   it.each(['', 'permessage-deflate', 'permessage-deflate; server_max_window_bits=10, permessage-deflate'])(
-    'gets a Close frame with the extension "%s"; the answer of the client goes through',
+    'gets a Close frame with the extension "%s", and the client\'s reply is forwarded',
     async (extension) => {
       const fields = extension === '' ? [] : ([['Sec-WebSocket-Extensions', extension]] as const);
       await using tunnel = await openTunnel('WebSocket', fields);
@@ -94,7 +95,7 @@ describe('a WebSocket that has to end', () => {
       await client.untilReceived('hello');
       exchange.endTunnel?.();
       await client.untilReceived(close);
-      // The origin knows nothing yet.
+      // The origin does not know about the close yet.
       down.push(text('late'));
       client.send('answer');
       while (up.text !== 'answer') await new Promise((resolve) => setImmediate(resolve));
@@ -109,7 +110,7 @@ describe('a WebSocket that has to end', () => {
     },
   );
 
-  it('gets it behind the frame that is under way', async () => {
+  it('gets the Close frame after the current frame', async () => {
     await using tunnel = await openTunnel('websocket');
     const { client, down, exchange, got } = tunnel;
     const whole = text('0123456789');
@@ -121,7 +122,7 @@ describe('a WebSocket that has to end', () => {
     expect(got()).toBe(whole + close);
   });
 
-  it('gets none behind the one of its origin', async () => {
+  it("gets no second Close frame after the origin's", async () => {
     await using tunnel = await openTunnel('websocket');
     const { client, down, exchange, got } = tunnel;
     const bye = '\x88\x02\x03\xe8';
@@ -132,7 +133,7 @@ describe('a WebSocket that has to end', () => {
     expect(client.error).toBe('ECONNRESET');
   });
 
-  it('is ended without one where an extension is not known', async () => {
+  it('is ended without a Close frame if an extension is unknown', async () => {
     await using tunnel = await openTunnel('websocket', [['Sec-WebSocket-Extensions', 'permessage-deflate, x-mux']]);
     const { client, exchange, got, up } = tunnel;
     exchange.endTunnel?.();
@@ -143,7 +144,7 @@ describe('a WebSocket that has to end', () => {
     expect(up.text).toBe('still');
   });
 
-  it('and does not, is cut', async () => {
+  it('is cut off if it does not close in time', async () => {
     await using tunnel = await openTunnel('websocket', [], { limits: { farewellTimeout: 50 } });
     const { client, exchange, up, kit, reasons } = tunnel;
     exchange.endTunnel?.();
@@ -155,7 +156,7 @@ describe('a WebSocket that has to end', () => {
 });
 
 describe('another protocol that has to end', () => {
-  it('is reset, because its end could be taken for the whole', async () => {
+  it('is reset, because a clean end could make partial data look complete', async () => {
     await using tunnel = await openTunnel('other');
     const { client, down, exchange } = tunnel;
     down.push('half of');
@@ -167,8 +168,8 @@ describe('another protocol that has to end', () => {
   });
 });
 
-describe('a tunnel without a byte', () => {
-  it.each(['websocket', 'other'])('for its limit is ended: %s', async (protocol) => {
+describe('an idle tunnel', () => {
+  it.each(['websocket', 'other'])('is ended after its timeout: %s', async (protocol) => {
     await using tunnel = await openTunnel(protocol, [], { limits: { tunnelTimeout: 400, farewellTimeout: 100 } });
     const { client, reasons, got } = tunnel;
     await client.until(() => client.closed);
@@ -176,7 +177,7 @@ describe('a tunnel without a byte', () => {
     expect(reasons).toEqual(['idle']);
   });
 
-  it('in one direction is not idle while the other has some', async () => {
+  it('stays open while the other direction has traffic', async () => {
     await using tunnel = await openTunnel('other', [], { limits: { tunnelTimeout: 400 } });
     const { client, up, reasons, kit } = tunnel;
     const pings = setInterval(() => client.send('.'), 50);

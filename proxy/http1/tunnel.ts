@@ -17,7 +17,7 @@ export const looksUntilIdle = 4;
 export type Farewell = 'frames' | 'end' | 'none';
 
 export class TunnelDown {
-  /** The client was asked to close. Further data of the server is discarded. */
+  /** The client was asked to close. Further data from the server is discarded. */
   told = false;
   /** Send the Close frame at the end of the current frame. */
   due = false;
@@ -50,7 +50,7 @@ export class TunnelDown {
     return this.due && this.follower !== null && this.follower.between && !this.follower.closing;
   }
 
-  /** Returns false if there is no way to ask the client, or the server has already sent a Close frame. */
+  /** True if there is no way to ask the client to close, or the server has already sent a Close frame. */
   get speechless(): boolean {
     return this.farewell === 'none' || this.follower?.closing === true;
   }

@@ -18,7 +18,7 @@ export class Unsettled {
     for (const exchange of exchanges) exchange.settle();
   }
 
-  /** The same for a closed connection. `cause` is null if no data was lost. */
+  /** Reports the responses of a closed connection. `cause` is null if no data was lost. */
   lose(cause: ProxyError | null): void {
     if (cause !== null && this.exchanges !== null) for (const exchange of this.exchanges) exchange.failure ??= cause;
     this.settle();

@@ -1,4 +1,4 @@
-// Allowed upgrades. Requests for others are served as normal requests (RFC 9110 7.8).
+// Allowed upgrades. Requests for any other upgrade are served as normal requests (RFC 9110 7.8).
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { MessageParser } from './parser.ts';

@@ -8,7 +8,7 @@ interface Frame {
   readonly more?: boolean;
 }
 
-/** Payloads are all 0x88: what looks like a Close frame to whoever has lost count. */
+/** Every payload byte is 0x88, which looks like a Close frame to a parser that has lost its position. */
 function frameBytes({ opcode, length, masked = false, more = false }: Frame): Buffer {
   const mask = masked ? 0x80 : 0;
   const head = [(more ? 0 : 0x80) | opcode];
@@ -19,7 +19,7 @@ function frameBytes({ opcode, length, masked = false, more = false }: Frame): Bu
   return Buffer.concat([Buffer.from(head), Buffer.alloc(length, 0x88)]);
 }
 
-/** Offsets at which frames ended, when the bytes come in pieces of `size`. */
+/** The offsets at which frames end when the bytes arrive in pieces of `size`. */
 function ends(bytes: Buffer, size: number): number[] {
   const follower = new FrameFollower();
   const found: number[] = [];
@@ -45,14 +45,14 @@ const frames: readonly Frame[] = [
 ];
 
 describe('the frames of a WebSocket', () => {
-  it.each([1, 2, 3, 7, 64, 1000, 1 << 20])('are followed in pieces of %i bytes', (size) => {
+  it.each([1, 2, 3, 7, 64, 1000, 1 << 20])('are tracked in pieces of %i bytes', (size) => {
     const parts = frames.map(frameBytes);
     let sum = 0;
     const expected = parts.map((part) => (sum += part.length));
     expect(ends(Buffer.concat(parts), size)).toEqual(expected);
   });
 
-  it('tell when a Close frame has begun, and not before', () => {
+  it('signal a Close frame once it has begun, and not before', () => {
     const follower = new FrameFollower();
     const text = frameBytes({ opcode: 1, length: 200 });
     follower.next(text, 0);
@@ -61,7 +61,7 @@ describe('the frames of a WebSocket', () => {
     expect([follower.between, follower.closing]).toEqual([false, true]);
   });
 
-  it('that no one can send are followed no more: nothing after them is taken for a boundary', () => {
+  it('are no longer tracked after an impossible length, so nothing later is mistaken for a boundary', () => {
     const follower = new FrameFollower();
     const bytes = Buffer.concat([Buffer.of(0x82, 127, 0xff, 0, 0, 0, 0, 0, 0, 0), Buffer.alloc(64)]);
     expect(follower.next(bytes, 0)).toBe(bytes.length);

@@ -1,5 +1,5 @@
-// What one hostile client can do with frames. Each must cost it the connection or nothing at all, must not reach the
-// origin more than a bounded number of times, and must leave another client alone.
+// What one hostile client can do with frames. Each attack must cost it the connection or have no effect, reach the
+// origin only a bounded number of times, and leave other clients unaffected.
 
 import { afterEach, describe, expect, it } from 'vitest';
 import { BufferBody } from '#proxy/exchange/body.ts';
@@ -21,7 +21,7 @@ async function start(options: Http1Options = {}): Promise<Http2Peer> {
   return kit.http2();
 }
 
-/** Another client is served, on the same thread, after what the first one did and while it still does it. */
+/** Checks that another client on the same thread is served during and after the attack. */
 async function othersAreServed(): Promise<void> {
   const other = kit
     .http2()
@@ -31,7 +31,7 @@ async function othersAreServed(): Promise<void> {
   expect(other.status(1)).toBe(200);
 }
 
-/** Sends in pieces for as long as it is listened to. */
+/** Sends in pieces for as long as the server keeps reading. */
 async function flood(client: Http2Peer, piece: Buffer, times: number): Promise<void> {
   client.acknowledge = false;
   for (let i = 0; i < times && !client.over; i++) {
@@ -94,7 +94,7 @@ describe('abuse', () => {
     await othersAreServed();
   });
 
-  it('large heads of requests that wait: a connection has so much memory for them, and may ask again later', async () => {
+  it('large heads of waiting requests: a connection has limited memory for them, and may retry later', async () => {
     const client = (await start({ handler: silent })).hello();
     const fields: Fields = [...get, ['x-a', 'x'.repeat(15_000)]];
     for (let i = 0; i < 100; i++) client.headers(2 * i + 1, fields);
@@ -185,7 +185,7 @@ describe('abuse', () => {
     await othersAreServed();
   });
 
-  it('pings of somebody who reads nothing do not pile up (CVE-2019-9512)', async () => {
+  it('pings from a client that reads nothing do not pile up (CVE-2019-9512)', async () => {
     const client = (await start({ http2: { idleFrameBurst: 1e9 } })).hello();
     client.socket.pause();
     await flood(
@@ -201,7 +201,7 @@ describe('abuse', () => {
     await othersAreServed();
   });
 
-  it('window stall (CVE-2019-9511, -9517): large answers are not made, and the connection ends', async () => {
+  it('window stall (CVE-2019-9511, -9517): large responses are not produced, and the connection ends', async () => {
     let made = 0;
     const client = await start({
       limits: { writeTimeout: 300 },
@@ -232,7 +232,7 @@ describe('abuse', () => {
     expect(kit.outcomes.filter((outcome) => outcome.error !== null)).toHaveLength(100);
   });
 
-  it('a window that opens byte by byte is no progress', async () => {
+  it('a window that opens byte by byte does not count as progress', async () => {
     const client = await start({
       limits: { writeTimeout: 200 },
       handler: (exchange) =>
@@ -260,7 +260,7 @@ describe('abuse', () => {
     await othersAreServed();
   });
 
-  it('cookie crumbs: 10,000 of a byte are refused', async () => {
+  it('cookie crumbs: 10,000 crumbs of one byte are refused', async () => {
     const client = (await start()).hello();
     const crumbs = Buffer.concat([fieldBlock(get), repeat(3000, () => Buffer.of(0x0f, 0x11, 1, 0x61))]);
     client.frame(frameType.headers, flag.endStream | flag.endHeaders, 1, crumbs);
@@ -277,7 +277,7 @@ describe('abuse', () => {
     await othersAreServed();
   });
 
-  it('trailers over the limits are refused, never cut', async () => {
+  it('trailers over the limits are refused, never truncated', async () => {
     const client = (await start()).hello().headers(1, post, 0).data(1, 'x');
     await kit.until(() => kit.exchanges.length === 1);
     client.headers(
@@ -288,12 +288,12 @@ describe('abuse', () => {
     expect([client.status(1), kit.bodies]).toEqual([431, ['error HeadersTooLarge']]);
   });
 
-  it('leaked window: the window of bodies that are thrown away comes back', async () => {
+  it('leaked window: the window of discarded bodies is returned', async () => {
     const client = await start({
       handler: (exchange) => exchange.respond({ status: 200, reason: '', headers: new HeaderList() }, null),
     });
     client.hello();
-    // Ten times the window of the connection, to streams that are answered early.
+    // Sends ten times the connection's window to streams that get an early response.
     for (let i = 0; i < 160; i++) {
       const stream = 2 * i + 1;
       client.headers(stream, post, 0).data(stream, Buffer.alloc(16_384)).data(stream, Buffer.alloc(16_384));
@@ -305,7 +305,7 @@ describe('abuse', () => {
     expect(client.goaway).toBe(-1);
   });
 
-  it('leaked window: also of DATA for streams that are gone, and of padding', async () => {
+  it('leaked window: the window of padding and of DATA for closed streams is returned too', async () => {
     const client = (await start({ handler: silent })).hello();
     for (let i = 0; i < 150; i++) {
       const stream = 2 * i + 1;
@@ -329,9 +329,9 @@ describe('abuse', () => {
     expect(client.goaway).toBe(errorCode.flowControlError);
   });
 
-  it('a frame or a block that does not come to its end is given up', async () => {
+  it('an incomplete frame or block times out', async () => {
     const client = (await start({ limits: { headerTimeout: 50 } })).hello();
-    // Nothing of it may come in between.
+    // The client must send no acknowledgement in between.
     client.acknowledge = false;
     client.frame(frameType.headers, flag.endStream, 1, fieldBlock(get));
     await client.untilOver();
@@ -343,7 +343,7 @@ describe('abuse', () => {
     expect([client.goaway, slow.goaway]).toEqual([errorCode.cancel, errorCode.cancel]);
   });
 
-  it('a long body is not given up for it, though none of its reads ends where a frame does', async () => {
+  it('a long body does not hit that timeout, even if no read ends at a frame boundary', async () => {
     const steady = (await start({ limits: { headerTimeout: 200 } })).hello().headers(1, post, 0);
     await steady.until(() => steady.of(frameType.settings, 0).length === 2);
     const data = frame(frameType.data, 0, 1, 'x'.repeat(100));
@@ -361,7 +361,7 @@ describe('abuse', () => {
     expect(steady.text(1)).toHaveLength(100 * sent);
   });
 
-  it('a frame of a body has the time of a body, and a pace to keep', async () => {
+  it('a DATA frame gets the timeout of a body, and must keep a minimum rate', async () => {
     const limits = { headerTimeout: 200, rateWindow: 300 };
     const steady = (await start({ limits })).hello().headers(1, [...post, ['content-length', '16000']], 0);
     await steady.until(() => steady.of(frameType.settings, 0).length === 2);

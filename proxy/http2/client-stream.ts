@@ -140,7 +140,7 @@ export class ClientStream extends Stream implements BodySink, IncomingOwner {
     this.observer.done(null);
   }
 
-  // ── the answer ────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── the response ──────────────────────────────────────────────────────────────────────────────────────────────
 
   get expects(): number {
     return this.headSeen ? blockOf.trailers : blockOf.response;
@@ -178,7 +178,7 @@ export class ClientStream extends Stream implements BodySink, IncomingOwner {
     this.endAnswer(null);
   }
 
-  // ── owner of the answer's body ────────────────────────────────────────────────────────────────────────────────
+  // ── owner of the response body ────────────────────────────────────────────────────────────────────────────────
 
   onWanted(): void {}
 
@@ -207,7 +207,7 @@ export class ClientStream extends Stream implements BodySink, IncomingOwner {
     this.owner.consumed(this, bytes);
   }
 
-  // ── the end ───────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── closing ───────────────────────────────────────────────────────────────────────────────────────────────────
 
   onGone(cause: ProxyError): void {
     this.fail(cause);

@@ -42,7 +42,7 @@ it('an origin may take its time with a body, as in HTTP/1.1', async () => {
   const answer = send(connection, body);
   body.push(Buffer.alloc(100_000));
   const peer = await origin.request(0, 1);
-  // All that its window allows.
+  // The peer receives as much as its window allows.
   await peer.until(() => peer.text(1).length === 65_535);
   connection.sweep(clock.now + 10 * minutes);
   expect(answer.failure).toBeNull();
@@ -52,7 +52,7 @@ it('an origin may take its time with a body, as in HTTP/1.1', async () => {
   connection.destroy();
 });
 
-it.each([true, false])('a connection that takes no more goes on while its origin lives: %s', async (lives) => {
+it.each([true, false])('a draining connection stays open while its origin is alive: %s', async (lives) => {
   await using origin = await Http2Origin.start();
   const connection = await connectTo(origin);
   const answer = send(connection, null);

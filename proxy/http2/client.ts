@@ -152,7 +152,7 @@ export class Http2ClientConnection implements ConnectionRole {
     this.connection?.fail(errorCode.settingsTimeout, 'no SETTINGS');
   }
 
-  // ── the connection tells ──────────────────────────────────────────────────────────────────────────────────────
+  // ── events from the connection ────────────────────────────────────────────────────────────────────────────────
 
   open(): void {
     this.connection?.fail(errorCode.protocolError, 'a server must not open streams');

@@ -301,7 +301,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
     this.role.flushed();
   }
 
-  // ── the end ───────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── closing ───────────────────────────────────────────────────────────────────────────────────────────────────
 
   /**
    * Checks the deadlines. `hurried` is the time to use for peers that have stopped reading. Returns true if it has closed
@@ -348,7 +348,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
     return bytes;
   }
 
-  /** The part of it for incomplete frames and field blocks. */
+  /** The part of `buffered` that is used by incomplete frames and field blocks. */
   get partial(): number {
     return this.receiver.buffered;
   }

@@ -14,19 +14,19 @@ afterEach(async () => {
   await kit[Symbol.asyncDispose]();
 });
 
-describe('an answer that comes before its request has ended', () => {
-  it('says NO_ERROR to a body that does not end', async () => {
+describe('a response that is sent before its request has ended', () => {
+  it('resets the stream with NO_ERROR if the body does not end', async () => {
     kit = await startHttp1({ handler: early(413), limits: { lingerTimeout: 50 } });
     const client = kit.http2().hello();
     client.headers(1, [...post, ['content-length', '1000000']], 0).data(1, 'x');
     await client.until(() => client.resetCode(1) !== -1);
     expect([client.status(1), client.resetCode(1)]).toEqual([413, errorCode.noError]);
-    // What is on its way for that stream is no fault.
+    // Data still in flight for that stream is not an error.
     await client.data(1, 'yy').headers(3, get).untilDone(3);
     expect(client.goaway).toBe(-1);
   });
 
-  // A reset right behind the answer makes curl 7.88 forget the answer.
+  // A reset right after the response makes curl 7.88 discard the response.
   it('leaves the client time to read it, whatever it is sending', async () => {
     kit = await startHttp1({ handler: early(413), limits: { lingerTimeout: 600_000 } });
     const client = kit.http2().hello();
@@ -40,7 +40,7 @@ describe('an answer that comes before its request has ended', () => {
     expect(client.of(frameType.windowUpdate, 1)).toEqual([]);
   });
 
-  it('reads a short rest away', async () => {
+  it('drains a short remainder of the body', async () => {
     kit = await startHttp1({ handler: early(200) });
     const client = kit
       .http2()

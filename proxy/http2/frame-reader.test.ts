@@ -3,7 +3,7 @@ import { frame } from '#test/support/http2-peer.ts';
 import { frameEvent, FrameReader } from './frame-reader.ts';
 import { HeadCollector } from './head-collector.ts';
 
-/** Bytes of the memory that `owner` keeps from being freed by what it holds of others. */
+/** The bytes of memory that the buffers held by `owner` keep from being freed. */
 function kept(owner: object): number {
   const held = Object.values(owner)
     .flat()
@@ -11,10 +11,10 @@ function kept(owner: object): number {
   return [...new Set(held.map(({ buffer }) => buffer))].reduce((sum, { byteLength }) => sum + byteLength, 0);
 }
 
-describe('what is waited with', () => {
+describe('the memory held while waiting for more bytes', () => {
   const data = frame(0, 0, 1, 'x'.repeat(1000));
 
-  it.each([1, 8, 9, 10, 500])('of a frame, %i bytes of it, is all that is kept, and counted whole', (size) => {
+  it.each([1, 8, 9, 10, 500])('is only the buffer for a partial frame of %i bytes, and is fully counted', (size) => {
     const reader = new FrameReader();
     expect(reader.next(data.subarray(0, size), 0)).toBe(frameEvent.more);
     expect(kept(reader)).toBe(reader.buffered);
@@ -23,14 +23,14 @@ describe('what is waited with', () => {
     expect(reader.buffered).toBe(0);
   });
 
-  it('between two frames is nothing, however large the last read was', () => {
+  it('is zero between two frames, however large the last read was', () => {
     const reader = new FrameReader();
     expect(reader.next(data, 0)).toBe(frameEvent.frame);
     expect(reader.next(data, reader.offset)).toBe(frameEvent.more);
     expect(kept(reader)).toBe(0);
   });
 
-  it('of a field block is all that is kept', () => {
+  it('is only the collected part of a field block', () => {
     const collector = new HeadCollector();
     collector.begin(1, true, 1000);
     for (let i = 0; i < 10; i++) collector.add(data, 9, 19);

@@ -5,7 +5,7 @@ import { testAuthority } from '#test/support/tls.ts';
 import { frameType } from './frames.ts';
 import { FrameWriter } from './frame-writer.ts';
 
-it.each([['a bare socket'], ['TLS']])('memory that was lent goes back once it is written to %s', async (kind) => {
+it.each([['a bare socket'], ['TLS']])('borrowed memory is returned once it is written to %s', async (kind) => {
   await using open = new AsyncDisposableStack();
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -29,7 +29,7 @@ it.each([['a bare socket'], ['TLS']])('memory that was lent goes back once it is
   }
 });
 
-it('memory that a socket still reads is not written to again, and comes back when nobody does', async () => {
+it('memory that a socket is still reading is not overwritten, and is reused afterwards', async () => {
   const slow = new LateSocket();
   const quick = new LateSocket();
   const ofSlow = new FrameWriter(slow.asSocket, { fill() {}, flushed() {} });
@@ -45,7 +45,7 @@ it('memory that a socket still reads is not written to again, and comes back whe
   expect(new Set(quick.written.map(({ buffer }) => buffer)).size).toBeLessThan(6);
 });
 
-/** Takes everything, and has read it when its test says so. */
+/** Accepts every write, but only finishes reading it when the test says so. */
 class LateSocket {
   writableLength = 0;
   readonly written: Buffer[] = [];
@@ -61,7 +61,7 @@ class LateSocket {
   }
 }
 
-/** TLS over both, the far one read; takes bytes later than it is handed them. */
+/** Wraps both sockets in TLS and reads the far one. TLS consumes bytes some time after they are written. */
 async function secure(raw: Socket, far: Socket): Promise<Socket> {
   const { certificate: cert, key } = testAuthority('a').server('a.test');
   const server = new TLSSocket(far, { isServer: true, cert, key });

@@ -1,6 +1,6 @@
-// Conversations cut at every byte, mutated, and random frames, from a fixed seed: whatever a client sends, the server
-// answers, ends the stream or ends the connection; it never throws, hangs or stops serving others, and how the bytes
-// were cut makes no difference.
+// Conversations split at every byte, mutated conversations, and random frames, from a fixed seed. Whatever a client
+// sends, the server responds, ends the stream or ends the connection. It never throws, hangs or stops serving others,
+// and how the bytes are split makes no difference.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Draw } from '#test/conformance/http/draw.ts';
@@ -40,7 +40,7 @@ const conversation: readonly Buffer[] = [
 ];
 const whole = Buffer.concat([preface, ...conversation]);
 
-/** What a client sees of the conversation, without what the order of writes decides. */
+/** What a client sees of the conversation, apart from anything that depends on the order of writes. */
 function seen(client: Http2Peer): unknown {
   return [1, 3].map((stream) => [client.status(stream), client.text(stream), client.done(stream)]);
 }
@@ -51,8 +51,8 @@ async function stillServes(): Promise<void> {
   expect(client.status(1)).toBe(200);
 }
 
-describe('bytes of a client', () => {
-  it('mean the same wherever they are cut', async () => {
+describe('the bytes from a client', () => {
+  it('mean the same wherever they are split', async () => {
     for (let at = 1; at < whole.length; at++) {
       await using client = Http2Peer.client(kit.listener.port);
       client.acknowledge = false;
@@ -71,7 +71,7 @@ describe('bytes of a client', () => {
     }
   });
 
-  it('mean the same byte by byte', async () => {
+  it('mean the same if they arrive byte by byte', async () => {
     await using client = Http2Peer.client(kit.listener.port);
     client.acknowledge = false;
     for (let at = 0; at < whole.length; at++) {
@@ -86,7 +86,7 @@ describe('bytes of a client', () => {
     await using client = Http2Peer.client(kit.listener.port);
     client.acknowledge = false;
     client.raw(preface).raw(data);
-    // A frame that never ends is not waited for.
+    // The test does not wait for a frame that never ends.
     client.socket.end();
     await client.untilOver().catch(() => {});
   }

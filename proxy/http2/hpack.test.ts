@@ -45,8 +45,8 @@ describe('HPACK decoding', () => {
     ]);
   });
 
-  // RFC 7541 C.6: three answers in a table of 256 bytes, so that entries are evicted.
-  it('reads the answers of RFC 7541 C.6', () => {
+  // RFC 7541 C.6: three responses with a table of 256 bytes, so that entries are evicted.
+  it('reads the responses of RFC 7541 C.6', () => {
     const decoder = new HpackDecoder(256);
     const date = 'Mon, 21 Oct 2013 20:13:21 GMT';
     const first =
@@ -87,7 +87,7 @@ describe('HPACK decoding', () => {
     expect(decode(new HpackDecoder(4096), hex(data)).result).toBe(decodeResult.invalid);
   });
 
-  it('keeps what was inserted when a field is too large for the table, which empties it', () => {
+  it('empties the table if a field is too large for it', () => {
     const decoder = new HpackDecoder(64);
     decode(decoder, hex('40 01 61 01 62'));
     expect(decode(decoder, hex('be')).fields).toEqual(['a: b']);
@@ -95,7 +95,7 @@ describe('HPACK decoding', () => {
     expect(decode(decoder, hex('be')).result).toBe(decodeResult.invalid);
   });
 
-  it('stops at the limit of a bomb, not at its end', () => {
+  it('stops decoding a bomb at the limit, not at its end', () => {
     const block = new FieldBlock();
     block.begin(blockOf.request, { ...parserLimits, maxHeaderBytes: 1000 });
     const bomb = Buffer.concat([hex('40 01 61 7f 81 06'), Buffer.alloc(896, 'x'), Buffer.alloc(1000, 0xbe)]);
@@ -104,7 +104,7 @@ describe('HPACK decoding', () => {
 });
 
 describe('Huffman codes', () => {
-  it('round-trip every byte, as RFC 7541 Appendix B has it', () => {
+  it('round-trip every byte, as in RFC 7541 Appendix B', () => {
     // From Appendix B: `0` 00000 (5), `!` 1111111000 (10), 0x00 1111111111000 (13), 0xff 0x3ffffee (26), `}` 14 bits, `~` 13 bits.
     const samples: [string, string][] = [
       ['07', '0'],
@@ -159,7 +159,7 @@ describe('HPACK encoding', () => {
     }
   });
 
-  it('sends one byte for what is repeated a third time', () => {
+  it('sends a field as one byte from its third occurrence on', () => {
     const encoder = new HpackEncoder();
     const sizes = [0, 1, 2, 3].map(() => encode(encoder, [['server', 'easegress']], 200).length);
     expect(sizes).toEqual([13, 12, 2, 2]);
@@ -178,7 +178,7 @@ describe('HPACK encoding', () => {
     }
   });
 
-  it('tells of a smaller table in the next block that goes out, also when one was thrown away', () => {
+  it('signals a smaller table in the next block that is sent, even if a block was discarded', () => {
     const encoder = new HpackEncoder();
     encoder.resize(100);
     encode(encoder, [['server', 's']], 200);
@@ -188,7 +188,7 @@ describe('HPACK encoding', () => {
     expect(encode(encoder, [], 200).toString('hex')).toBe('88');
   });
 
-  it('refuses values that could end a line, and writes nothing of them', () => {
+  it('refuses values that could end a line, and writes no part of them', () => {
     const encoder = new HpackEncoder();
     encoder.begin(Buffer.alloc(100), 0);
     for (const value of ['a\r\nb', 'a\0', '\u20ac']) expect(encoder.field(outgoingName('x'), value)).toBe(false);

@@ -13,7 +13,7 @@ export interface Http2Limits {
   /** Allowed stream resets, by the peer or because of its errors: burst size, and rate per second. */
   readonly resetBurst: number;
   readonly resetsPerSecond: number;
-  /** The same for frames without effect on requests (PING, SETTINGS, PRIORITY, empty DATA …). */
+  /** Burst size and rate for frames without effect on requests (PING, SETTINGS, PRIORITY, empty DATA …). */
   readonly idleFrameBurst: number;
   readonly idleFramesPerSecond: number;
 }

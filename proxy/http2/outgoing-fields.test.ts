@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { outgoing, outgoingName } from './outgoing-fields.ts';
 
-it('names that look alike are told apart, however often they come', () => {
+it('distinguishes similar names, however often they occur', () => {
   const spellings = Array.from({ length: 1000 }, (_, i) => `x-${i}-field`).concat(
     'Server',
     'Served',

@@ -5,7 +5,7 @@ import { get } from '#test/support/http2-peer.ts';
 import { errorCode } from './frames.ts';
 import { http2Limits } from './limits.ts';
 
-// No time passes, which would make up for resets too.
+// Time is frozen, because elapsed time would also replenish the budget for resets.
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance', 'Date'] });
 });
@@ -13,7 +13,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-/** Requests of which every second is given up, until the connection ends or there were more than one client may reset. */
+/** Resets every second request, until the connection ends or the resets exceed the limit for one client. */
 async function resetsOf(trusted: readonly string[]): Promise<{ readonly resets: number; readonly goaway: number }> {
   await using kit = await startHttp1({
     listener: { trustedPeers: new CidrSet(trusted) },
@@ -33,10 +33,10 @@ async function resetsOf(trusted: readonly string[]): Promise<{ readonly resets: 
   return { resets, goaway: client.goaway };
 }
 
-it('a client that gives up too many requests loses its connection', async () => {
+it('closes the connection of a client that resets too many requests', async () => {
   expect(await resetsOf([])).toEqual({ resets: http2Limits.resetBurst + 1, goaway: errorCode.enhanceYourCalm });
 });
 
-it('clients of a trusted proxy, who share its connection, may leave as long as others are served', async () => {
+it('tolerates resets on the shared connection of a trusted proxy as long as other requests are served', async () => {
   expect(await resetsOf(['127.0.0.1'])).toEqual({ resets: 2 * http2Limits.resetBurst, goaway: -1 });
 });

@@ -12,7 +12,7 @@ import { decodeResult, HpackDecoder } from './hpack-decoder.ts';
 import type { Stream } from './stream.ts';
 import { urgencyOf } from './urgency.ts';
 
-/** The default frame size, which our SETTINGS do not change (RFC 9113 6.5.2). */
+/** The default size of the HPACK table, which our SETTINGS do not change (RFC 9113 6.5.2). */
 const tableBytes = 4096;
 /** Longer PRIORITY_UPDATE frames are ignored. */
 const maxPriority = 256;
@@ -51,7 +51,7 @@ class Receiver {
     return this.reader.dataOf !== 0;
   }
 
-  /** Received part of it for `stream`, in bytes. */
+  /** Received part of an incomplete DATA frame for `stream`, in bytes. */
   arriving(stream: number): number {
     return this.reader.dataOf === stream ? this.reader.arrived : 0;
   }

@@ -129,7 +129,7 @@ export class ServerStream extends Stream implements Exchange, BodySink, Incoming
     this.break(cause);
   }
 
-  // ── the answer's body ─────────────────────────────────────────────────────────────────────────────────────────
+  // ── the response body ─────────────────────────────────────────────────────────────────────────────────────────
 
   chunk(data: Buffer): void {
     if (this.phase !== phase.responding) return;
@@ -159,7 +159,7 @@ export class ServerStream extends Stream implements Exchange, BodySink, Incoming
     this.finish();
   }
 
-  // ── the request's body ────────────────────────────────────────────────────────────────────────────────────────
+  // ── the request body ──────────────────────────────────────────────────────────────────────────────────────────
 
   onWanted(): void {
     if (this.remoteDone || this.gone) return;
@@ -259,7 +259,7 @@ export class ServerStream extends Stream implements Exchange, BodySink, Incoming
     return this.headBytes + bytesOfRequest + (this.body?.heldBytes ?? 0);
   }
 
-  // ── the end ───────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── closing ───────────────────────────────────────────────────────────────────────────────────────────────────
 
   onExpired(): void {
     // The receiver has paused the body, so the timeout restarts when it continues.
@@ -268,7 +268,7 @@ export class ServerStream extends Stream implements Exchange, BodySink, Incoming
     this.endWith(new ProxyError('RequestTimeout', 'the request body arrives too slowly'));
   }
 
-  /** Handles an error of the client: sends a response if none has started, and ends the stream. */
+  /** Handles a client error: sends a response if none has started, and ends the stream. */
   private endWith(cause: ProxyError): void {
     if (this.phase === phase.waiting) {
       this.status = cause.status;

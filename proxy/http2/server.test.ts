@@ -40,7 +40,7 @@ describe('a request over HTTP/2', () => {
     expect(kit.exchanges[0]).toMatchObject({ version: '2', tunnel: null, body: null });
   });
 
-  it('may have a path beyond ASCII, as curl sends what was typed', async () => {
+  it('may have a non-ASCII path, because curl sends what was typed', async () => {
     const client = kit
       .http2()
       .hello()
@@ -49,7 +49,7 @@ describe('a request over HTTP/2', () => {
     expect(kit.requests).toEqual(['GET /%C3%BC @a.test']);
   });
 
-  it('has date and content-length in its answer', async () => {
+  it('gets a response with date and content-length', async () => {
     const client = kit.http2().hello().headers(1, get);
     await client.untilDone(1);
     const headers = client.heads.get(1)?.[0]?.headers;
@@ -57,7 +57,7 @@ describe('a request over HTTP/2', () => {
     expect(headers?.get('date')).toMatch(/^\w{3}, \d\d \w{3} \d{4} .* GMT$/);
   });
 
-  it('te-trailers-h2 (9113 8.2.2): te may say trailers and nothing else', async () => {
+  it('te-trailers-h2 (9113 8.2.2): te may only have the value trailers', async () => {
     const client = kit.http2().hello();
     client.headers(1, [...get, ['te', 'trailers']]).headers(3, [...get, ['te', 'gzip']]);
     await client.until(() => client.done(1) && client.resetCode(3) !== -1);
@@ -94,13 +94,13 @@ describe('a request over HTTP/2', () => {
     ['content-length that is no number', [...post, ['content-length', '+1']]],
   ];
 
-  it.each(malformed)('%s: the stream is reset and the origin untouched', async (_, fields) => {
+  it.each(malformed)('%s: the stream is reset and nothing reaches the origin', async (_, fields) => {
     const client = kit.http2().hello().headers(1, fields);
     await client.until(() => client.resetCode(1) !== -1);
     expect(client.resetCode(1)).toBe(errorCode.protocolError);
     expect(kit.requests).toEqual([]);
     expect(kit.refused.map((cause) => cause.code)).toEqual(['BadRequest']);
-    // The connection goes on.
+    // The connection stays usable.
     await client.headers(3, get).untilDone(3);
     expect(client.status(3)).toBe(200);
   });
@@ -131,7 +131,7 @@ describe('a request over HTTP/2', () => {
     ['hdr-large', 431, [...get, ...Array.from({ length: 90 }, (): [string, string] => ['x', 'a'.repeat(1000)])]],
   ];
 
-  it.each(refused)('%s: %i, and the origin untouched', async (_, status, fields) => {
+  it.each(refused)('%s: gets %i, and nothing reaches the origin', async (_, status, fields) => {
     const client = await kit.http2().hello().headers(1, fields).untilDone(1);
     expect(client.status(1)).toBe(status);
     expect(kit.requests).toEqual([]);
@@ -139,7 +139,7 @@ describe('a request over HTTP/2', () => {
     await client.headers(3, get).untilDone(3);
   });
 
-  it('takes its authority from host when there is no :authority, and either when they agree', async () => {
+  it('takes its authority from host when there is no :authority, and may have both if they agree', async () => {
     const client = kit.http2().hello();
     client.headers(1, [...but(':authority', null), ['host', 'b.test']]).headers(3, [...get, ['host', 'A.test']]);
     await client.until(() => client.done(1) && client.done(3));
@@ -152,7 +152,7 @@ describe('a request over HTTP/2', () => {
     expect(kit.requests).toEqual(['GET / @a.test cookie=a=1; b=2; c=3 x=1']);
   });
 
-  it('waits for the word to send its body when it says so', async () => {
+  it('gets 100 Continue before it sends its body if it expects that', async () => {
     const client = kit.http2().hello();
     client.headers(1, [...post, ['content-length', '2'], ['expect', '100-continue']], 0);
     await client.until(() => client.heads.get(1)?.[0]?.status === 100);
@@ -166,7 +166,7 @@ describe('content-length against DATA (H2-cl-mismatch, 9113 8.1.1)', () => {
     ['too little', ['abc']],
     ['too much', ['abcde', 'fg']],
     ['too much in one', ['abcdefg']],
-  ])('%s: stream error, and the body breaks', async (_, parts) => {
+  ])('%s: causes a stream error and fails the body', async (_, parts) => {
     const client = kit
       .http2()
       .hello()
@@ -178,7 +178,7 @@ describe('content-length against DATA (H2-cl-mismatch, 9113 8.1.1)', () => {
     expect(kit.bodies).toEqual(['error BadRequest']);
   });
 
-  it('the end by trailers counts like any other', async () => {
+  it('is also checked when trailers end the stream', async () => {
     const client = kit
       .http2()
       .hello()
@@ -192,7 +192,7 @@ describe('content-length against DATA (H2-cl-mismatch, 9113 8.1.1)', () => {
 });
 
 describe('trailers', () => {
-  it('of a request: those that route or frame are dropped', async () => {
+  it('lose their routing and framing fields in a request', async () => {
     let seen: HeaderList | null = null;
     await start({
       handler: (exchange) =>
@@ -220,13 +220,13 @@ describe('trailers', () => {
   it.each([
     ['H2-trailers-pseudo', [[':path', '/']], flag.endStream],
     ['trailers that do not end the stream', [['x', '1']], 0],
-  ] as [string, Fields, number][])('%s: stream error', async (_, fields, flags) => {
+  ] as [string, Fields, number][])('%s: causes a stream error', async (_, fields, flags) => {
     const client = kit.http2().hello().headers(1, post, 0).data(1, 'x').headers(1, fields, flags);
     await client.until(() => client.resetCode(1) !== -1);
     expect(client.resetCode(1)).toBe(errorCode.protocolError);
   });
 
-  it('of an answer, and an answer of trailers alone', async () => {
+  it('are sent in a response, with or without a body', async () => {
     await start({
       handler(exchange) {
         const body = exchange.head.target === '/' ? Buffer.from('x') : Buffer.alloc(0);
@@ -245,8 +245,8 @@ describe('trailers', () => {
   });
 });
 
-describe('an answer', () => {
-  it('H2-1xx: interim ones come before it', async () => {
+describe('a response', () => {
+  it('H2-1xx: is preceded by its interim responses', async () => {
     await start({
       handler(exchange) {
         exchange.inform(103, HeaderList.of(['Link', '</a>']));
@@ -258,7 +258,7 @@ describe('an answer', () => {
     expect(client.heads.get(1)?.map((head) => head.status)).toEqual([103, 200]);
   });
 
-  it('leaves out what is of one connection, and what Connection names', async () => {
+  it('omits connection-specific fields and the fields named in Connection', async () => {
     await start({
       handler(exchange) {
         const headers = HeaderList.of(['Connection', 'close, X-Hop'], ['X-Hop', '1'], ['Keep-Alive', '1'], ['X', '2']);
@@ -274,7 +274,7 @@ describe('an answer', () => {
   it.each([
     ['a line end in a value', HeaderList.of(['x', 'a\r\nb: c'])],
     ['no token as a name', HeaderList.of(['x y', 'a'])],
-  ])('with %s is not sent: 500, and the connection goes on', async (_, headers) => {
+  ])('is replaced by 500 if it has %s, and the connection stays usable', async (_, headers) => {
     await start({
       handler(exchange) {
         const good = HeaderList.of(['server', 's'], ['via', 'v']);
@@ -285,7 +285,7 @@ describe('an answer', () => {
     });
     const client = kit.http2().hello();
     let stream = 1;
-    // What is repeated goes into the table in between: both sides must still agree on it afterwards.
+    // Repeated fields enter the HPACK table along the way, and both sides must still agree on the table afterwards.
     for (const path of ['/', '/', '/', '/bad', '/', '/bad', '/', '/', '/']) {
       await client.headers(stream, but(':path', path)).untilDone(stream);
       expect(client.status(stream)).toBe(path === '/bad' ? 500 : 200);
@@ -294,7 +294,7 @@ describe('an answer', () => {
     }
   });
 
-  it('is one head of several frames when it is large', async () => {
+  it('splits a large head into several frames', async () => {
     const value = 'v'.repeat(15_000);
     await start({
       handler: (exchange) =>
@@ -313,7 +313,7 @@ describe('an answer', () => {
   it.each([
     [3, 'longer'],
     [20, 'shorter'],
-  ])('whose body is not of its declared length %i is reset (%s)', async (length) => {
+  ])('is reset if its body does not have the declared length %i (%s)', async (length) => {
     await start({
       handler(exchange) {
         const body = new PushBody(length);
@@ -330,7 +330,7 @@ describe('an answer', () => {
 });
 
 describe('resets (H2-reset-map, 9113 7)', () => {
-  it('of the client reach the exchange, and later frames of the stream cost nothing', async () => {
+  it('reach the exchange when the client sends them, and later frames on the stream are ignored', async () => {
     const aborts: string[] = [];
     await start({
       handler: (exchange) => (exchange.onAbort = (cause) => aborts.push(`${cause.code} ${cause.message}`)),
@@ -344,7 +344,7 @@ describe('resets (H2-reset-map, 9113 7)', () => {
     await client.until(() => client.of(frameType.ping, 0).length === 1);
   });
 
-  it('of ours are CANCEL or INTERNAL_ERROR', async () => {
+  it('use CANCEL or INTERNAL_ERROR when the server sends them', async () => {
     await start({
       handler: (exchange) =>
         exchange.abort(new ProxyError(exchange.head.target === '/' ? 'UpstreamReset' : 'ClientAbort', '')),
@@ -356,7 +356,7 @@ describe('resets (H2-reset-map, 9113 7)', () => {
 });
 
 describe('the end of a connection', () => {
-  it('H2-goaway-drain (9113 6.8): GOAWAY, and what is under way finishes', async () => {
+  it('H2-goaway-drain (9113 6.8): sends GOAWAY and lets requests in flight finish', async () => {
     await start({ handler: () => {} });
     const client = kit.http2().hello();
     for (let i = 0; i < 10; i++) client.headers(1 + 2 * i, get);
@@ -364,10 +364,10 @@ describe('the end of a connection', () => {
     const drained = kit.listener.drain(0, 10_000);
     await client.until(() => client.goaway === errorCode.noError);
     expect(client.goawayStream).toBe(0x7fff_ffff);
-    // It was sent before the client heard.
+    // The client sent this before it received the GOAWAY.
     client.headers(21, get);
     await kit.until(() => kit.requests.length === 11);
-    // nghttp2 sends what is in its queue behind its answer.
+    // nghttp2 sends its queued requests after its PING acknowledgement.
     client.frame(frameType.ping, flag.ack, 0, 'draining').headers(23, get);
     await client.until(() => client.goawayStream !== 0x7fff_ffff);
     expect(client.goawayStream).toBe(23);
@@ -381,7 +381,7 @@ describe('the end of a connection', () => {
     expect(kit.outcomes.every((outcome) => outcome.error === null)).toBe(true);
   });
 
-  it('resets what is under way at the deadline of a drain, so that no part is taken for the whole', async () => {
+  it('resets requests in flight at the drain deadline, so that a partial response does not look complete', async () => {
     await start({
       handler: (exchange) => {
         if (exchange.head.method === 'GET') answer(exchange, 'done');
@@ -399,7 +399,7 @@ describe('the end of a connection', () => {
     expect(kit.outcomes.map(({ error }) => error?.code)).toEqual([undefined, 'ShuttingDown', 'ShuttingDown']);
   });
 
-  it('comes at once in a drain when nothing is under way', async () => {
+  it('comes at once in a drain when no request is in flight', async () => {
     const client = kit.http2().hello().headers(1, get);
     await client.untilDone(1);
     const drained = kit.listener.drain(0, 10_000);
@@ -410,7 +410,7 @@ describe('the end of a connection', () => {
     await drained;
   });
 
-  it('comes some time after the client has said the same: what it had asked before may be behind', async () => {
+  it('comes some time after a GOAWAY from the client, because queued requests may follow that frame', async () => {
     const client = kit.http2().hello().headers(1, get);
     await client.untilDone(1);
     client.frame(frameType.goaway, 0, 0, Buffer.alloc(8)).headers(3, get);
@@ -419,7 +419,7 @@ describe('the end of a connection', () => {
     expect([client.status(3), client.goaway, client.goawayStream]).toEqual([200, 0, 3]);
   });
 
-  it('comes after one answer on a port without keep-alive', async () => {
+  it('comes after one response on a port without keep-alive', async () => {
     await start({ content: { keepAlive: false } });
     const client = kit.http2().hello().headers(1, get);
     await client.untilDone(1);
@@ -427,14 +427,14 @@ describe('the end of a connection', () => {
     expect([client.goaway, client.goawayStream]).toEqual([0, 1]);
   });
 
-  it('comes when it is idle for too long', async () => {
+  it('comes after the idle timeout', async () => {
     await start({ content: { keepAliveTimeout: 100 } });
     const client = kit.http2().hello();
     await client.untilOver();
     expect(client.goaway).toBe(0);
   });
 
-  it('loses what is under way when the client leaves', async () => {
+  it('aborts requests in flight when the client disconnects', async () => {
     await start({ handler: () => {} });
     const client = kit.http2().hello().headers(1, get).headers(3, post, 0);
     await kit.until(() => kit.requests.length === 2);
@@ -443,7 +443,7 @@ describe('the end of a connection', () => {
     expect(kit.outcomes.map((outcome) => outcome.error?.code)).toEqual(['ClientAbort', 'ClientAbort']);
   });
 
-  it('408: a body that does not come', async () => {
+  it('answers 408 when a body does not arrive', async () => {
     await start({ limits: { bodyTimeout: 50 } });
     const client: Http2Peer = kit.http2().hello().headers(1, post, 0);
     await client.until(() => client.resetCode(1) !== -1);
@@ -453,7 +453,7 @@ describe('the end of a connection', () => {
 });
 
 describe('settings', () => {
-  it('say what the listener allows', async () => {
+  it('announce the limits of the listener', async () => {
     const client = kit.http2().hello();
     await client.until(() => client.of(frameType.settings, 0).length > 0);
     const { payload } = client.of(frameType.settings, 0)[0] as { payload: Buffer };
@@ -467,7 +467,7 @@ describe('settings', () => {
     });
   });
 
-  it('streams over the limit are refused, and may be tried again', async () => {
+  it('refuse streams over the limit, which the client may retry', async () => {
     await start({ handler: () => {}, http2: { maxStreams: 2 } });
     const client = kit.http2().hello().headers(1, get).headers(3, get).headers(5, get);
     await client.until(() => client.resetCode(5) !== -1);

@@ -50,7 +50,7 @@ export class Http2ServerConnection implements ConnectionRole, Settler, Keeper {
   private heard = false;
   /** The final GOAWAY was sent. */
   private lastOnes = false;
-  /** The cause of the end has been reported. */
+  /** The reason for closing has been reported. */
   private told = false;
 
   constructor(socket: Socket, context: ServerContext, limits: Http2Limits = http2Limits) {
@@ -125,7 +125,7 @@ export class Http2ServerConnection implements ConnectionRole, Settler, Keeper {
     connection.end();
   }
 
-  // ── the connection tells ──────────────────────────────────────────────────────────────────────────────────────
+  // ── events from the connection ────────────────────────────────────────────────────────────────────────────────
 
   open(id: number, block: FieldBlock, ended: boolean): void {
     const { connection, context } = this;

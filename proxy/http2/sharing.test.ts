@@ -1,4 +1,5 @@
-// How streams share a connection: none holds up another, each gets its part, and what is slow is held back alone.
+// How streams share a connection: no stream blocks another, each gets its share, and backpressure affects only the slow
+// stream.
 
 import { afterEach, describe, expect, it } from 'vitest';
 import { BufferBody } from '#proxy/exchange/body.ts';
@@ -22,7 +23,7 @@ async function start(options: Http1Options = {}): Promise<Http2Peer> {
   return kit.http2();
 }
 
-/** Answers `/<bytes>` with so many. */
+/** Responds to `/<bytes>` with that many bytes. */
 function bySize(exchange: Exchange): void {
   if (exchange.body !== null) return echo(exchange);
   const body = new BufferBody(Buffer.alloc(Number(exchange.head.target.slice(1))));
@@ -39,12 +40,12 @@ describe('streams of one connection', () => {
     for (const stream of [1, 3, 5]) client.headers(stream, path(mega));
     for (const stream of [1, 3, 5]) await client.untilDone(stream);
     const order = client.frames.filter((each) => each.type === frameType.data).map((each) => each.stream);
-    // While all three have something to send, nobody sends twice in a row.
+    // While all three streams have data, none sends twice in a row.
     const middle = order.slice(3, 180);
     expect(middle.filter((stream, i) => stream === middle[i + 1]).length).toBe(0);
   });
 
-  it('share what the connection allows in equal parts', async () => {
+  it('share the connection window equally', async () => {
     const client = (await start()).hello(wide);
     for (const stream of [1, 3, 5, 7]) client.headers(stream, path(mega));
     const streams = [1, 3, 5, 7];
@@ -58,7 +59,7 @@ describe('streams of one connection', () => {
     expect(Math.max(...parts) - Math.min(...parts)).toBeLessThanOrEqual(2 * 16_384);
   });
 
-  it('a small answer does not wait for a large one', async () => {
+  it('do not make a small response wait for a large one', async () => {
     const client = (await start())
       .hello(wide)
       .window(0, 64 * mega)
@@ -69,7 +70,7 @@ describe('streams of one connection', () => {
     await client.untilDone(1);
   });
 
-  it('one whose window is shut does not hold up the others', async () => {
+  it('are not blocked by a stream whose window is closed', async () => {
     const client = (await start())
       .hello()
       .window(0, 64 * mega)
@@ -81,13 +82,13 @@ describe('streams of one connection', () => {
     await client.untilDone(1);
   });
 
-  it('one whose body nobody reads does not hold up the bodies of others', async () => {
+  it('receive their bodies while the body of another stream is not read', async () => {
     const client = await start({ handler: (exchange) => (exchange.head.target === '/' ? echo(exchange) : undefined) });
     client
       .hello(wide)
       .window(0, 8 * mega)
       .headers(1, [[':method', 'POST'], ...path(0).slice(1)], 0);
-    // All that its window allows.
+    // Fills the window of the stream.
     for (let i = 0; i < 16; i++) client.data(1, Buffer.alloc(16_384));
     client.headers(3, post, 0);
     for (let i = 0; i < 32; i++) client.data(3, Buffer.alloc(16_384, 'b'));
@@ -96,7 +97,7 @@ describe('streams of one connection', () => {
     expect(client.of(frameType.windowUpdate, 1)).toEqual([]);
   });
 
-  it('a change of the first window acts on open streams, also below zero (9113 6.9.2)', async () => {
+  it('follow a change of the initial window size while open, even to below zero (9113 6.9.2)', async () => {
     const client = (await start()).hello([[setting.initialWindowSize, 30_000]]).headers(1, path(100_000));
     await client.until(() => bytesOf(client, 1) === 30_000);
     client.settings([[setting.initialWindowSize, 10_000]]).window(1, 15_000);
@@ -108,7 +109,7 @@ describe('streams of one connection', () => {
     await client.until(() => bytesOf(client, 1) === 45_000);
   });
 
-  it('window updates come in batches, not for each frame', async () => {
+  it('get window updates in batches, not for each frame', async () => {
     const client = (await start())
       .hello(wide)
       .window(0, 64 * mega)
@@ -119,7 +120,7 @@ describe('streams of one connection', () => {
     expect(client.of(frameType.windowUpdate, 0).length).toBeLessThanOrEqual(3);
   });
 
-  it('all answers of a turn leave in one write', async () => {
+  it('send all responses of one turn in one write', async () => {
     const client = (await start()).hello();
     let reads = 0;
     client.socket.on('data', () => reads++);
@@ -132,7 +133,7 @@ describe('streams of one connection', () => {
     expect(reads - before).toBeLessThanOrEqual(2);
   });
 
-  it('an answer of thousands of small pieces to a client that takes none waits in memory of its own', async () => {
+  it('copy the thousands of small chunks of a response to their own buffer while the client does not read', async () => {
     const bodies: PushBody[] = [];
     let returned = 0;
     const handler = (exchange: Exchange): void => {
@@ -143,14 +144,14 @@ describe('streams of one connection', () => {
     const client = (await start({ handler })).hello([[setting.initialWindowSize, 0]]).headers(1, get);
     await client.until(() => bodies.length > 0);
     for (let i = 0; i < 1000; i++) bodies[0]?.push(String(i % 10));
-    // All but the first few have been given back.
+    // All but the first few chunks have been recycled.
     expect(returned).toBeGreaterThan(990);
     bodies[0]?.end();
     await client.window(1, 1000).untilDone(1);
     expect(client.text(1)).toBe('0123456789'.repeat(100));
   });
 
-  it('a body that is thousands of small pieces is held in little memory', async () => {
+  it('hold a body of thousands of small chunks in little memory', async () => {
     const client = await start({ handler: () => {} });
     client.hello().headers(1, post, 0);
     for (let i = 0; i < 20; i++)
@@ -173,7 +174,7 @@ describe('streams of one connection', () => {
     await kit.until(() => kit.requests.length === 2);
   });
 
-  it('give way to other connections after a few requests, and are answered all the same', async () => {
+  it('yield to other connections after a few requests, and are still answered', async () => {
     let came = 0;
     let atOnce = 0;
     const handler = (exchange: Exchange): void => {

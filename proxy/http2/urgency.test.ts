@@ -24,7 +24,7 @@ describe('urgency (RFC 9218 4.1)', () => {
     expect(urgencyOf(value)).toBe(urgency);
   });
 
-  it('decides what is sent first, as the head or a later PRIORITY_UPDATE says it', async () => {
+  it('decides what is sent first, as set in the head or by a later PRIORITY_UPDATE', async () => {
     const size = 200_000;
     await using kit = await startHttp1({
       handler: (exchange) =>
@@ -46,7 +46,7 @@ describe('urgency (RFC 9218 4.1)', () => {
     expect(kit.requests[0]).toBe('GET / @a.test priority=u=5');
   });
 
-  it('of a stream that is not open changes nothing', async () => {
+  it('is ignored for a stream that is not open', async () => {
     await using kit = await startHttp1();
     const client = kit.http2().hello();
     client.frame(frameType.priorityUpdate, 0, 0, Buffer.concat([number(9), Buffer.from('u=0')]));

@@ -23,7 +23,7 @@ export interface KeeperOptions {
   readonly caFile: string;
   /** PEM, instead of `caFile`. */
   readonly ca: string;
-  /** Null for a proxy of the gateway. */
+  /** Null for a gateway proxy. */
   readonly member: MeshServiceName | null;
   readonly stateDir: string;
   readonly log: Log;
@@ -31,11 +31,11 @@ export interface KeeperOptions {
 }
 
 const retryTimes = { firstWait: 100, longestWait: 30_000 };
-/** Without a certificate, requests fail. */
+/** Shorter waits while there is no certificate, because requests fail without one. */
 const urgentTimes = { firstWait: 100, longestWait: 2_000 };
-/** Timers stand still while a machine sleeps, so the wall clock is checked at this interval. */
+/** Timers do not advance while a machine sleeps, so the wall clock is checked at this interval. */
 const longestSleepMs = 60_000;
-/** How long a proxy of the gateway delays its readiness. Its other routes do not depend on the mesh. */
+/** How long a gateway proxy delays its readiness. Its other routes do not depend on the mesh. */
 const gatewayPatienceMs = 5_000;
 
 export class IdentityKeeper implements AsyncDisposable {
@@ -60,26 +60,26 @@ export class IdentityKeeper implements AsyncDisposable {
     this.owner = sha256(JSON.stringify([options.member, options.ca])).toString('hex');
   }
 
-  /** For the push stream, too. The operator's current CAs replace one that was given as text, which cannot change. */
+  /** Also used for the push stream. The operator's current CAs replace an inline CA, which cannot be updated. */
   readonly readCa = async (): Promise<string> => {
     const { ca, caFile } = this.options;
     return ca === '' ? readFile(caFile, 'utf8') : (this.identity?.operatorCa ?? ca);
   };
 
-  /** For the push stream, too. */
+  /** Also used for the push stream. */
   get headers(): Readonly<Record<string, string>> {
     const { member } = this.options;
     return member === null ? {} : { [serviceClaimHeader]: `${member.namespace}/${member.name}` };
   }
 
-  /** Uses the stored certificate until an operator answers. It may be of a former root or ServiceAccount. */
+  /** Uses the stored certificate until an operator responds. It may belong to a previous root or ServiceAccount. */
   async load(): Promise<void> {
     const stored = await loadIdentity(this.options.stateDir, this.owner);
     this.identity = stored === null ? null : { ...stored, renewAt: 0 };
     if (this.identity !== null && this.isValid) this.use(this.identity);
   }
 
-  /** `serving`: the process may be ready already, and must then stay so. */
+  /** `serving`: the process may already be ready, and must then stay ready. */
   start(serving = false): void {
     if (this.running !== null || this.stopped.signal.aborted) return;
     this.delaysReadiness = !serving && !this.isValid;
@@ -87,7 +87,7 @@ export class IdentityKeeper implements AsyncDisposable {
     this.running = this.run();
   }
 
-  /** Asks for a new certificate, unless a request is running. Resolves with whether it has got one. */
+  /** Requests a new certificate, unless a request is already running. Resolves to true on success. */
   renew(): Promise<boolean> {
     return (this.renewing ??= this.tryRenewal().finally(() => (this.renewing = null)));
   }

@@ -1,4 +1,5 @@
-// The certificate and key of a process in its state folder, so that it serves after a restart while no operator answers.
+// Stores the certificate and key of a process in its state folder, so that it can serve after a restart while no
+// operator is reachable.
 
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -20,7 +21,9 @@ export type StoredIdentity = z.infer<typeof storedIdentity>;
 
 const fileName = 'mesh-identity.json';
 
-/** Null if there is none, or it is damaged or of another owner. The process then asks for a new one. */
+/**
+ * Null if there is no stored identity, or if it is damaged or has another owner. The process then requests a new one.
+ */
 export async function loadIdentity(dir: string, owner: string): Promise<StoredIdentity | null> {
   if (dir === '') return null;
   try {

@@ -1,5 +1,5 @@
-// The algorithms that tokens are signed with (RFC 7518 3.1, RFC 8037 3.1), and how a signature of each is checked.
-// `node:crypto` does the work: a check takes a third of the time that it takes through WebCrypto, and needs no promise.
+// The algorithms that tokens are signed with (RFC 7518 3.1, RFC 8037 3.1), and how their signatures are verified. This
+// uses `node:crypto`, which takes a third of the time of WebCrypto and needs no promise.
 
 import { constants, createHmac, type KeyObject, timingSafeEqual, verify } from 'node:crypto';
 
@@ -21,14 +21,14 @@ export const jwtAlgorithms = [
 
 export type JwtAlgorithm = (typeof jwtAlgorithms)[number];
 
-/** `signed` is what stands before the last dot of a token. */
+/** `signed` is the part of a token before its last dot. */
 export type SignatureCheck = (signed: string, signature: Buffer) => boolean;
 
 export function isSymmetric(algorithm: JwtAlgorithm): boolean {
   return algorithm.startsWith('HS');
 }
 
-/** Null when the key cannot have made such a signature: a public key is never taken for a shared secret. */
+/** Null if the key does not fit the algorithm. A public key is never used as a shared secret. */
 export function signatureCheck(algorithm: JwtAlgorithm, key: KeyObject): SignatureCheck | null {
   const hash = `sha${algorithm.slice(2)}`;
   if (isSymmetric(algorithm)) return key.type === 'secret' ? hmacCheck(hash, key) : null;

@@ -8,7 +8,7 @@ export function claimsOfVerified(token: string): JwtClaims {
   return JSON.parse(Buffer.from(payload, 'base64url').toString()) as JwtClaims;
 }
 
-/** `realm_access.roles` may be the name of a claim, or lead into one. */
+/** `realm_access.roles` may be the name of a claim, or a path into a nested claim. */
 export function claimValues(claims: JwtClaims, name: string): string[] {
   const value = Object.hasOwn(claims, name) ? claims[name] : nested(claims, name);
   // RFC 8693 4.2: scopes are separated by spaces. Conditions on `scp` may also match its whole text.

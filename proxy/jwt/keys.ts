@@ -1,13 +1,13 @@
-// Keys that check tokens: a shared secret, a public key in PEM, or a set of public keys (JWKS, RFC 7517 5).
+// Keys that verify tokens: a shared secret, a public key in PEM, or a set of public keys (JWKS, RFC 7517 5).
 
 import { createPublicKey, createSecretKey, type JsonWebKeyInput, type KeyObject } from 'node:crypto';
 import { isSymmetric, type JwtAlgorithm, jwtAlgorithms, type SignatureCheck, signatureCheck } from './algorithms.ts';
 
-/** Issuers have a handful. */
+/** Issuers only have a handful of keys. */
 const mostKeys = 100;
 
 interface Entry {
-  /** `kid`; undefined fits any token. */
+  /** `kid`; undefined matches any token. */
   readonly id: string | undefined;
   readonly check: SignatureCheck;
 }
@@ -28,7 +28,7 @@ export class JwtKeys {
     return this.byAlgorithm.has(algorithm);
   }
 
-  /** Null when no key can have signed such a token. A token without `kid` may be of any. */
+  /** Null if no key can have signed such a token. A token without `kid` may match any key. */
   isSignedBy(algorithm: string, id: string | undefined, signed: string, signature: Buffer): boolean | null {
     let fits = false;
     for (const entry of this.byAlgorithm.get(algorithm) ?? []) {
@@ -40,7 +40,7 @@ export class JwtKeys {
   }
 }
 
-/** The message follows the name of the field, and shows nothing of the key. */
+/** The message is appended to the field name, and never quotes the key. */
 export class JwtKeyError extends Error {}
 
 export function secretKeys(algorithm: JwtAlgorithm, secret: Buffer): JwtKeys {
@@ -70,7 +70,7 @@ function needs(algorithm: JwtAlgorithm): string {
 }
 
 function readPublicKey(pem: string): KeyObject {
-  // OpenSSL would take the public half of it, and the object would go on showing the other one.
+  // OpenSSL would accept it and use the public half, while the object would keep exposing the private half.
   if (pem.includes('PRIVATE KEY')) throw new JwtKeyError('is a private key; use the public one (openssl pkey -pubout)');
   if (!pem.includes('-----BEGIN ')) throw new JwtKeyError('is not in PEM format (-----BEGIN PUBLIC KEY-----)');
   try {

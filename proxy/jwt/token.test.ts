@@ -32,7 +32,7 @@ function sign(alg: string, claims: Record<string, unknown> = {}, header: object 
   return new SignJWT({ sub: 'ada', ...claims }).setProtectedHeader({ alg, ...header }).sign(key);
 }
 
-/** The library refuses to write what it would not read. */
+/** The library refuses to create a token that it would not accept. */
 function signedBy(header: object): string {
   const signed = `${base64url.encode(JSON.stringify(header))}.${base64url.encode('{}')}`;
   return `${signed}.${createHmac('sha256', secret).update(signed).digest('base64url')}`;
@@ -43,7 +43,7 @@ function keysFor(algorithm: JwtAlgorithm): JwtKeys {
 }
 
 describe('a token', () => {
-  it.each(jwtAlgorithms)('with %s is valid as long as nobody has changed it', async (algorithm) => {
+  it.each(jwtAlgorithms)('is valid with %s unless it has been tampered with', async (algorithm) => {
     const token = await sign(algorithm);
     const keys = keysFor(algorithm);
     expect(checkToken(token, keys, now)).toEqual({ sub: 'ada' });
@@ -52,14 +52,14 @@ describe('a token', () => {
     expect(checkToken(forged, keys, now)).toBe('signature');
   });
 
-  it('must have the algorithm of the key, whatever it says', async () => {
+  it('must use the algorithm of the key, whatever its header states', async () => {
     const pem = pemOf(pairOf('RS256'));
     const keys = publicKeys('RS256', pem);
     const none = `${base64url.encode('{"alg":"none"}')}.${base64url.encode('{"sub":"eve"}')}`;
     for (const token of [`${none}.`, `${none}.AA`, none]) {
       expect(['malformed', 'algorithm']).toContain(checkToken(token, keys, now));
     }
-    // The public key as a shared secret, which everybody knows.
+    // Uses the public key, which everybody knows, as a shared secret.
     const confused = await new SignJWT({}).setProtectedHeader({ alg: 'HS256' }).sign(Buffer.from(pem));
     expect(checkToken(confused, keys, now)).toBe('algorithm');
     expect(checkToken(await sign('RS512'), keys, now)).toBe('algorithm');
@@ -75,15 +75,15 @@ describe('a token', () => {
     [{ nbf: now }, null],
     [{ nbf: now + 1 }, 'early'],
     [{ iat: now + 1 }, 'early'],
-  ])('with the times %j is judged by them', async (claims, fault) => {
-    // As it is: the library would not write such times.
+  ])('is validated against the time claims %j', async (claims, fault) => {
+    // Signed as raw bytes, because the library would not write such times.
     const text = Buffer.from(JSON.stringify(claims));
     const token = await new CompactSign(text).setProtectedHeader({ alg: 'HS256' }).sign(secret);
     const outcome = checkToken(token, secretKeys('HS256', secret), now);
     expect(typeof outcome === 'string' ? outcome : null).toBe(fault);
   });
 
-  it('may be off by the tolerance', async () => {
+  it('may have times that are off by the tolerance', async () => {
     const keys = secretKeys('HS256', secret);
     expect(checkToken(await sign('HS256', { exp: now - 9, nbf: now + 9 }), keys, now, 10)).toHaveProperty('sub');
     expect(checkToken(await sign('HS256', { exp: now - 11 }), keys, now, 10)).toBe('expired');
@@ -99,12 +99,12 @@ describe('a token', () => {
       'claims that are no object',
       async () => new CompactSign(Buffer.from('[1]')).setProtectedHeader({ alg: 'HS256' }).sign(secret),
     ],
-  ])('with %s is refused', async (_, make) => {
+  ])('is refused with %s', async (_, make) => {
     expect(checkToken(await make(), secretKeys('HS256', secret), now)).toBe('malformed');
   });
 });
 
-describe('a set of keys', () => {
+describe('a key set', () => {
   async function setOf(...entries: (readonly [algorithm: string, members: object])[]): Promise<string> {
     const keys = await Promise.all(
       entries.map(async ([algorithm, members]) => ({ ...(await exportJWK(pairOf(algorithm).publicKey)), ...members })),
@@ -112,7 +112,7 @@ describe('a set of keys', () => {
     return JSON.stringify({ keys });
   }
 
-  it('is searched by the name of the key', async () => {
+  it('is searched by key id', async () => {
     const keys = keysOfSet(await setOf(['RS256', { kid: 'a' }], ['ES256', { kid: 'b' }], ['EdDSA', {}]));
     expect(checkToken(await sign('RS256', {}, { kid: 'a' }), keys, now)).toHaveProperty('sub');
     expect(checkToken(await sign('PS256', {}, { kid: 'a' }), keys, now)).toHaveProperty('sub');
@@ -122,14 +122,14 @@ describe('a set of keys', () => {
     expect(checkToken(await sign('HS256'), keys, now)).toBe('algorithm');
   });
 
-  it('only counts for the algorithms that it states, and that the spec allows', async () => {
+  it('is used only for algorithms that it states and that the spec allows', async () => {
     const stated = keysOfSet(await setOf(['RS256', { alg: 'RS256' }]));
     expect(checkToken(await sign('RS512'), stated, now)).toBe('algorithm');
     const allowed = keysOfSet(await setOf(['RS256', {}], ['ES256', {}]), 'ES256');
     expect(checkToken(await sign('RS256'), allowed, now)).toBe('algorithm');
   });
 
-  it('is never taken for a key by the token itself', async () => {
+  it('is never replaced by a key that the token supplies', async () => {
     const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const header = {
       alg: 'ES256',
@@ -147,7 +147,7 @@ describe('a set of keys', () => {
     ['a shared secret', '{"keys":[{"kty":"oct","k":"c2VjcmV0"}]}', 'has no public key'],
     ['keys for encryption', '{"keys":[{"kty":"OKP","crv":"Ed25519","x":"","use":"enc"}]}', 'has no public key'],
     ['too many keys', JSON.stringify({ keys: Array.from({ length: 101 }, () => ({})) }), 'at most 100'],
-  ])('of %s cannot be used', (_, json, message) => {
+  ])('cannot be used if it consists of %s', (_, json, message) => {
     expect(() => keysOfSet(json)).toThrow(message);
   });
 });
@@ -169,8 +169,8 @@ describe('a public key', () => {
   });
 });
 
-describe('a key with members that say nothing', () => {
-  it.each([null, '', []])('is used if they are %j', async (empty) => {
+describe('a key with empty members', () => {
+  it.each([null, '', []])('is used if those members are %j', async (empty) => {
     const unused = Object.fromEntries(['alg', 'use', 'key_ops', 'kid', 'crv', 'd', 'x5c'].map((name) => [name, empty]));
     const keys = keysOfSet(JSON.stringify({ keys: [empty, { ...(await exportJWK(rsa.publicKey)), ...unused }] }));
     for (const header of [{}, { kid: '' }, { kid: 'one' }]) {
@@ -196,5 +196,5 @@ describe('the name of a claim', () => {
     ['a.c.d', ['short']],
     ['kubernetes.io.constructor.name', []],
     ['kubernetes.namespace', []],
-  ])('%s leads to %j', (name, values) => expect(claimValues(claims, name)).toEqual(values));
+  ])('%s resolves to %j', (name, values) => expect(claimValues(claims, name)).toEqual(values));
 });

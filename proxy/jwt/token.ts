@@ -3,12 +3,12 @@
 
 import type { JwtKeys } from './keys.ts';
 
-/** Characters. Longer ones are refused unread. */
+/** In characters. Longer tokens are rejected without being parsed. */
 const maxTokenLength = 16_384;
 
 export type JwtFault = 'malformed' | 'algorithm' | 'key' | 'signature' | 'expired' | 'early';
 
-/** Each follows `the token`. */
+/** Each message follows the words `the token`. */
 export const jwtFaults: Readonly<Record<JwtFault, string>> = {
   malformed: 'is not a signed JSON Web Token',
   algorithm: 'is signed with another algorithm',
@@ -28,9 +28,9 @@ export function checkToken(token: string, keys: JwtKeys, now: number, tolerance 
   return claims === null ? 'malformed' : (timeFault(claims, now, tolerance) ?? claims);
 }
 
-/** In base64url. The signature is right; what the payload says may be anything. */
+/** Returns the payload in base64url. The signature is verified, but the content of the payload is not. */
 export function signedPayload(token: string, keys: JwtKeys): { readonly payload: string } | JwtFault {
-  // Buffer.from passes over what is not base64url, so one token would have many spellings.
+  // Buffer.from skips characters that are not base64url, so one token would have many spellings.
   if (token.length > maxTokenLength || !compactForm.test(token)) return 'malformed';
   const headerEnd = token.indexOf('.');
   const payloadEnd = token.indexOf('.', headerEnd + 1);
@@ -51,7 +51,7 @@ export function isFault(outcome: JwtClaims | JwtFault): outcome is JwtFault {
 
 const compactForm = /^[\w-]+\.[\w-]*\.[\w-]+$/;
 
-/** Whether the part ends with a whole byte, and no bits behind it (RFC 4648 3.5). */
+/** Whether the part ends on a byte boundary, with no stray bits after it (RFC 4648 3.5). */
 function isWhole(token: string, start: number, end: number): boolean {
   const rest = (end - start) % 4;
   if (rest === 0) return true;
@@ -81,7 +81,7 @@ function headerOf(text: string): JwtHeader | null {
 
 function readHeader(text: string): JwtHeader | null {
   const { alg, kid, crit } = objectIn(text) ?? {};
-  // An extension that has to be understood (RFC 7515 4.1.11), and we know none.
+  // `crit` lists extensions that must be understood (RFC 7515 4.1.11), and we support none.
   if (typeof alg !== 'string' || crit !== undefined) return null;
   return { algorithm: alg, id: typeof kid === 'string' && kid !== '' ? kid : undefined };
 }

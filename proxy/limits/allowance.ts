@@ -1,5 +1,5 @@
-// How much of a fleet-wide limit one proxy may use in the current period. All proxies apply this rule to the same figures, so
-// their allowances add up to the limit.
+// How much of a fleet-wide limit one proxy may use in the current period. All proxies apply this rule to the same
+// numbers, so their allowances add up to the limit.
 
 /** What a proxy knows about one route or client of a limit. */
 export interface Budget {
@@ -27,7 +27,10 @@ export interface Situation {
   readonly proxies: number;
   /** No result has arrived for a while. */
   readonly stale: boolean;
-  /** Take all that nobody else asks for, because most clients talk to one proxy. Otherwise it is divided equally. */
+  /**
+   * Take everything that no other proxy demands, because most clients talk to one proxy. Otherwise it is divided
+   * equally.
+   */
   readonly optimistic: boolean;
   /** In [0, 1), constant during a period. */
   readonly dither: number;
@@ -37,7 +40,7 @@ export interface Situation {
 export const settleMs = 1000;
 /** A single request shows as a demand of up to this many per second. */
 export const singleRequest = 4;
-/** Part of an equal share that every proxy has without the operator, in case the load moves to it. */
+/** The fraction of an equal share that every proxy keeps without the operator, in case the load moves to that proxy. */
 const staleMinimum = 0.1;
 
 export function allowanceOf(budget: Readonly<Budget>, situation: Situation): number {
@@ -47,10 +50,12 @@ export function allowanceOf(budget: Readonly<Budget>, situation: Situation): num
   const rest = Math.max(0, limit - claimed - budget.claimedElsewhere);
   const byClaims = claimed + wholeShareOf(rest, budget, situation);
   if (situation.time - (end - period) >= settleMs) return Math.min(most, byClaims);
-  // Early in a period some claims are still missing, so they only keep a growing share out of what others have taken.
+  // Early in a period, some claims are still missing, so they only stop a growing share from including what other
+  // proxies have taken.
   const share = Math.min(wholeShareOf(limit, budget, situation), claimed > 0 ? byClaims : rest);
   if (period > settleMs || situation.stale || isOverloaded(budget)) return Math.min(most, share);
-  // The demand of a few requests says little about where the next one arrives, and must not refuse it below the limit.
+  // A few requests say little about where the next one will arrive, so their demand must not cause a rejection below
+  // the limit.
   return situation.optimistic ? most : Math.min(most, Math.max(share, Math.ceil(limit / situation.proxies)));
 }
 

@@ -11,16 +11,16 @@ import { type BudgetTable, isRoute, maxBudgets } from './budget-table.ts';
 
 export type BudgetUses = Readonly<Record<string, BudgetUse>>;
 
-/** Older reports are of no use for a share. */
+/** Older reports are useless for computing a share. */
 const keptReports = 12;
-/** Weight of the newest interval in the demand, if the load has changed and if it only fluctuates. */
+/** Weight of the newest interval in the demand: `changed` if the load has changed, `steady` if it only fluctuates. */
 const weight = { changed: 0.7, steady: 0.2 };
 /** Requests per second below which a client counts as idle. */
 const idleDemand = 0.05;
-/** A client is only reported after it has used this part of an equal share. */
+/** A client is only reported after it has used this fraction of an equal share. */
 const reportFrom = 0.25;
 const reconnectMs = 15_000;
-/** Clients in the reports of all proxies together, so that the work of the operator does not grow with the fleet. */
+/** Maximum clients in the reports of all proxies together, so that the operator's work does not grow with the fleet. */
 const clientsPerRound = 3 * maxSharedBudgets;
 const unused: BudgetUse = [0, 0, 0, 0];
 
@@ -127,7 +127,7 @@ export class BudgetExchange {
   }
 
   private useOf({ end, used }: Budget, demand: number, now: number): BudgetUse {
-    // What will arrive until the others know this report. A single request reserves nothing.
+    // Requests expected until the other proxies have received this report. A single request reserves nothing.
     const expected = Math.floor((demand * Math.min(settleMs, end - this.table.timeAt(now))) / 1000 - singleRequest);
     const reserved = Math.max(0, Math.min(expected, this.table.allowance(now) - used));
     return [demand < idleDemand ? 0 : Math.round(demand * 100) / 100, end, used, reserved];

@@ -1,10 +1,12 @@
-// The budgets of fleet-wide limits in one proxy, in memory that all its threads share: 5.6 MB at most. Data threads count
-// requests in it, and the main thread exchanges the figures with the fleet.
+// The budgets of fleet-wide limits in one proxy, in memory that all its threads share: 5.6 MB at most. Data threads
+// count
+// requests in it, and the main thread exchanges the counts with the fleet.
 //
 //   header  |  a lock and a mark for each set  |  sets of 16 budgets
 //
-// A budget has the same ID on all proxies. IDs of whole routes are even and have their own sets, so clients cannot crowd
-// them out. A place is only reused after its period has ended, so nobody gets a second allowance.
+// A budget has the same ID on all proxies. IDs of whole routes are even and have their own sets, so clients cannot
+// crowd
+// them out. A slot is only reused after its period has ended, so nobody gets a second allowance.
 
 import { advance, allowanceOf, type Budget } from './allowance.ts';
 
@@ -20,9 +22,9 @@ export const budgetTableKey = 'fleet budgets';
 /** One more word, to align the table at eight bytes. */
 export const budgetTableWords = word.places + sets * places * placeWords + 1;
 
-/** Without a result for so long, a proxy considers itself cut off. */
+/** After this long without a result, a proxy considers itself cut off. */
 const staleMs = 3000;
-/** Keeps the demand of a client known between short periods. */
+/** Preserves the demand of a client between short periods. */
 const keepMs = 2000;
 const spins = 200;
 /** A thread that was terminated while it held a lock blocks the others no longer than this. */
@@ -78,7 +80,7 @@ export class BudgetTable {
     return Atomics.load(this.words, word.limits) > 0;
   }
 
-  /** Size of the fleet as last heard. */
+  /** The last known size of the fleet. */
   get proxies(): number {
     return Math.max(1, Atomics.load(this.words, word.proxies));
   }
@@ -175,7 +177,7 @@ export class BudgetTable {
     budget.demandElsewhere = floats[at + 13] ?? 0;
   }
 
-  /** A new budget takes the place that has been unused for longest, so that shares outlast a pause in traffic. */
+  /** A new budget takes the slot that has been unused the longest, so that shares outlast a pause in traffic. */
   private placeOf(id: number, set: number, time: number): number {
     const { doubles } = this;
     let free = -1;

@@ -16,8 +16,8 @@ function limiters(table = newTable(), policy: Partial<LimiterPolicy> = {}, owner
   });
 }
 
-describe('limits of clients', () => {
-  it('are one for each, in all threads', () => {
+describe('per-client limits', () => {
+  it('are separate for each client and shared by all threads', () => {
     const table = newTable();
     const [one, other] = [limiters(table), limiters(table)];
     expect([one.take('x', 5000), other.take('x', 5001), one.take('x', 5002)]).toEqual([0, 0, refused]);
@@ -31,31 +31,31 @@ describe('limits of clients', () => {
     expect([one.take('x', 0), one.take('x', 0), one.take('x', 0), other.take('x', 0)]).toEqual([0, 0, refused, 0]);
   });
 
-  it('let requests wait as other limits do', () => {
+  it('delay requests as other limits do', () => {
     const it = limiters(newTable(), { timeout: 1000 });
     expect(Array.from({ length: 5 }, () => it.take('x', 400))).toEqual([0, 0, 600, 600, refused]);
     expect([it.take('x', 1000), it.take('x', 1000), it.take('x', 1000)]).toEqual([1000, 1000, refused]);
   });
 
-  it('have room for a hundred thousand clients at a time, and again after them', () => {
+  it('hold a hundred thousand clients at a time, and as many again once those have expired', () => {
     crowded.count = 0;
     const it = limiters();
     const visit = (from: number, now: number): number[] =>
       Array.from({ length: 100_000 }, (_, i) => it.take(`${from + i}`, now));
     expect(visit(0, 5000).every((wait) => wait === 0)).toBe(true);
-    // Two minutes later nobody knows them any more.
+    // Two minutes later the earlier clients have been forgotten.
     expect(visit(1_000_000, 125_000).every((wait) => wait === 0)).toBe(true);
     expect(crowded.count).toBe(0);
   });
 
-  it('give nobody a second allowance because others come in crowds', () => {
+  it('give no client a second allowance when other clients flood the table', () => {
     crowded.count = 0;
     const it = limiters(newTable(), { period: 60_000 });
     const early = Array.from({ length: 1000 }, (_, i) => `early ${i}`);
     for (const client of early) expect([it.take(client, 1000), it.take(client, 1000)]).toEqual([0, 0]);
     const crowd = Array.from({ length: 400_000 }, (_, i) => it.take(`crowd ${i}`, 2000));
     expect(crowded.count).toBeGreaterThan(100_000);
-    // Whoever has no limit of his own shares one with all others of them.
+    // Clients that get no limiter of their own all share one.
     expect(crowd.filter((wait) => wait === refused)).toHaveLength(crowded.count - 2);
     expect(early.filter((client) => it.take(client, 3000) !== refused)).toEqual([]);
   });

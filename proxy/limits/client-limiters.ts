@@ -1,4 +1,4 @@
-// A rate for each client.
+// A separate rate limit for each client.
 
 import { type ClientMemory, ClientTable } from './client-table.ts';
 import type { Counters, Meter, Quota } from './meter.ts';

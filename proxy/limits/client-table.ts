@@ -1,10 +1,12 @@
-// Two words of state for each client of a limit, in a table that all data threads and limits share: 16 MB at most. A client is
-// identified by a digest that includes a secret of the process, so nobody can choose a name that collides with another.
+// Two words of state for each client of a limit, in a table that all data threads and limits share: 16 MB at most. A
+// client is
+// identified by a digest that includes a per-process secret, so nobody can choose a name that collides with another.
 //
-//   secret (4 words), unused (12)  |  sets of 8 places: (client, two words of state, free from) × 8
+//   secret (4 words), unused (12)  |  sets of 8 slots: (client, two words of state, free from) × 8
 //
-// Each limit uses a part of the sets, so a crowd at one leaves room for the others. A place is only reused when its state
-// is as good as new. Clients that find no place share one state.
+// Each limit uses only some of the sets, so a flood at one limit leaves room for the others. A slot is only reused once
+// its
+// state has expired. Clients that find no slot share one state.
 
 import { hash, randomInt } from 'node:crypto';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
@@ -16,30 +18,30 @@ const placeWords = 4;
 const headWords = 16;
 export const clientTableWords = headWords + sets * places * placeWords;
 
-/** Clients of one entry that have a limiter of their own at the same time. */
+/** Bounds how many clients of one entry can have their own limiter at the same time. */
 const setsOfEntry = sets / 4;
 
-/** In place of a client, while one is put there. Digests are odd. */
+/** Marks a slot while a client is being inserted. Digests are odd, so none has this value. */
 const locked = 2;
-/** What look() returns instead of a place. */
+/** Results of look() other than a slot. */
 const absent = -1;
 const changing = -2;
-/** Looks at a set that another thread is changing. */
+/** Maximum attempts to read a set that another thread is changing. */
 const patience = 1000;
-/** Milliseconds in which a time is counted: 2^31 of them are six years. */
+/** The unit of stored times, in milliseconds: 2^31 units are six years. */
 const unit = 100;
 const maxHoldMs = 2 ** 30 * unit;
-/** So much longer a place is kept from others than its client needs it, who may be about to use it. */
+/** A slot stays reserved this much longer than its client needs it, because the client may be about to use it. */
 const margin = 1000 / unit;
 
 export interface ClientMemory {
   readonly table: Int32Array;
-  /** The state of all clients that find no place. */
+  /** The shared state of all clients that find no slot. */
   readonly crowd: Int32Array;
   readonly onCrowd: () => void;
 }
 
-/** Where the words of a client are. */
+/** The location of a client's words. */
 export interface Place {
   readonly state: Int32Array;
   readonly at: number;
@@ -57,7 +59,7 @@ export class ClientTable implements Place {
   private readonly firstSet: number;
   private readonly crowd: Int32Array;
   private readonly onCrowd: () => void;
-  /** What look() has found. */
+  /** The result of look(). */
   private free = -1;
   private count = 0;
 
@@ -72,7 +74,7 @@ export class ClientTable implements Place {
     this.firstSet = sha256(this.prefix).readUInt32LE(0) % sets;
   }
 
-  /** Keeps the place for another `holdMs`. */
+  /** Keeps the slot for another `holdMs`. */
   hold({ state, at }: Place, now: number): void {
     if (state === this.table) Atomics.store(state, at + 2, this.freeFrom(now));
   }
@@ -98,8 +100,8 @@ export class ClientTable implements Place {
   }
 
   /**
-   * First word of the client's place, which it may just have got; -1 = there is none. It may be in either set: new clients go
-   * into the emptier one, so that sets fill evenly.
+   * First word of the client's slot, which may be newly allocated; -1 if there is none. It may be in either set: new
+   * clients go into the emptier set, so that sets fill evenly.
    */
   private placeOf(tag: number, one: number, other: number, now: number): number {
     for (let look = 0; look < patience; look++) {
@@ -108,7 +110,7 @@ export class ClientTable implements Place {
       const { free: freeInOne, count: countInOne } = this;
       const inOther = this.look(tag, other, now);
       if (inOther >= 0) return inOther;
-      // Perhaps the client is just being put there.
+      // Another thread may be inserting this client.
       if (inOne === changing || inOther === changing) continue;
       const free = countInOne >= this.count ? freeInOne : this.free;
       if (free === -1) return -1;
@@ -117,7 +119,7 @@ export class ClientTable implements Place {
     return -1;
   }
 
-  /** The client's place, if it is in the set; else notes how many are free, and one of them. */
+  /** Returns the client's slot if it is in the set. Otherwise records the number of free slots, and one of them. */
   private look(tag: number, first: number, now: number): number {
     const { table } = this;
     const time = Math.floor(now / unit);
@@ -131,7 +133,7 @@ export class ClientTable implements Place {
       if (known === locked) outcome = changing;
       else if (known === 0 || over > margin || known === tag) {
         this.free = at;
-        // Its own, but as good as new: nobody else may have it meanwhile.
+        // The client's own expired slot is preferred, so that no other client takes it meanwhile.
         this.count = known === tag ? places + 1 : this.count + 1;
       }
       if (this.count > places) break;
@@ -166,7 +168,7 @@ function wordAt(bytes: string, at: number): number {
   );
 }
 
-/** The thread that comes first makes it. */
+/** The first thread to get here generates the secret. */
 function secretOf(table: Int32Array): string {
   const words = [0, 1, 2, 3].map((at) => {
     Atomics.compareExchange(table, at, 0, randomInt(1, 2 ** 31));

@@ -86,7 +86,7 @@ class Simulation {
     return admitted;
   }
 
-  /** Sends each proxy about so many requests per second, and returns how many were admitted. */
+  /** Sends each proxy requests at roughly its rate per second, and returns how many were admitted. */
   run(seconds: number, rates: readonly number[], client = ''): number {
     const from = this.admitted.length;
     for (let ms = 0; ms < seconds * 1000; ms += stepMs) {
@@ -142,16 +142,19 @@ function sum(numbers: readonly number[]): number {
 }
 
 describe.each([1, 2, 3, 4, 5])(
-  '1,000 a second over three proxies stay within 5 percent in every 10 s (seed %i)',
+  'a limit of 1,000 a second over three proxies, to within 5 percent in every 10 s (seed %i)',
   (seed) => {
-    it.each([[[700, 700, 700]], [[1800, 150, 50]], [[0, 0, 1500]], [[400, 400, 300]]])('at the rates %j', (rates) => {
-      const fleet = new Simulation({}, seed);
-      fleet.warmUp(rates);
-      fleet.run(15, rates);
-      expect(fleet.worst()).toBeLessThan(0.05);
-    });
+    it.each([[[700, 700, 700]], [[1800, 150, 50]], [[0, 0, 1500]], [[400, 400, 300]]])(
+      'holds at the rates %j',
+      (rates) => {
+        const fleet = new Simulation({}, seed);
+        fleet.warmUp(rates);
+        fleet.run(15, rates);
+        expect(fleet.worst()).toBeLessThan(0.05);
+      },
+    );
 
-    it.each([1000, 700])('while a proxy is killed and starts again, and the others get %i a second', (rate) => {
+    it.each([1000, 700])('holds while a proxy is killed and restarts, and the others get %i a second', (rate) => {
       const fleet = new Simulation({}, seed);
       fleet.warmUp([700, 700, 700]);
       fleet.run(10, [700, 700, 700]);
@@ -162,7 +165,7 @@ describe.each([1, 2, 3, 4, 5])(
       expect(fleet.worst()).toBeLessThan(0.05);
     });
 
-    it('while half of the load moves to another proxy', () => {
+    it('holds while half of the load moves to another proxy', () => {
       const fleet = new Simulation({}, seed);
       fleet.warmUp([1400, 300, 300]);
       fleet.run(10, [1400, 300, 300]);
@@ -170,7 +173,7 @@ describe.each([1, 2, 3, 4, 5])(
       expect(fleet.worst()).toBeLessThan(0.05);
     });
 
-    it('while the operators are down, and proxies return one by one', () => {
+    it('holds while the operators are down, and proxies return one by one', () => {
       const fleet = new Simulation({}, seed);
       const rates = [1500, 400, 100];
       const states = (): string[] =>
@@ -206,7 +209,7 @@ describe('a limit over all proxies', () => {
   });
 
   it.each(['', 'a'])(
-    'refuses nothing just below a small limit when requests go round the proxies (client %j)',
+    'refuses nothing just below a small limit when requests rotate among the proxies (client %j)',
     (client) => {
       const fleet = new Simulation({ perCycle: 5 });
       for (let index = 0; index < 200; index++) {
@@ -234,10 +237,10 @@ describe('a limit over all proxies', () => {
   );
 });
 
-describe('a limit for each client over all proxies', () => {
+describe('a per-client limit over all proxies', () => {
   const perMinute = (perCycle: number) => new Simulation({ per: 'client', period: 60_000, perCycle });
 
-  it('is exact for a client that asks another proxy every second', () => {
+  it('is exact for a client that switches to another proxy every second', () => {
     const fleet = perMinute(5);
     const answers = Array.from({ length: 8 }, (_, index) => {
       fleet.clock.advance(1000);
@@ -246,7 +249,7 @@ describe('a limit for each client over all proxies', () => {
     expect(answers).toEqual([4, 3, 2, 1, 0, 'refused', 'refused', 'refused']);
   });
 
-  it('can be used up at one proxy, and is then used up at all, also at one that has restarted', () => {
+  it('can be used up at one proxy, and is then used up at every proxy, including one that has restarted', () => {
     const fleet = perMinute(100);
     expect(fleet.take(0, 'a', 150)).toBe(100);
     fleet.clock.advance(20_000);
@@ -292,7 +295,7 @@ describe('a limit for each client over all proxies', () => {
     expect(all(1)).toBe(0);
   });
 
-  it('still limits clients for whom the table has no room, and forgets nobody for them', () => {
+  it('still limits clients that do not fit into the table, and evicts no other client for them', () => {
     const fleet = perMinute(1);
     const all = (): number => sum(Array.from({ length: 70_000 }, (_, n) => fleet.take(0, `${n}`)));
     expect([all(), all()]).toEqual([70_000, 0]);

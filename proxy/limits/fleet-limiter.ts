@@ -1,4 +1,4 @@
-// A limit over all proxies, as a data thread sees it. A request is decided from local memory and never waits for the network;
+// A fleet-wide limit, as a data thread sees it. A request is decided from local memory and never waits for the network;
 // budget-exchange.ts keeps that memory up to date.
 
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
@@ -22,7 +22,7 @@ export class FleetLimiter implements Counters {
   private readonly owner: string;
   private readonly memory: FleetMemory;
   private readonly routeId: number;
-  /** In the whole fleet, after the previous take(); null if the fallback has counted it. */
+  /** Requests left in the whole fleet after the previous take(); null if the fallback counted that request. */
   private remaining: number | null = null;
   private resetMs = 0;
 

@@ -1,5 +1,6 @@
-// Limits the requests that a client has in progress, over all data threads. A thread renews the places of its requests while
-// they last. The requests of a crashed thread are therefore forgotten once the client has had no others for `holdMs`.
+// Limits the concurrent requests of a client across all data threads. A thread renews the slots of its requests while
+// they run. The requests of a crashed thread are therefore forgotten once the client has had no other requests for
+// `holdMs`.
 
 import { type ClientMemory, ClientTable, type Place } from './client-table.ts';
 
@@ -44,7 +45,7 @@ export class InFlight {
 
   private leave(place: Place): void {
     if (!this.held.delete(place)) return;
-    // The counter was reset if the whole process was suspended for longer than a place is held.
+    // The counter was reset if the whole process was suspended for longer than a slot is held.
     if (Atomics.sub(place.state, place.at, 1) <= 0) Atomics.add(place.state, place.at, 1);
     if (this.held.size > 0) return;
     this.cancel?.();

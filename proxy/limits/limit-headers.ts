@@ -11,7 +11,7 @@ export class LimitHeaders {
   private readonly policy: string;
 
   constructor({ name, period, perCycle }: LimitSettings) {
-    // A string of RFC 9651 3.3.3 holds printable ASCII only.
+    // A structured field string (RFC 9651 3.3.3) can only hold printable ASCII.
     this.name = `"${encodeURIComponent(name.toWellFormed())}"`;
     // The window must be whole seconds.
     const window = wholeSeconds(period);
@@ -24,7 +24,7 @@ export class LimitHeaders {
   }
 }
 
-/** A refusal by the limit of a pool. The filter that makes a response of it adds the headers. */
+/** A rejection by the rate limit of a pool. The filter that turns it into a response adds the headers. */
 export class RateLimitError extends ProxyError {
   retryAfterMs = 0;
   private readonly limit: LimitHeaders;

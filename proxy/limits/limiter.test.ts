@@ -10,13 +10,13 @@ function limiter(policy: Partial<LimiterPolicy> = {}, createdAt = 5000, state = 
   return new Limiter(Permissions.since({ timeout: 0, period: 10, perCycle: 3, ...policy }, state, createdAt), state);
 }
 
-/** What `count` requests at `now` get. */
+/** The results of `count` requests at `now`. */
 function take(from: Limiter, now: number, count: number): number[] {
   return Array.from({ length: count }, () => from.take('', now));
 }
 
 describe('a limiter without waiting', () => {
-  it('gives so many permissions per cycle and refuses the rest', () => {
+  it('grants a fixed number of permits per cycle and refuses the rest', () => {
     expect(take(limiter(), 5000, 5)).toEqual([0, 0, 0, refused, refused]);
   });
 
@@ -27,7 +27,7 @@ describe('a limiter without waiting', () => {
     expect(take(it, 5019.9, 1)).toEqual([refused]);
   });
 
-  it('does not save what a cycle leaves over', () => {
+  it('does not carry unused permits over to the next cycle', () => {
     const it = limiter();
     expect(take(it, 5000, 1)).toEqual([0]);
     expect(take(it, 5050, 5)).toEqual([0, 0, 0, refused, refused]);
@@ -35,18 +35,18 @@ describe('a limiter without waiting', () => {
 });
 
 describe('a limiter with waiting', () => {
-  it('lets requests wait for the beginning of a coming cycle, as many as the time-out allows', () => {
+  it('delays requests until the start of a later cycle, as far ahead as the timeout allows', () => {
     // floor(25 / 10) + 1 = 3 cycles of 3.
     expect(take(limiter({ timeout: 25 }), 5004, 10)).toEqual([0, 0, 0, 6, 6, 6, 16, 16, 16, refused]);
   });
 
-  it('counts those that wait against the cycle they wait for', () => {
+  it('counts waiting requests against the cycle that they wait for', () => {
     const it = limiter({ timeout: 10 });
     expect(take(it, 5000, 5)).toEqual([0, 0, 0, 10, 10]);
     expect(take(it, 5010, 5)).toEqual([0, 10, 10, 10, refused]);
   });
 
-  it('says when it would not refuse any more', () => {
+  it('reports when it will stop refusing', () => {
     const it = limiter({ timeout: 10 });
     expect(it.retryAfter(5000)).toBe(0);
     take(it, 5000, 6);
@@ -57,7 +57,7 @@ describe('a limiter with waiting', () => {
 });
 
 describe('the state of a limiter', () => {
-  it('is one for all threads that share the memory, with the first one to set the cycles', () => {
+  it('is common to all threads that share the memory, and the first thread sets the cycles', () => {
     const state = block();
     const [first, second] = [limiter({}, 5000, state), limiter({}, 5007, state)];
     expect([first.take('', 5008), second.take('', 5008), first.take('', 5008), second.take('', 5008)]).toEqual([
@@ -69,7 +69,7 @@ describe('the state of a limiter', () => {
     expect(second.take('', 5010)).toBe(0);
   });
 
-  it('gives each permission once, however many threads ask at the same time', async () => {
+  it('grants each permit once, however many threads compete', async () => {
     const state = block();
     const code = `
       const { parentPort, workerData } = require('node:worker_threads');
@@ -94,7 +94,7 @@ describe('the state of a limiter', () => {
     }
   });
 
-  it('never goes back behind a cycle that another thread has seen', () => {
+  it('never returns to a cycle before one that another thread has seen', () => {
     const state = block();
     const [first, second] = [limiter({}, 5000, state), limiter({}, 5000, state)];
     expect(take(first, 5010, 3)).toEqual([0, 0, 0]);
@@ -109,7 +109,7 @@ describe('the state of a limiter', () => {
     expect(take(it, years + 10, 4)).toEqual([0, 0, 0, refused]);
   });
 
-  it.each([1, 3, 50, 1_000_000, 1_000_000_000])('survives that the count of %i per cycle wraps around', (perCycle) => {
+  it.each([1, 3, 50, 1_000_000, 1_000_000_000])('survives a wraparound of the counter at %i per cycle', (perCycle) => {
     const it = limiter({ perCycle, period: 1 });
     for (const idle of [
       1,
@@ -133,7 +133,7 @@ describe('the state of a limiter', () => {
     const it = limiter({ perCycle: 1_000_000, period: 10, timeout: 100 });
     let now = 5000;
     for (let cycle = 0; cycle < 5000; cycle++) {
-      // 2^31 permissions are passed after 2147 cycles, 2^32 after 4295.
+      // The count passes 2^31 permits after 2147 cycles, and 2^32 after 4295.
       expect(it.take('', now)).toBe(0);
       now += 10;
     }

@@ -1,19 +1,21 @@
-// One limiter: time is cut into cycles that are counted from its creation, and each cycle has so many permissions.
-// A request takes the next free permission, of the current or a coming cycle, if that is not further away than the
-// time-out allows. Permissions that a cycle does not use are lost.
+// One limiter. Time is divided into cycles, counted from the limiter's creation, and each cycle has a fixed number of
+// permits.
+// A request takes the next free permit of the current or a future cycle, if the wait does not exceed the
+// timeout. Permits that a cycle does not use are lost.
 //
 // All data threads share one limiter, so its state is four words in shared memory, changed without a lock:
-//   0, 1  time of creation in milliseconds, low 30 bits and the rest, each plus one (0 = not set)
-//   2     number of the permission that is handed out next, modulo 2^32; permission p belongs to cycle p / perCycle
-//   3     cycle in which one was handed out last, modulo 2^32
-// Comparing numbers modulo 2^32 is safe within 2^31 of each other; word 3 tells when word 2 is older than that. Word 3
-// itself comes round after 2^32 idle cycles (49 days of 1 ms): within about one cycle of that moment a permission may
-// be refused that is free, which heals by itself.
+//   0, 1  creation time in milliseconds, low 30 bits and the rest, each plus one (0 = not set)
+//   2     number of the next permit, modulo 2^32; permit p belongs to cycle p / perCycle
+//   3     cycle in which the last permit was issued, modulo 2^32
+// Comparing numbers modulo 2^32 is safe within 2^31 of each other; word 3 shows when word 2 is older than that. Word 3
+// itself wraps around after 2^32 idle cycles (49 days at 1 ms). Within about one cycle of that moment, a free permit
+// may
+// be refused, which corrects itself.
 
 import { type Counters, type Meter, type Quota, refused } from './meter.ts';
 
 export const limiterSlots = 4;
-/** Place of words 2 and 3. */
+/** Offset of words 2 and 3. */
 const wordsAt = 2;
 
 export interface LimiterPolicy {
@@ -25,32 +27,35 @@ export interface LimiterPolicy {
 }
 
 const low30 = 2 ** 30;
-/** Cycles by which another thread's clock reading may be ahead of ours. Words further apart are old, not ahead. */
+/**
+ * Cycles by which another thread's clock reading may be ahead of ours. A larger difference means that the words are
+ * stale.
+ */
 const maxLead = 1024;
 
-/** The arithmetic of one policy. The two words that count permissions may stand anywhere in shared memory. */
+/** The arithmetic of one policy. The two words that count permits may be anywhere in shared memory. */
 export class Permissions implements Meter {
-  /** Cycles without a request after which nothing is left of the ones before. */
+  /** The number of idle cycles after which earlier requests no longer have any effect. */
   private readonly cycles: number;
   private readonly period: number;
   private readonly perCycle: number;
-  /** Permissions of the current and the coming cycles that may be given away at once. */
+  /** Maximum permits of the current and future cycles that may be reserved at once. */
   private readonly most: number;
-  /** After so many cycles without a request the first word says nothing any more. */
+  /** After this many idle cycles, the first word is meaningless. */
   private readonly staleAfter: number;
   private readonly createdAt: number;
 
   constructor(policy: LimiterPolicy, createdAt: number) {
     this.period = policy.period;
     this.perCycle = policy.perCycle;
-    // A queue of 2^30 requests is none, so cutting it there keeps all distances comparable.
+    // No real queue has 2^30 requests, so capping it there is harmless and keeps all distances comparable.
     this.cycles = Math.min(Math.floor(policy.timeout / policy.period) + 1, Math.floor(low30 / policy.perCycle) + 1);
     this.most = this.perCycle * this.cycles;
     this.staleAfter = Math.max(this.cycles, Math.floor(low30 / this.perCycle));
     this.createdAt = createdAt;
   }
 
-  /** With cycles that count from the first time that any thread has used `state`. */
+  /** Cycles are counted from the first time that any thread used `state`. */
   static since(policy: LimiterPolicy, state: Int32Array, now: number): Permissions {
     return new Permissions(policy, creationTime(state, Math.floor(now)));
   }
@@ -66,7 +71,7 @@ export class Permissions implements Meter {
       const next = Atomics.load(state, at);
       const ahead = this.reserved(next, Atomics.load(state, at + 1), cycle);
       if (ahead >= this.most) return refused;
-      // Before the permission is taken, so that no thread compares a fresh number with an old cycle.
+      // Stored before the permit is taken, so that no thread compares a fresh number with an old cycle.
       if (Atomics.load(state, at + 1) !== (cycle | 0)) Atomics.store(state, at + 1, cycle | 0);
       const taken = (Math.imul(cycle, perCycle) + ahead + 1) | 0;
       if (Atomics.compareExchange(state, at, next, taken) !== next) continue;
@@ -101,14 +106,17 @@ export class Permissions implements Meter {
     return Math.max(0, Math.floor((now - this.createdAt) / this.period));
   }
 
-  /** Never before the cycle that another thread has seen already: clocks are read a moment before they are used. */
+  /**
+   * Never earlier than a cycle that another thread has already seen, because clocks are read a moment before they are
+   * used.
+   */
   private cycleAt(state: Int32Array, at: number, now: number): number {
     const own = this.ownCycle(now);
     const behind = (own - Atomics.load(state, at + 1)) | 0;
     return behind < 0 && behind >= -maxLead ? own - behind : own;
   }
 
-  /** Permissions of `cycle` and the coming ones that are given away already. */
+  /** Permits of `cycle` and future cycles that are already reserved. */
   private reserved(next: number, seen: number, cycle: number): number {
     const idle = (cycle - seen) | 0;
     if (idle >= this.staleAfter || idle < -maxLead) return 0;

@@ -1,20 +1,20 @@
-// What the ways of counting requests have in common.
+// Types that all rate-limiting algorithms share.
 
-/** Returned by take() instead of a wait. */
+/** Returned by take() instead of a wait time. */
 export const refused = -1;
 
 /** What a client may still send, for the `RateLimit` header. */
 export interface Quota {
   readonly remaining: number;
-  /** Milliseconds until there is more. */
+  /** Milliseconds until more quota is available. */
   readonly resetMs: number;
 }
 
 /** The arithmetic of a rate. Its state is two words at `at` in shared memory, which it changes without a lock. */
 export interface Meter {
-  /** After so many milliseconds without a request, the words are as good as new. */
+  /** After this many milliseconds without a request, the state is equivalent to a fresh one. */
   readonly holdMs: number;
-  /** Milliseconds to wait for the permission that was taken, or `refused`. */
+  /** Milliseconds to wait for the permit that was taken, or `refused`. */
   take(state: Int32Array, at: number, now: number): number;
   /** Milliseconds until take() would not refuse. */
   retryAfter(state: Int32Array, at: number, now: number): number;

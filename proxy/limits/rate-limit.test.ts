@@ -1,4 +1,4 @@
-// What holds for every way of counting, and what is special about the leaky bucket and the concurrency limit.
+// Properties of all rate-limiting algorithms, and the specifics of the leaky bucket and the concurrency limit.
 
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TestKit } from '#test/support/pipeline-kit.ts';
@@ -17,7 +17,7 @@ function limitOf(
 const gaps = fc.array(fc.oneof({ arbitrary: fc.nat(20), weight: 12 }, fc.nat(3000)), { minLength: 50, maxLength: 100 });
 
 describe.each<[string, Partial<LimitSettings>, burst: number]>([
-  // A window can take in the end of one period and the start of another.
+  // A window can span the end of one period and the start of another.
   ['periods', {}, 14],
   ['periods for each client', { per: 'client' }, 14],
   ['periods of the fleet', { fleet: true, per: 'client' }, 14],
@@ -42,7 +42,7 @@ describe.each<[string, Partial<LimitSettings>, burst: number]>([
     expect(Math.abs(times.filter((time) => time >= 1e11 + 1000).length - 420)).toBeLessThanOrEqual(1);
   });
 
-  it('tell exactly how many requests remain and when the next one passes', () => {
+  it('report exactly how many requests remain and when the next one passes', () => {
     const limit = limitOf(settings);
     let now = 1000;
     fc.assert(
@@ -102,10 +102,10 @@ describe('a leaky bucket', () => {
   });
 });
 
-describe('a limit of requests in progress', () => {
+describe('a concurrency limit', () => {
   const settings = { maxConcurrent: 1, per: 'client' };
 
-  it('holds over all threads for as long as a request lasts', () => {
+  it('applies across all threads for as long as a request lasts', () => {
     const kit = new TestKit();
     const [one, other] = [limitOf(settings, kit), limitOf(settings, kit)];
     const leave = one.enter('a', kit.now());

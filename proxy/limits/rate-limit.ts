@@ -16,7 +16,7 @@ export interface LimitSettings extends LimiterPolicy {
   readonly name: string;
   readonly burst?: number | undefined;
   readonly fleet?: boolean | undefined;
-  /** What tells clients apart, such as `client address`. */
+  /** What identifies a client, such as `client address`. */
   readonly per?: string | undefined;
   readonly maxConcurrent?: number | undefined;
 }
@@ -27,10 +27,13 @@ export interface LimitKit extends Timers {
   count(event: 'crowded'): void;
 }
 
-/** After the words of the limiter. Each kind of refusal has a count and the second of the last one. */
+/**
+ * These follow the words of the limiter. Each kind of rejection has a count and the time of the latest rejection, in
+ * seconds.
+ */
 const word = { overRate: limiterSlots, overConcurrency: limiterSlots + 2, inFlight: limiterSlots + 4 } as const;
 const slots = word.inFlight + 1;
-/** For so long after a refusal a limit is shown as exceeded. */
+/** How long after a rejection a limit is shown as exceeded. */
 const recentSeconds = 60;
 
 export class RateLimit {
@@ -74,17 +77,17 @@ export class RateLimit {
     return leave;
   }
 
-  /** After take() has refused. */
+  /** Call after take() has rejected a request. */
   retryAfter(now: number): number {
     return this.counters.retryAfter(now);
   }
 
-  /** After take() has admitted. */
+  /** Call after take() has admitted a request. */
   quota(now: number): Quota {
     return this.counters.quota(now);
   }
 
-  /** Most limits have none, and then no text is built. */
+  /** Most limits have no states, so this avoids building their text. */
   hasStates(now: number): boolean {
     return this.budgets !== null || this.isRecent(word.overRate, now) || this.isRecent(word.overConcurrency, now);
   }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { AddressPlaces, createAddressTable, forgetAddresses } from './address-places.ts';
 
 describe('connections of a client', () => {
-  it('are bounded in all threads together, and those of a thread that has ended are given back', () => {
+  it('are limited across all threads, and released when their thread has ended', () => {
     const table = createAddressTable(2);
     const [first, second] = [new AddressPlaces(2, table, 0), new AddressPlaces(2, table, 1)];
     expect([first.take('192.0.2.1'), second.take('192.0.2.1'), first.take('192.0.2.1')]).toEqual([true, true, false]);
@@ -15,15 +15,16 @@ describe('connections of a client', () => {
     expect(second.count('192.0.2.2')).toBe(1);
   });
 
-  it('are counted apart for each scope', () => {
+  it('are counted separately for each scope', () => {
     const all = new AddressPlaces(1);
     const port = all.of('a port');
     port.setMax(1);
     expect([all.take('192.0.2.1'), port.take('192.0.2.1'), port.take('192.0.2.1')]).toEqual([true, true, false]);
   });
 
-  it('are never too few, and too many for hardly anybody however many clients there are', () => {
-    // Above what neighbours in the table can add to 999, or one of the 999 is refused now and then.
+  it('are never undercounted and rarely overcounted, however many clients there are', () => {
+    // The limit exceeds 999 plus what collisions in the table can add. Otherwise one of the 999 connections is
+    // occasionally refused.
     const places = new AddressPlaces(2000);
     const clients = Array.from({ length: 20_000 }, (_, n) => `10.${n >> 16}.${(n >> 8) & 255}.${n & 255}`);
     for (const client of clients) places.take(client);

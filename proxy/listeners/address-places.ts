@@ -13,7 +13,7 @@ const perThread = rows * perRow;
 /** Secret key for the positions in the table. */
 const seedBytes = 16;
 
-/** Maximum number of threads. Unused pages take no memory. */
+/** `threads` is the maximum number of threads. Unused pages take no memory. */
 export function createAddressTable(threads: number): SharedArrayBuffer {
   const buffer = new SharedArrayBuffer(seedBytes + threads * perThread * Int32Array.BYTES_PER_ELEMENT);
   new Uint8Array(buffer).set(randomBytes(seedBytes));

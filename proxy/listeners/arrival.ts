@@ -23,7 +23,7 @@ export interface ArrivalOwner {
 
 export class Arrival implements ServedConnection, SocketOwner {
   readonly socket: Socket;
-  /** Deadlines of this connection. */
+  /** Exempt from `connectionLifetime`, because an arrival has its own deadlines. */
   readonly madeAt: number = Number.POSITIVE_INFINITY;
   readonly memory: null = null;
   private readonly owner: ArrivalOwner;

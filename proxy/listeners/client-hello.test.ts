@@ -19,7 +19,7 @@ const hello = await helloFor('Shop.Test.');
 const runs = { numRuns: 2000 };
 
 describe('the server name of a ClientHello', () => {
-  it('is found in any division into records, once all have arrived', () => {
+  it('is found however the message is split into records, once all have arrived', () => {
     const message = hello.subarray(5);
     const property = fc.property(fc.array(fc.nat(message.length - 1)), fc.nat(), (cuts, part) => {
       const starts = [0, ...cuts.toSorted((a, b) => a - b)];
@@ -35,7 +35,7 @@ describe('the server name of a ClientHello', () => {
     expect([await helloFor(''), Buffer.from('G'), endless].map(serverNameIn)).toEqual(['', '', '']);
   });
 
-  it('is decided within the size limit, whatever is damaged', () => {
+  it('is decided within the size limit, however the message is corrupted', () => {
     const property = fc.property(fc.array(fc.tuple(fc.nat(250), fc.nat(255))), (changes) => {
       const data = Buffer.concat([hello, Buffer.alloc(longestHello, 22)]);
       for (const [at, value] of changes) data[at] = value;

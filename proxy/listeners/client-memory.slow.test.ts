@@ -1,4 +1,4 @@
-// Who fills the memory of a thread has to do without, and nobody else.
+// A client that fills the memory of a thread is cut back, and no other client is affected.
 
 import { afterEach, describe, expect, it } from 'vitest';
 import { clientsWithMemory } from '#proxy/exchange/client-memory.ts';
@@ -27,8 +27,8 @@ afterEach(async () => {
   await until(() => clientsWithMemory() === 0 && memoryBudget.connections === 0);
 });
 
-describe('the share of an address', () => {
-  it('is passed with the request that passes it, by all of its connections and by nobody else', async () => {
+describe('the memory share of an address', () => {
+  it('is exceeded as soon as a request crosses it, for all connections of that address and no others', async () => {
     memoryBudget.share = 100_000;
     await using kit = await startHttp1({ handler: silent });
     const [first, second] = [kit.http2(hostile).hello(), kit.http2(hostile).hello()];
@@ -45,7 +45,7 @@ describe('the share of an address', () => {
     expect(kit.exchanges.map(isOver)).toEqual(Array.from({ length: 7 }, () => false));
   });
 
-  it('is that of the client whom a balancer names, and of no peer that speaks for many', async () => {
+  it('applies to the client that a load balancer names, not to a peer that represents many clients', async () => {
     memoryBudget.share = 10_000;
     await using kit = await startHttp1({
       handler: silent,
@@ -64,7 +64,7 @@ describe('the share of an address', () => {
     expect(kit.exchanges.map(isOver).at(-1)).toBe(true);
   });
 
-  it('is not taken by bodies that nobody reads: what would pass it costs its stream', async () => {
+  it('is not filled by unread bodies: a stream that would exceed it is reset', async () => {
     memoryBudget.share = 100_000;
     await using kit = await startHttp1({ handler: silent });
     const client = kit.http2(hostile).hello().headers(1, postFields, 0);
@@ -78,7 +78,7 @@ describe('the share of an address', () => {
     expect(kit.exchanges.map(isOver)).toEqual([false, false]);
   });
 
-  it.each(['1.1', '2'])('is not taken by bodies that are read whole, over HTTP/%s', async (version) => {
+  it.each(['1.1', '2'])('is not filled by bodies that are read whole, over HTTP/%s', async (version) => {
     memoryBudget.share = 100_000;
     await using kit = await startHttp1();
     if (version === '2') {
@@ -94,7 +94,7 @@ describe('the share of an address', () => {
     expect(memoryBudget.bodies).toBe(0);
   });
 
-  it('bounds the beginnings of heads too, the oldest first', async () => {
+  it('also limits incomplete heads, and drops the oldest first', async () => {
     let dropped = 0;
     await using kit = await startHttp1({ listener: { onHeadDropped: () => dropped++ } });
     const partial = `GET / HTTP/1.1\r\nHost: a.test\r\nX-A: ${'x'.repeat(40_000)}`;
@@ -104,14 +104,14 @@ describe('the share of an address', () => {
     memoryBudget.share = 300_000;
     await until(() => dropped > 0);
     expect(await clients[0]?.untilEnd()).toContain('HTTP/1.1 503');
-    // 64 KiB are kept of each.
+    // Each head holds 64 KiB.
     expect(dropped).toBe(6);
     await other.send('\r\n\r\n').untilReceived('200 OK');
   });
 });
 
-describe('when the budget is passed', () => {
-  it('the largest connections of the address that keeps most are ended, until the rest fits', async () => {
+describe('when the memory budget is exceeded', () => {
+  it('the largest connections of the address that holds the most memory are closed until the rest fits', async () => {
     let ended = 0;
     await using kit = await startHttp1({
       listener: { onGreedyEnded: () => ended++ },
@@ -122,7 +122,7 @@ describe('when the budget is passed', () => {
       client.socket.pause();
       return client;
     };
-    // Of one address one that keeps more than any of the other, which keeps more in all.
+    // One address has the largest single connection, but the other address holds more in total.
     const fair = asks(40);
     const greedy = [asks(10, hostile), asks(36, hostile), asks(10, hostile)];
     await until(() => memoryBudget.connections > 74 * mebibyte);
@@ -137,7 +137,7 @@ describe('when the budget is passed', () => {
     await fair.until(({ received }) => received.length > 40 * mebibyte);
   });
 
-  it('a client of HTTP/2 that keeps most gets ENHANCE_YOUR_CALM, and others go on', async () => {
+  it('the HTTP/2 client that holds the most memory gets ENHANCE_YOUR_CALM, and others continue', async () => {
     await using kit = await startHttp1({ handler: silent });
     const client = kit.http2(hostile).hello().headers(1, postFields, 0);
     const [kept, other] = [kit.http2().hello().headers(1, postFields, 0), kit.client().send(get)];
@@ -153,7 +153,7 @@ describe('when the budget is passed', () => {
     expect(other.closed).toBe(false);
   });
 
-  it('requests of HTTP/1.1 that wait get 503, no more of them than it takes', async () => {
+  it('waiting HTTP/1.1 requests get 503, but no more of them than necessary', async () => {
     await using kit = await startHttp1({ handler: silent });
     const request = `GET / HTTP/1.1\r\nHost: a.test\r\nX-A: ${'x'.repeat(48_000)}\r\n\r\n`;
     const clients = Array.from({ length: 10 }, () => kit.client(hostile).send(request));
@@ -165,7 +165,7 @@ describe('when the budget is passed', () => {
     expect(kit.outcomes.map(({ error }) => error?.code)).toEqual(['Overloaded', 'Overloaded']);
   });
 
-  it('nobody is ended who keeps no more than any connection may', async () => {
+  it('no connection is closed that stays within the allowance of every connection', async () => {
     let ended = 0;
     await using kit = await startHttp1({ listener: { onGreedyEnded: () => ended++ }, handler: silent });
     const client = kit.http2().hello().headers(1, postFields, 0);
@@ -177,7 +177,7 @@ describe('when the budget is passed', () => {
   });
 });
 
-it('a client of HTTP/2 that takes no answers is not read any further', async () => {
+it('stops reading from an HTTP/2 client that does not read its responses', async () => {
   await using kit = await startHttp1({
     handler: (exchange) => {
       const headers = HeaderList.of(['x-a', String(kit.exchanges.length).padEnd(4000, 'x')]);
@@ -194,7 +194,7 @@ it('a client of HTTP/2 that takes no answers is not read any further', async () 
     asks(20);
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
-  // What was on its way is served; what comes now is not.
+  // Requests that were already in transit are served; later ones are not.
   await new Promise((resolve) => setTimeout(resolve, 300));
   const served = kit.exchanges.length;
   asks(100);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { ClientPlaces, createClientCounters, forgetClients } from './client-places.ts';
 
-describe('places of clients', () => {
-  it('are of all threads together, and those of a dead one come back', () => {
+describe('client slots', () => {
+  it('are shared by all threads, and released when their thread dies', () => {
     const counters = createClientCounters(2);
     const [first, second] = [new ClientPlaces(3, counters, 0), new ClientPlaces(3, counters, 1)];
     expect([first.take(), second.take(), second.take(), first.take(), second.take()]).toEqual([
@@ -18,7 +18,7 @@ describe('places of clients', () => {
     expect([first.open, first.take(), first.take(), first.take(), first.take()]).toEqual([0, true, true, true, false]);
   });
 
-  it('are any number when no bound is known', () => {
+  it('are unlimited when no limit is known', () => {
     const places = new ClientPlaces(0);
     for (let n = 0; n < 100; n++) expect(places.take()).toBe(true);
     expect(places.open).toBe(100);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { figure, figuresOf, RequestCount, sumOf, threadsOf, wordsFor } from './figures.ts';
 
-describe('figures of a port', () => {
-  it('are of each thread alone, and the sum is of all', () => {
+describe('the stats of a port', () => {
+  it('are kept per thread and summed over all threads', () => {
     const words = new Int32Array(wordsFor(3));
     expect(threadsOf(words)).toBe(3);
     for (const thread of [0, 1, 2]) figuresOf(words, thread)[figure.waiting] = 10 ** thread;
@@ -11,8 +11,8 @@ describe('figures of a port', () => {
   });
 });
 
-describe('requests under way', () => {
-  it('are seen by every thread, and those of a thread that has ended by none', () => {
+describe('requests in flight', () => {
+  it('are visible to every thread, except those of a thread that has ended', () => {
     const words = new Int32Array(wordsFor(2));
     const [first, second] = [new RequestCount(words, 0), new RequestCount(words, 1)];
     first.add();
@@ -21,7 +21,7 @@ describe('requests under way', () => {
     expect([first.total, second.total]).toEqual([3, 3]);
     second.remove();
     expect(first.total).toBe(2);
-    // As main does it for a thread that is gone.
+    // The main thread does the same for a thread that has ended.
     figuresOf(words, 1)[figure.inFlight] = 0;
     expect(first.total).toBe(1);
   });

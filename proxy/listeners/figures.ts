@@ -7,8 +7,8 @@
 /** Why a connection was closed before a request was read. */
 export const turnedAway = ['port', 'address', 'header', 'descriptors'] as const;
 /**
- * Too many waiting connections; too many from one address; a missing PROXY header; too few file descriptors left for more
- * clients.
+ * `port`: too many waiting connections. `address`: too many from one address. `header`: a missing PROXY header.
+ * `descriptors`: too few file descriptors left for more clients.
  */
 export type TurnedAway = (typeof turnedAway)[number];
 

@@ -13,7 +13,7 @@ const both = { 'c/a': [a, 'a.test'], 'c/b': [b, 'x.b.test'] } as const;
 const clientsA = testAuthority('clients A');
 const clientsB = testAuthority('clients B');
 
-describe('a name that nobody has', () => {
+describe('an unknown server name', () => {
   it.each([
     ['none', null, 'handshake'],
     ['one of 300 bytes', 'a'.repeat(300), 'alert 112'],
@@ -22,7 +22,7 @@ describe('a name that nobody has', () => {
     ['one of bytes that are no ASCII', '\xff\xfe\x80.test', 'handshake'],
     ['an address', '[2001:db8::1]', 'handshake'],
     ['one of spaces', '   ', 'handshake'],
-  ])('answers a hello with %s for a name by an alert or with the default certificate', async (_, name, record) => {
+  ])('gets an alert or the default certificate if the name in the ClientHello is %s', async (_, name, record) => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a' }, { limits: { headerTimeout: 1000 } });
     const client = new RawClient(kit.listener.port).send(clientHello(name));
     await client.until(({ received }) => received.length >= 7);
@@ -33,12 +33,12 @@ describe('a name that nobody has', () => {
   });
 });
 
-describe('handshakes that come to nothing', () => {
+describe('failed handshakes', () => {
   it.each([
     ['timeout', '', { headerTimeout: 50 }],
     ['not-tls', 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n', {}],
     ['not-tls', 'SSH-2.0-OpenSSH_9.9\r\n', {}],
-  ] as const)('are counted: %s after %j', async (reason, text, limits) => {
+  ] as const)('are counted as %s after %j', async (reason, text, limits) => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a' }, { limits });
     const client = new RawClient(kit.listener.port).send(text);
     await client.untilEnd();
@@ -52,22 +52,22 @@ describe('handshakes that come to nothing', () => {
     ['parameters', { ecdhCurve: 'secp384r1' }, {}],
     ['alpn', { ALPNProtocols: ['ftp'] }, {}],
     ['distrusted', { ca: clientsA.ca }, {}],
-  ] as const)('are counted: %s, of a client with %j', async (reason, client, content) => {
+  ] as const)('are counted as %s for a client with %j', async (reason, client, content) => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a', ...content });
     const offers = 'ALPNProtocols' in client ? { ...client, ALPNProtocols: [...client.ALPNProtocols] } : client;
     expect((await askTls({ port: kit.listener.port, servername: 'a.test', ...offers })).error).not.toBe('');
-    // A client that distrusts us says so when its handshake is over on our side already.
+    // A client that distrusts our certificate only signals that after the handshake has finished on our side.
     if (reason !== 'distrusted') expect(kit.failures.map(([each]) => each)).toEqual([reason]);
     expect(kit.exchanges).toEqual([]);
   });
 
-  it('are counted: policy, of every client while OpenSSL does not take it', async () => {
+  it('are counted as policy for every client while OpenSSL rejects the policy', async () => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a', curves: ['none'] });
     await askTls({ port: kit.listener.port });
     expect(kit.failures).toEqual([['policy', '']]);
   });
 
-  it('are bounded: a further one costs the oldest its place', async () => {
+  it('are limited in number: a new handshake evicts the oldest', async () => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a' }, { maxHandshakes: 2 });
     const idle: RawClient[] = [];
     for (let i = 0; i < 3; i++) {
@@ -83,7 +83,7 @@ describe('handshakes that come to nothing', () => {
 });
 
 describe('ten thousand certificates', () => {
-  it('are ready on first use, and no more than a bound of them; a swap of one touches none of the others', async () => {
+  it('are prepared on first use, up to a limit, and swapping one does not affect the others', async () => {
     const names = Array.from({ length: 10_000 }, (_, i) => `h${i}.test`);
     const many: Record<string, [KeyedCertificate, ...string[]]> = { 'c/b': [b, 'x.b.test'] };
     for (const name of names) many[`c/${name}`] = [a, name];
@@ -91,7 +91,7 @@ describe('ten thousand certificates', () => {
     const { port } = kit.listener;
     expect(kit.kept.contexts).toBe(0);
     for (const servername of ['h1.test', 'h9999.test', 'h1.test', 'x.b.test']) await askTls({ port, servername });
-    // Those three and the default one.
+    // The three requested certificates and the default certificate.
     expect(kit.kept.contexts).toBe(4);
     kit.put('c/h9999.test', b, 'h9999.test');
     expect((await askTls({ port, servername: 'h9999.test' })).names).toBe('*.b.test');
@@ -112,7 +112,7 @@ describe('a client whose certificate is refused', () => {
     ['one that has expired', pair(clientsA.client('alice', -1)), required, 'CERTIFICATE_EXPIRED', 'refused'],
     ['one that was revoked', revokedClient, revoking, 'CERTIFICATE_REVOKED', 'refused'],
     ['one for servers', pair(authority.server('alice')), { ...required, ca: authority.ca }, 'UNSUPPORTED', 'refused'],
-  ])('is told so by an alert: %s', async (...[, own, content, alert, reason]) => {
+  ])('gets an alert: %s', async (...[, own, content, alert, reason]) => {
     for (const servername of ['a.test', 'x.b.test']) {
       for (const suite of suites) {
         await using kit = await startTls(both, { ...content, ciphers: suites });
@@ -125,7 +125,7 @@ describe('a client whose certificate is refused', () => {
     }
   });
 
-  it('gets a clean end under TLS 1.2, and what it sends is looked at by nobody', async () => {
+  it('gets a clean close under TLS 1.2, and its data is never processed', async () => {
     await using kit = await startTls(both, { ...required, maxVersion: 'TLSv1.2' });
     const { port } = kit.listener;
     for (const own of [{}, pair(clientsB.client('alice'))]) {

@@ -13,7 +13,7 @@ function listening(port: number): number {
   return rows.map((row) => row.trim().split(/\s+/)).filter((row) => row[1] === place && row[3] === listenState).length;
 }
 
-/** Whether the timer that runs for an accepted connection is the one of keep-alive probes. */
+/** Whether the kernel timer of an accepted connection is the keep-alive timer. */
 function probed({ localPort = 0, remotePort = 0 }: Socket): boolean {
   const place = (port: number): string => `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
   const probing = '02:';
@@ -29,7 +29,7 @@ function closed(socket: Socket): Promise<void> {
 }
 
 describe.runIf(process.platform === 'linux')('the sockets of a listener', () => {
-  it('a shared port has several, so that clients that come at once are accepted in fewer turns', async () => {
+  it('are several on a shared port, so that simultaneous clients are accepted in fewer turns', async () => {
     const sockets = new ListenSockets((socket) => socket.destroy(), ignore);
     await sockets.listen({ host: '127.0.0.1', port: 0, reusePort: true });
     expect(listening(sockets.port)).toBe(8);
@@ -37,21 +37,21 @@ describe.runIf(process.platform === 'linux')('the sockets of a listener', () => 
     expect(sockets.listening).toBe(false);
   });
 
-  it('a port of its own has one', async () => {
+  it('are just one on an exclusive port', async () => {
     const sockets = new ListenSockets((socket) => socket.destroy(), ignore);
     await sockets.listen({ host: '127.0.0.1', port: 0, reusePort: false });
     expect(listening(sockets.port)).toBe(1);
     sockets.close();
   });
 
-  it('accepts from every one of them', async () => {
+  it('all accept connections', async () => {
     let accepted = 0;
     const sockets = new ListenSockets((socket) => {
       accepted++;
       socket.destroy();
     }, ignore);
     await sockets.listen({ host: '127.0.0.1', port: 0, reusePort: true });
-    // The kernel chooses by the client's port: of 200 some go to each.
+    // The kernel chooses by the client's port, so each socket gets some of the 200 connections.
     await Promise.all(
       Array.from({ length: 200 }, () => {
         const client = connect(sockets.port, '127.0.0.1').on('error', ignore);
@@ -63,7 +63,7 @@ describe.runIf(process.platform === 'linux')('the sockets of a listener', () => 
     sockets.close();
   });
 
-  it('has the kernel ask clients that say nothing whether they are there', async () => {
+  it('have the kernel send keep-alive probes to silent clients', async () => {
     const accepted = Promise.withResolvers<Socket>();
     const sockets = new ListenSockets(accepted.resolve, ignore);
     await sockets.listen({ host: '127.0.0.1', port: 0, reusePort: false });
@@ -75,7 +75,7 @@ describe.runIf(process.platform === 'linux')('the sockets of a listener', () => 
     sockets.close();
   });
 
-  it('leaves nothing behind when the port is taken', async () => {
+  it('are all closed when the port is in use', async () => {
     const other = createServer();
     await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve));
     const { port } = other.address() as { port: number };

@@ -42,9 +42,9 @@ export interface ListenerOptions {
   readonly figures?: Int32Array;
   /** The thread was out of memory for clients and closed a connection with a slow request head. */
   readonly onHeadDropped?: () => void;
-  /** The same, for a client that had stopped reading its response. */
+  /** The thread was out of memory for clients and disconnected a client that had stopped reading its response. */
   readonly onReaderDropped?: () => void;
-  /** The same, for a connection that used the most memory. */
+  /** The thread was out of memory for clients and closed the connection that used the most memory. */
   readonly onGreedyEnded?: () => void;
   readonly onTunnelEnded?: (reason: TunnelEnd) => void;
 }

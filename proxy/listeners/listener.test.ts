@@ -8,7 +8,7 @@ import { openListener } from './listener.ts';
 const get = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';
 const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 30));
 
-/** The port takes no connections any more. */
+/** Waits until the port refuses connections. */
 async function untilRefused(kit: Http1Kit): Promise<void> {
   for (;;) {
     const client = kit.client();
@@ -20,7 +20,7 @@ async function untilRefused(kit: Http1Kit): Promise<void> {
 }
 
 describe('a listener', () => {
-  it('rejects with the error of the system when its port is taken', async () => {
+  it('rejects with the system error when its port is in use', async () => {
     await using kit = await startHttp1();
     const second = openListener({
       content: listenerContent({ port: kit.listener.port }),
@@ -32,7 +32,7 @@ describe('a listener', () => {
     await expect(second).rejects.toMatchObject({ code: 'EADDRINUSE', port: kit.listener.port });
   });
 
-  it('shares a port with another one when both say so', async () => {
+  it('shares a port with another listener when both allow it', async () => {
     const connections = new Int32Array(new SharedArrayBuffer(4));
     const options = { handler: () => {}, limits: connectionLimits, reusePort: true, connections };
     const first = await openListener({ ...options, content: listenerContent() });
@@ -42,7 +42,7 @@ describe('a listener', () => {
     await second.close();
   });
 
-  it('takes no more connections than its limit; the others wait until one has gone', async () => {
+  it('accepts connections up to its limit, and makes the others wait until one closes', async () => {
     await using kit = await startHttp1({ content: { maxConnections: 2 } });
     const clients = [kit.client(), kit.client(), kit.client()];
     for (const client of clients) client.send(get);
@@ -57,7 +57,7 @@ describe('a listener', () => {
     expect(kit.connections[0]).toBe(2);
   });
 
-  it('closes what cannot even wait', async () => {
+  it('closes connections that have no room to wait', async () => {
     await using kit = await startHttp1({ content: { maxConnections: 1 }, limits: { maxWaiting: 1 } });
     const first = kit.client().send(get);
     await first.untilReceived('200 OK');
@@ -69,7 +69,7 @@ describe('a listener', () => {
     expect(kit.listener.counters).toMatchObject({ accepted: 3, open: 2, waiting: 1, turnedAway: 1 });
   });
 
-  it('a limit of all threads: places that another thread frees are taken', async () => {
+  it('shares its limit with other threads, and uses the slots that they free', async () => {
     await using kit = await startHttp1({ content: { maxConnections: 1 } });
     kit.connections[0] = 1;
     const client = kit.client().send(get);
@@ -91,7 +91,7 @@ describe('a listener', () => {
     expect((await first.untilEnd()).match(/Connection: close/g)).toHaveLength(1);
   });
 
-  it('retire: answers 404 and closes, lets what is under way end, then accepts nothing', async () => {
+  it('retire: answers 404 and closes, lets requests in flight finish, then accepts nothing', async () => {
     await using kit = await startHttp1({ handler: () => {} });
     const busy = kit.client().send(get);
     await kit.until(() => kit.exchanges.length === 1);
@@ -104,7 +104,7 @@ describe('a listener', () => {
     expect(await busy.untilEnd()).toMatch(/Connection: close\r\n\r\ndone$/);
   });
 
-  it('drain: accepts for the grace period, then ends connections with their answers', async () => {
+  it('drain: accepts during the grace period, then closes connections after their responses', async () => {
     await using kit = await startHttp1({ handler: () => {} });
     const busy = kit.client().send(get);
     await kit.until(() => kit.exchanges.length === 1);
@@ -122,7 +122,7 @@ describe('a listener', () => {
     await busy.untilReceived('last');
     expect(busy.received).toMatch(/Connection: close\r\n\r\nlast$/);
     busy.end();
-    // The other one is idle: it is ended although it says nothing.
+    // The other connection is idle, and is closed although it sends nothing.
     await late.until(() => late.ended);
     late.end();
     expect(await drained).toEqual({ connections: 0, requests: 0, tunnels: 0 });
@@ -130,7 +130,7 @@ describe('a listener', () => {
     expect(kit.connections[0]).toBe(0);
   });
 
-  it('drain: at the deadline what is left is reset', async () => {
+  it('drain: resets the remaining connections at the deadline', async () => {
     await using kit = await startHttp1({ handler: () => {} });
     const stuck = kit.client().send(get);
     await kit.until(() => kit.exchanges.length === 1);
@@ -141,7 +141,7 @@ describe('a listener', () => {
     expect(kit.outcomes).toMatchObject([{ error: { code: 'ShuttingDown' } }]);
   });
 
-  it('counts places back however a connection ends', async () => {
+  it('releases the slot however a connection ends', async () => {
     await using kit = await startHttp1();
     const ends = [
       kit.client().send(get),

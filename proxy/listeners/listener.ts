@@ -43,8 +43,8 @@ export interface Listener {
   /** Connections whose host now has other TLS settings close after their current requests. */
   hostsChanged(): void;
   /**
-   * Called when the unit is removed. Answers 404 and closes connections for `graceMs`, then stops accepting. Running
-   * requests continue.
+   * Called when the unit is removed. Responds with 404 and closes connections for `graceMs`, then stops accepting.
+   * Running requests continue.
    */
   retire(graceMs: number): Promise<void>;
   /**
@@ -73,7 +73,7 @@ const hurriedWriteMs = 5_000;
  * Tunnels are asked to close when a quarter of the drain time is left, and at most this many milliseconds before its end.
  */
 const longestFarewellMs = 5_000;
-/** Shorter than the timeout for request heads, which people may type. */
+/** Shorter than the timeout for request heads, which may be typed by hand. */
 export const longestHandshakeMs = 10_000;
 
 /** Rejects with the system error if the address cannot be bound. */
@@ -96,7 +96,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   private readonly mesh: MeshAcceptor;
   /** Raw sockets during their TLS handshake. */
   private readonly handshakes = new Map<Socket, Arrival>();
-  /** The terms of open connections. If they change, connections close after their next response. */
+  /** The policy that open connections were accepted under. If it changes, they close after their next response. */
   private policy: string;
   private ready: boolean;
   private readonly open = new Set<ServedConnection>();
@@ -143,7 +143,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   update(content: ListenerContent): void {
     const policy = policyOf(content);
     if (policy !== this.policy) {
-      // The terms for clients have changed, so no connection may continue under the old ones.
+      // The policy for clients has changed, so no connection may continue under the old policy.
       this.policy = policy;
       this.context.closing = true;
       this.closeIdle();
@@ -439,7 +439,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     }
   }
 
-  /** Trusted peers forward requests of many clients and do not count as one, not even for their own requests. */
+  /** Trusted peers forward requests of many clients, so they never count as a client, even for their own requests. */
   private clientOf(address: string): string {
     return this.trustedPeers.has(address) || this.relays.has(address) ? '' : clientNetwork(address);
   }

@@ -16,8 +16,8 @@ afterEach(() => {
   memoryBudget.limit = Number.POSITIVE_INFINITY;
 });
 
-describe('the budget of a thread', () => {
-  it('counts beginnings of heads, and over it the oldest are refused until the rest fits', async () => {
+describe('the memory budget of a thread', () => {
+  it('counts incomplete heads, and when exceeded refuses the oldest until the rest fits', async () => {
     let dropped = 0;
     await using kit = await startHttp1({ listener: { onHeadDropped: () => dropped++ } });
     const clients = Array.from({ length: 40 }, () => kit.client().send(partial));
@@ -28,7 +28,7 @@ describe('the budget of a thread', () => {
     const [oldest] = clients;
     expect(await oldest?.untilEnd()).toContain('HTTP/1.1 503');
     expect(clients.at(-1)?.received).toBe('');
-    // 64 KiB are kept of each.
+    // Each head holds 64 KiB.
     expect(dropped).toBe(24);
     expect(kit.refused.map(({ code }) => code)).toEqual(Array.from({ length: 24 }, () => 'Overloaded'));
     await clients.at(-1)?.send('\r\n\r\n').untilReceived('200 OK');
@@ -36,7 +36,7 @@ describe('the budget of a thread', () => {
     await until(() => kit.listener.counters.open === 0 && memoryBudget.connections === 0);
   });
 
-  it.each(['1.1', '2'])('counts the heads of requests that wait for an answer, over HTTP/%s', async (version) => {
+  it.each(['1.1', '2'])('counts the heads of requests that wait for a response, over HTTP/%s', async (version) => {
     const exchanges: Exchange[] = [];
     await using kit = await startHttp1({ handler: (exchange) => exchanges.push(exchange) });
     const value = 'x'.repeat(15_000);
@@ -47,7 +47,8 @@ describe('the budget of a thread', () => {
         .headers(1, [...getFields, ['x-a', value]]);
     else kit.client().send(`GET / HTTP/1.1\r\nHost: a.test\r\nX-A: ${value}\r\n\r\n`);
     await until(() => memoryBudget.connections > value.length);
-    // Counted as they come; a beginning of a head is counted by a sweep alone, and that must find the others as well.
+    // Complete heads are counted on arrival. An incomplete head is only counted by a sweep, which must find the
+    // complete heads too.
     const heads = memoryBudget.connections;
     const other = kit.client().send('GET / HTTP/1.1\r\nX-A: y');
     await until(() => memoryBudget.connections > heads);
@@ -56,7 +57,7 @@ describe('the budget of a thread', () => {
     await until(() => memoryBudget.connections === 0);
   });
 
-  it('counts what a client does not take, and no more when it has taken it or has gone', async () => {
+  it('counts data that a client has not read, until the client reads it or disconnects', async () => {
     const size = 32 * mebibyte;
     await using kit = await startHttp1({ handler: (exchange) => answer(exchange, 'x'.repeat(size)) });
     const taking = kit.client();

@@ -1,8 +1,10 @@
-// Mutual TLS of the mesh on a cleartext port. The first byte tells TLS from cleartext, and the mode decides whether
-// cleartext is served. A TLS client must have a certificate of the mesh, and never gets a session ticket.
+// Mutual TLS for the mesh on a cleartext port. The first byte distinguishes TLS from cleartext, and the mode decides
+// whether
+// cleartext is served. A TLS client must have a mesh certificate, and never gets a session ticket.
 //
-// New credentials apply to the next handshake. Open connections stay until the caller's certificate expires: callers replace
-// their connections when they renew, and closing them here could lose a request that is on its way.
+// New credentials apply to the next handshake. Open connections stay until the caller's certificate expires: callers
+// replace
+// their connections when they renew, and closing them here could lose a request in flight.
 
 import type { TLSSocket } from 'node:tls';
 import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
@@ -50,7 +52,7 @@ export class MeshAcceptor {
     return true;
   }
 
-  /** Applies the mode to a connection that is open. */
+  /** Whether the mode forbids a connection that is already open. */
   forbids({ peer }: ServedConnection): boolean {
     return this.mode === 'strict' && peer !== undefined && peer.tls === undefined;
   }
@@ -87,7 +89,7 @@ export class MeshAcceptor {
   }
 }
 
-/** Ends the connection of a caller of the mesh, after its current requests, when its certificate expires. */
+/** When the certificate of a mesh caller expires, closes its connection after the current requests. */
 export function closeAtExpiry(connection: ServedConnection, socket: TLSSocket): void {
   const tls = connection.peer?.tls;
   if (tls?.meshId === undefined || tls.certificate === null) return;

@@ -1,6 +1,6 @@
-// A TLS connection that a backend ends: bytes are copied in both directions, with backpressure and half-closing. It counts
-// towards the connection limits of its port, and has the timeouts of a tunnel. The gateway cannot see where requests end, so
-// a drain leaves it open until tunnels are closed.
+// A TLS connection that a backend terminates: bytes are copied in both directions, with backpressure and half-closing.
+// It counts towards the connection limits of its port, and has the timeouts of a tunnel. The gateway cannot see where
+// requests end, so a drain leaves it open until tunnels are closed.
 
 import type { Socket } from 'node:net';
 import { ConnectionMemory } from '#proxy/exchange/client-memory.ts';
@@ -17,7 +17,7 @@ import {
 } from '#proxy/http/server-context.ts';
 import { ownSocket, resetSocket } from '#proxy/http/socket-events.ts';
 
-/** The way of one connection to its backend. */
+/** Connects one client connection to its backend. */
 export interface PassthroughRoute {
   /** Calls `connected` or `failed`, unless `close` comes first. */
   open(connection: Passthrough): void;

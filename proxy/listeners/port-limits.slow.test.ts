@@ -1,4 +1,4 @@
-// What a port says of its limits in its own content, in place of the process's, and what follows from it.
+// The limits that a port sets in its own content to override those of the process, and their effects.
 
 import { describe, expect, it } from 'vitest';
 import type { Body } from '#proxy/exchange/exchange.ts';
@@ -17,7 +17,7 @@ async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setTimeout(resolve, 10));
 }
 
-/** A byte now and then, until `over`. */
+/** Sends a byte at intervals until `over` returns true. */
 async function drip(send: () => void, over: () => boolean): Promise<void> {
   while (!over()) {
     send();
@@ -26,7 +26,7 @@ async function drip(send: () => void, over: () => boolean): Promise<void> {
 }
 
 describe('a port', () => {
-  it('bounds the connections of an address whatever the process allows, and follows a change in place', async () => {
+  it('limits the connections of an address whatever the process allows, and applies a change in place', async () => {
     const places = new AddressPlaces(100);
     const content = { limits: { connectionsPerAddress: 1 } };
     await using kit = await startHttp1({ content, listener: { places } });
@@ -42,7 +42,7 @@ describe('a port', () => {
     expect(places.count('127.0.0.1')).toBe(1);
   });
 
-  it('waits for the end of an earlier connection of the address before it turns the next one away', async () => {
+  it('waits for an earlier connection of the address to close before it refuses the next one', async () => {
     await using kit = await startHttp1({ content: { limits: { connectionsPerAddress: 1 } } });
     const first = await kit.client().send(get).untilReceived('200 OK');
     const next = kit.client().send(get);
@@ -52,7 +52,7 @@ describe('a port', () => {
     expect(kit.turnedAway()).toEqual([]);
   });
 
-  it('takes all of an IPv6 network for one client, which may change its address at will within it', async () => {
+  it('treats a whole IPv6 network as one client, which can freely change its address within it', async () => {
     const content = { limits: { connectionsPerAddress: 1 }, proxyProtocolFrom: ['127.0.0.1'] };
     await using kit = await startHttp1({ content });
     const from = (address: string): string => `PROXY TCP6 ${address} 2001:db8::1 8080 80\r\n${get}`;
@@ -62,7 +62,7 @@ describe('a port', () => {
     await kit.client().send(from('2001:db8:0:8::1')).untilReceived('200 OK');
   });
 
-  it('says which peers begin with a PROXY header', async () => {
+  it('defines which peers start with a PROXY header', async () => {
     await using kit = await startHttp1({ content: { proxyProtocolFrom: ['127.0.0.0/8'] } });
     await kit.client().send(`PROXY TCP4 192.0.2.7 10.0.0.1 8080 80\r\n${get}`).untilReceived('200 OK');
     expect(kit.exchanges[0]?.peer).toMatchObject({ address: '192.0.2.7', port: 8080 });
@@ -71,12 +71,12 @@ describe('a port', () => {
     await kit.client().send(get).untilReceived('200 OK');
   });
 
-  it('has its own time for heads', async () => {
+  it('has its own header timeout', async () => {
     await using kit = await startHttp1({ content: { limits: { headerTimeout: 100 } } });
     expect(await kit.client().send('GET / HTTP/1.1\r\nX').untilEnd()).toContain(' 408 ');
   });
 
-  it('counts those that wait where main sees it', async () => {
+  it('counts waiting connections where the main thread can see them', async () => {
     await using kit = await startHttp1({ content: { maxConnections: 1 } });
     const first = await kit.client().send(get).untilReceived('200 OK');
     kit.client().send(get);
@@ -86,10 +86,10 @@ describe('a port', () => {
   });
 });
 
-describe('a connection of some age', () => {
+describe('a connection past its maximum age', () => {
   const content = { limits: { connectionLifetime: 300 } };
 
-  it('ends with its next answer in HTTP/1.1', async () => {
+  it('ends with its next response in HTTP/1.1', async () => {
     await using kit = await startHttp1({ content, handler: () => {} });
     const client = kit.client().send(get);
     await kit.until(() => kit.exchanges.length === 1);
@@ -99,13 +99,13 @@ describe('a connection of some age', () => {
     expect(await client.untilEnd()).toMatch(/Connection: close\r\n[^]*late$/);
   });
 
-  it('ends when nothing is asked on it', async () => {
+  it('ends when it is idle', async () => {
     await using kit = await startHttp1({ content });
     const client = await kit.client().send(get).untilReceived('200 OK');
     expect(await client.untilEnd()).not.toContain('Connection: close');
   });
 
-  it('ends by GOAWAY in HTTP/2, and what is under way is served', async () => {
+  it('ends with GOAWAY in HTTP/2, and requests in flight are served', async () => {
     await using kit = await startHttp1({ content, handler: () => {} });
     const client = kit.http2().hello().headers(1, getFields);
     await client.until(() => client.goaway === 0);
@@ -118,7 +118,7 @@ describe('a connection of some age', () => {
 });
 
 describe('a request body', () => {
-  it('that comes byte by byte is answered 408', async () => {
+  it('gets 408 if it arrives byte by byte', async () => {
     await using kit = await startHttp1(quick);
     const client = kit.client().send(post(1000));
     await drip(
@@ -132,7 +132,7 @@ describe('a request body', () => {
     });
   });
 
-  it('that comes byte by byte on HTTP/2 is answered 408, and the others on its connection are served', async () => {
+  it('gets 408 if it arrives byte by byte over HTTP/2, and other requests on its connection are served', async () => {
     await using kit = await startHttp1(quick);
     const client = kit.http2().hello();
     client.headers(1, [...postFields, ['content-length', '1000']], 0);
@@ -150,7 +150,7 @@ describe('a request body', () => {
   it.each([
     ['comes quickly enough', quick, 40],
     ['comes slowly where any pace will do', { content: { limits: { minBodyRate: 0 } }, ...quick }, 1],
-  ])('that %s is taken', async (_, options, bytes) => {
+  ])('is accepted if it %s', async (_, options, bytes) => {
     await using kit = await startHttp1(options);
     const client = kit.client().send(post(20 * bytes));
     let sent = 0;
@@ -162,7 +162,7 @@ describe('a request body', () => {
     expect(kit.bodies[0]).toHaveLength(20 * bytes);
   });
 
-  it('is judged by its own pace, not from where the one before it ended', async () => {
+  it('has its own rate measured, not from the end of the previous body', async () => {
     await using kit = await startHttp1(quick);
     const client = kit.client();
     for (const answers of [1, 2]) {
@@ -179,7 +179,7 @@ describe('a request body', () => {
     expect(client.received).not.toContain(' 408 ');
   });
 
-  it('that nobody takes yet is not judged by its pace', async () => {
+  it('is exempt from the minimum rate until it is read', async () => {
     await using kit = await startHttp1({ ...quick, handler: () => {} });
     const client = kit.client().send(post(1000)).send('x');
     const streaming = kit.http2().hello();
@@ -187,7 +187,7 @@ describe('a request body', () => {
     await kit.until(() => kit.exchanges.length === 2);
     await new Promise((resolve) => setTimeout(resolve, 1200));
     expect([client.received, streaming.status(1)]).toEqual(['', 0]);
-    // Nor afterwards for the time before.
+    // The time before reading began does not count later either.
     for (const exchange of kit.exchanges) {
       exchange.body?.start({ chunk: () => {}, end: () => answer(exchange, 'whole'), error: () => {} });
     }
@@ -203,7 +203,7 @@ describe('a request body', () => {
     expect(streaming.text(1)).toBe('whole');
   });
 
-  it('that its taker holds up is not too slow', async () => {
+  it('is not too slow while its reader pauses it', async () => {
     const held: Body[] = [];
     await using kit = await startHttp1({
       limits: { bodyTimeout: 300 },
@@ -223,7 +223,7 @@ describe('a request body', () => {
     const client = kit.client().send(post(6)).send('abc');
     const streaming = kit.http2().hello().headers(1, postFields, 0).data(1, 'abc');
     await until(() => held.length === 2);
-    // Somebody whose body is waited for has no more time than they have.
+    // This request has the same timeout, so its 408 shows that the timeout has passed for the paused bodies too.
     await kit.client().send(post(6)).untilReceived(' 408 ');
     for (const body of held) body.resume();
     await client.send('def').untilReceived('whole');
@@ -231,7 +231,7 @@ describe('a request body', () => {
     expect(streaming.text(1)).toBe('whole');
   });
 
-  it('of no declared length on HTTP/2 is a stream, and may be as slow as it likes', async () => {
+  it('is a stream without a minimum rate if it has no declared length on HTTP/2', async () => {
     await using kit = await startHttp1(quick);
     const client = kit.http2().hello().headers(1, postFields, 0);
     let sent = 0;
@@ -245,13 +245,13 @@ describe('a request body', () => {
   });
 });
 
-describe('the memory of a thread counts what HTTP/2 keeps', () => {
-  it('of bodies that nobody takes', async () => {
+describe('the memory budget of a thread, with HTTP/2', () => {
+  it('counts unread bodies', async () => {
     await using kit = await startHttp1({ handler: () => {} });
     const client = kit.http2().hello().headers(1, postFields, 0);
     for (let i = 0; i < 10; i++) client.data(1, 'x'.repeat(10_000));
     await until(() => memoryBudget.connections >= 100_000);
-    // Counted as they come; a beginning of a head is counted by a sweep alone, and that must find the bodies as well.
+    // Bodies are counted on arrival. An incomplete head is only counted by a sweep, which must find the bodies too.
     const bodies = memoryBudget.connections;
     const other = kit.client();
     other.send(`GET / HTTP/1.1\r\nHost: ${'x'.repeat(1_000)}`);
@@ -261,7 +261,7 @@ describe('the memory of a thread counts what HTTP/2 keeps', () => {
     await until(() => memoryBudget.connections === 0);
   });
 
-  it('of answers that wait for a window', async () => {
+  it('counts responses that wait for a window', async () => {
     await using kit = await startHttp1({ handler: (exchange) => answer(exchange, 'x'.repeat(300_000)) });
     const client = kit.http2().hello().headers(1, getFields);
     await until(() => memoryBudget.connections >= 200_000);
@@ -269,11 +269,11 @@ describe('the memory of a thread counts what HTTP/2 keeps', () => {
     await until(() => memoryBudget.connections === 0);
   });
 
-  it('of heads that have no end, and drops those when it is too much', async () => {
+  it('counts incomplete heads, and drops them when it is exceeded', async () => {
     let dropped = 0;
     await using kit = await startHttp1({ listener: { onHeadDropped: () => dropped++ } });
     const client = kit.http2().hello();
-    // Nothing may come between the frames of a head, not even what it says to our settings.
+    // Nothing may come between the frames of a head, not even the client's acknowledgement of our SETTINGS.
     await client.until(() => client.of(frameType.settings, 0).length === 2);
     client.frame(frameType.headers, flag.endStream, 1, 'x'.repeat(10_000));
     await until(() => memoryBudget.connections >= 10_000);
@@ -288,8 +288,8 @@ describe('the memory of a thread counts what HTTP/2 keeps', () => {
   });
 });
 
-describe('over the share of its address', () => {
-  it('a client that takes nothing is waited for seconds, not a minute', async () => {
+describe('over the memory share of its address', () => {
+  it('a client that does not read is dropped after seconds, not after a minute', async () => {
     let dropped = 0;
     await using kit = await startHttp1({
       limits: { writeTimeout: 3_600_000 },

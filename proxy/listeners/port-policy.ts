@@ -1,4 +1,4 @@
-// Converts the content of a listener unit to the terms and limits of its connections.
+// Converts the content of a listener unit to the policy and limits of its connections.
 
 import type { ListenerContent, PortLimits } from '#proxy/contract/units.ts';
 import { type ConnectionLimits, requestHeadLimits } from '#proxy/http/limits.ts';

@@ -21,7 +21,7 @@ const v4 = '\xc0\x00\x02\x07\x0a\x00\x00\x01\x1f\x90\x00\x50';
 const v6 = `\x20\x01\x0d\xb8${'\0'.repeat(11)}\x07${'\0'.repeat(15)}\x01\x1f\x90\x00\x50`;
 const mapped = `${'\0'.repeat(10)}\xff\xff\xc0\x00\x02\x07${'\0'.repeat(15)}\x01\x1f\x90\x00\x50`;
 const unix = '\0'.repeat(216);
-/** Type 2 is the authority, 4 does nothing. */
+/** Type 2 is the authority, and type 4 is a no-op. */
 const values = '\x02\x00\x06a.test\x04\x00\x00';
 
 const local = new CidrSet(['127.0.0.0/8', '::1']);
@@ -30,7 +30,7 @@ function start(limits = {}): Promise<Http1Kit> {
   return startHttp1({ limits, listener: { relays: local } });
 }
 
-describe('a PROXY header of a peer that relays', () => {
+describe('a PROXY header from a relaying peer', () => {
   it.each([
     ['version 1, IPv4', 'PROXY TCP4 192.0.2.7 10.0.0.1 8080 80\r\n', '192.0.2.7', 8080],
     ['version 1, IPv6', 'PROXY TCP6 2001:DB8:0::7 ::1 8080 80\r\n', '2001:db8::7', 8080],
@@ -45,7 +45,7 @@ describe('a PROXY header of a peer that relays', () => {
     ['version 2, unspecified', block(0x21, 0x00, ''), '127.0.0.1', null],
     ['version 2, LOCAL', block(0x20, 0x00, ''), '127.0.0.1', null],
     ['version 2, LOCAL with addresses', block(0x20, 0x11, v4), '127.0.0.1', null],
-  ])('tells the client: %s', async (_, header, address, port) => {
+  ])('identifies the client: %s', async (_, header, address, port) => {
     await using kit = await start();
     const whole = kit.client().send(header + get);
     const split = kit.client();
@@ -101,7 +101,7 @@ describe('a PROXY header of a peer that relays', () => {
   });
 
   it.each(['', 'PROXY TCP4 192.0', block(0x21, 0x11, v4).slice(0, 20)])(
-    'that does not come is waited for no longer than a head: %j',
+    'must arrive within the header timeout: %j',
     async (start) => {
       await using kit = await startHttp1({ limits: { headerTimeout: 100 }, listener: { relays: local } });
       const client = kit.client();
@@ -113,7 +113,7 @@ describe('a PROXY header of a peer that relays', () => {
     },
   );
 
-  it('of anybody else is a bad request', async () => {
+  it('is a bad request if any other peer sends it', async () => {
     await using kit = await startHttp1({ listener: { relays: new CidrSet(['10.0.0.0/8']) } });
     for (const header of ['PROXY TCP4 192.0.2.7 10.0.0.1 8080 80\r\n', block(0x21, 0x11, v4)]) {
       const client = kit.client().send(header + get);
@@ -147,7 +147,7 @@ describe('a PROXY header of a peer that relays', () => {
       },
     });
     listener.update(content);
-    // Apart, and in one piece with the ClientHello.
+    // Both separately from the ClientHello and in the same write.
     for (const apart of [true, false]) {
       const raw = connect(listener.port, '127.0.0.1');
       await new Promise<void>((resolve) => raw.once('connect', resolve));
@@ -166,7 +166,7 @@ describe('a PROXY header of a peer that relays', () => {
 });
 
 describe('connections of one address', () => {
-  it('are no more than its limit; more are closed, and others are served', async () => {
+  it('are closed beyond its limit, while other addresses are served', async () => {
     const places = new AddressPlaces(2);
     await using kit = await startHttp1({ listener: { relays: new CidrSet([]), places } });
     const first = kit.client().send(get);
@@ -183,7 +183,7 @@ describe('connections of one address', () => {
     expect(places.count('127.0.0.1')).toBe(2);
   });
 
-  it('are counted for the client that a PROXY header tells, and never for a balancer that asks for itself', async () => {
+  it('are counted for the client named in a PROXY header, and never for a load balancer that connects on its own behalf', async () => {
     const places = new AddressPlaces(1);
     await using kit = await startHttp1({ listener: { relays: local, places } });
     const one = 'PROXY TCP4 192.0.2.7 10.0.0.1 8080 80\r\n';

@@ -9,7 +9,7 @@ export interface RawService {
   readonly alpn: readonly string[];
   /** Takes over the socket, after the PROXY header and TLS. */
   accept(socket: Socket): void;
-  /** The listener wants the connection to end. */
+  /** Called when the listener wants the connection closed. */
   release(socket: Socket): void;
 }
 

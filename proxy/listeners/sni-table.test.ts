@@ -27,7 +27,7 @@ describe('the certificates of a listener', () => {
     expect(table.select(host)).toBe(expected);
   });
 
-  it('of one name come in order, whenever they came', () => {
+  it('are ordered within one name, regardless of when they were added', () => {
     const table = new SniTable(nobody);
     table.add(['a.test'], use('late', 'b', '2'));
     table.add(['a.test'], use('early', 'a', '1'));
@@ -40,7 +40,7 @@ describe('the certificates of a listener', () => {
     expect(table.select('a.test')).toBe(null);
   });
 
-  it('are those of the owner that answers for the host, though another has an earlier or closer one', () => {
+  it('come from the owner that serves the host, even if another owner has an earlier or closer match', () => {
     const tenant = { name: 'tenant', namespace: 'shop' };
     const table = new SniTable((host) => (host === 'shop.a.test' ? tenant : null));
     table.add(['shop.a.test'], use('certificate/evil/x/tls', 'another', '0'));
@@ -50,12 +50,12 @@ describe('the certificates of a listener', () => {
     expect(table.select('other.a.test')).toBe('certificate/shop/own/tls');
     table.remove(['*.a.test'], 'certificate/shop/own/tls', 'tenant');
     expect(table.select('shop.a.test')).toBe('certificate/shop/near/tls');
-    // The default one is good, and who made that one up nobody knows.
+    // The default certificate is trustworthy, whereas the origin of the remaining one is unknown.
     table.remove(['shop.a.test'], 'certificate/shop/near/tls', 'neighbour');
     expect(table.select('shop.a.test')).toBe(null);
   });
 
-  it('of ten thousand names are found without looking at the others', () => {
+  it('are found among ten thousand names without a scan', () => {
     const table = new SniTable(nobody);
     for (let i = 0; i < 10_000; i++) table.add([`h${i}.test`, `*.h${i}.test`], use(`c${i}`));
     for (let i = 0; i < 10_000; i += 7) {

@@ -8,9 +8,12 @@ export interface HostOwner {
   /** Name of its unit. */
   readonly name: string;
   readonly namespace: string;
-  /** A Gateway, or an owner that shares the host with a route. If it has no certificate, that of any Gateway counts. */
+  /**
+   * A Gateway, or an owner that shares the host with a route. If it has no certificate, any Gateway's certificate may
+   * be used.
+   */
   readonly isGateway?: boolean;
-  /** Between tenants: whether the certificates of a Gateway count, by the name of its unit. */
+  /** Across tenants: whether the certificates of a Gateway may be used, given the name of its unit. */
   readonly accepts?: (gateway: string) => boolean;
 }
 

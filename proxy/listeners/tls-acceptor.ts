@@ -48,7 +48,7 @@ export interface CertificateSource {
 
 export interface FailedHandshake {
   readonly reason: HandshakeFailure;
-  /** Error of OpenSSL. */
+  /** The OpenSSL error. */
   readonly detail: string;
   /** Server name that the client has requested, `` if none. */
   readonly host: string;
@@ -110,7 +110,10 @@ export class TlsAcceptor {
   private readonly contexts: TlsContexts;
   /** By the addresses of both ends, oldest first. Shared with variants, because the limit is that of the port. */
   private pending = new Map<string, Socket>();
-  /** For a host with client certificates. All clients are admitted, and requests are judged by the result. */
+  /**
+   * Set for a host with client certificates. All clients are admitted, and each request is checked against the
+   * verification result.
+   */
   private verifier: ClientVerifier | null = null;
   private serverOrder = true;
   /** With client certificates: the keys for encrypting an alert, until the client is admitted. */
@@ -132,7 +135,7 @@ export class TlsAcceptor {
     this.contexts = new TlsContexts((served) => this.createContext(served), kit.onContext ?? ignore);
   }
 
-  /** An acceptor for hosts with settings of their own. Its sessions cannot be resumed with another `key`. */
+  /** An acceptor for hosts with their own settings. Its sessions cannot be resumed with another `key`. */
   variant({ clients, ciphers = [], clientOrder }: HostTls, key: string): TlsAcceptor {
     const { content, kit, defaultCertificate } = this;
     const tls13 = content.ciphers.filter((name) => name.startsWith('TLS_'));
@@ -374,7 +377,9 @@ export class TlsAcceptor {
   }
 }
 
-/** Node only reads the first list of a text. A text without any is passed on, so that it is an error. */
+/**
+ * Node only reads the first CRL in a string. A string without any CRL is passed through, so that it causes an error.
+ */
 function revocationLists(pem: string): string[] {
   const lists = pemBlocks(pem, 'X509 CRL');
   return lists.length === 0 ? [pem] : lists;

@@ -6,7 +6,7 @@ function served(name: string): ServedCertificate {
   return { name, content: { certificate: '', key: '', names: [name], notBefore: 0, notAfter: 0 } };
 }
 
-describe('contexts of a listener', () => {
+describe('the TLS contexts of a listener', () => {
   function contexts(max: number) {
     const made: string[] = [];
     const kept = { count: 0 };
@@ -17,7 +17,7 @@ describe('contexts of a listener', () => {
     return { made, kept, of: new TlsContexts(create, (change) => (kept.count += change), max) };
   }
 
-  it('are made on first use and then used again', () => {
+  it('are created on first use and then reused', () => {
     const { made, kept, of } = contexts(3);
     const [a, bad] = [served('a'), served('bad')];
     expect(of.of(a)).toBe(of.of(a));
@@ -26,7 +26,7 @@ describe('contexts of a listener', () => {
     expect(kept.count).toBe(2);
   });
 
-  it('of the one longest unused make room, however early it was made', () => {
+  it('are evicted least recently used first, regardless of when they were created', () => {
     const { made, kept, of } = contexts(2);
     const [a, b, c] = [served('a'), served('b'), served('c')];
     for (const each of [a, b, a, c, a, b]) of.of(each);
@@ -35,7 +35,7 @@ describe('contexts of a listener', () => {
     expect(kept.count).toBe(2);
   });
 
-  it('are made anew for a certificate that was swapped, at nobody else’s cost', () => {
+  it('are recreated for a swapped certificate, without affecting the others', () => {
     const { made, kept, of } = contexts(2);
     const b = served('b');
     for (const each of [served('a'), b, served('a'), b]) of.of(each);
@@ -43,7 +43,7 @@ describe('contexts of a listener', () => {
     expect(kept.count).toBe(2);
   });
 
-  it('are not counted any more when their listener is gone', () => {
+  it('are no longer counted once their listener is gone', () => {
     const { kept, of } = contexts(2);
     of.of(served('a'));
     of.close();

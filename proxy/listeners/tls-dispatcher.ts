@@ -1,11 +1,12 @@
-// Decides who ends the TLS of a connection. If no host of the port has settings of its own, the port's acceptor gets it
+// Decides who terminates the TLS of a connection. If no host of the port has its own settings, the port's acceptor gets
+// it
 // unread. Otherwise the server name in the ClientHello decides:
 //
 //   ClientHello ─┬─ no settings ──────────────────▶ the port's acceptor
 //                ├─ client certificates, ciphers ─▶ an acceptor for these settings
 //                └─ passthrough ──────────────────▶ a backend
 //
-// If the port itself asks for client certificates, settings of hosts are ignored, so that they cannot bypass it.
+// If the port itself requests client certificates, host settings are ignored, so that they cannot bypass that check.
 
 import type { HostTls } from '#proxy/contract/host-tls.ts';
 import type { TlsContent } from '#proxy/contract/units.ts';
@@ -26,7 +27,7 @@ export interface DispatcherOwner extends TlsOwner {
   onPassthrough(arrival: Arrival, route: PassthroughRoute, hello: Buffer): void;
 }
 
-/** Per port and thread. The least recently used one is dropped, and created again when it is needed. */
+/** Per port and thread. The least recently used acceptor is dropped, and created again when it is needed. */
 const mostAcceptors = 256;
 
 export class TlsDispatcher {

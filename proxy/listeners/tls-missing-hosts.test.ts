@@ -15,7 +15,7 @@ describe('hosts without a certificate', () => {
     };
   };
 
-  it('are news once an hour', () => {
+  it('are reported once an hour', () => {
     const { isNews, wait } = open();
     expect([isNews('c.test'), isNews('c.test'), isNews('d.test')]).toEqual([true, false, true]);
     wait(hour - 1);
@@ -28,11 +28,11 @@ describe('hosts without a certificate', () => {
     ['that the default certificate is for', 'x.b.test', true],
     ['that nobody serves', 'c.test', false],
     ['that are no names of hosts', 'c.test\n\u001b[31m', true],
-  ])('are none %s', (_, host, isServed) => {
+  ])('do not include hosts %s', (_, host, isServed) => {
     expect(open().isNews(host, isServed)).toBe(false);
   });
 
-  it('are told up to a bound, whatever clients make up', () => {
+  it('are reported up to a limit, whatever names clients invent', () => {
     const { isNews, wait } = open();
     const told = Array.from({ length: 1000 }, (_, i) => isNews(`${i}.test`)).filter(Boolean);
     expect(told.length).toBe(256);

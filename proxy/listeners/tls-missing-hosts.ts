@@ -1,6 +1,6 @@
-// Logs hosts that clients request without there being a certificate. Rate-limited per host and in total, because each
-// connection repeats the request and clients can send any name. Ignores hosts without a route and those that the default
-// certificate covers. Each data thread has one.
+// Logs requested hosts that have no certificate. Rate-limited per host and in total, because each connection repeats
+// the request and clients can send any name. Ignores hosts without a route and those that the default certificate
+// covers. Each data thread has one instance.
 
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';

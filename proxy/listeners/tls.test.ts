@@ -41,10 +41,10 @@ describe('an https listener', () => {
     expect(kit.exchanges.map(({ version }) => version)).toEqual(['1.1', '1.1', '2']);
   });
 
-  it('serves a client alike that has to say hello twice', async () => {
+  it('also serves a client that has to send a second ClientHello', async () => {
     await using kit = await startTls(both, {});
     const { port } = kit.listener;
-    // Its key is for the first group, which is none of ours.
+    // The client's key share is for the first group, which the listener does not offer.
     const late = { port, servername: 'a.test', ca: authority.ca, ecdhCurve: 'P-521:X25519' };
     const first = await askTls({ ...late, ALPNProtocols: ['http/1.1'] });
     expect(first).toMatchObject({ error: '', names: 'a.test', protocol: 'TLSv1.3', alpn: 'http/1.1' });
@@ -52,7 +52,7 @@ describe('an https listener', () => {
     expect(again).toMatchObject({ error: '', resumed: true });
   });
 
-  it('reads HTTP/2 in its order when many records come at once', async () => {
+  it('reads HTTP/2 in order when many records arrive at once', async () => {
     await using kit = await startTls(both, {}, { handler: (exchange) => echo(exchange) });
     const client = await openPeer({ port: kit.listener.port, secure: true, host: 'a.test' });
     const head = fieldBlock(post.map(([name, value]) => [name, name === ':scheme' ? 'https' : value]));
@@ -67,7 +67,7 @@ describe('an https listener', () => {
     client.socket.destroy();
   });
 
-  it('tells what the handshake settled', async () => {
+  it('reports what the handshake negotiated', async () => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a', maxVersion: 'TLSv1.2' });
     await askTls({ port: kit.listener.port, servername: 'A.test' });
     expect(kit.exchanges[0]?.peer.tls).toEqual({
@@ -92,7 +92,7 @@ describe('an https listener', () => {
     ['one with a wildcard in it', '*.b.test', 'a.test'],
     ['one of dots', '..', 'a.test'],
     ['one that is no name', 'x y\u007f;', 'a.test'],
-  ])('serves by %s', async (_, servername, names) => {
+  ])('selects the certificate by server name: %s', async (_, servername, names) => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a' });
     const asked = servername === undefined ? {} : { servername };
     expect(await askTls({ port: kit.listener.port, ...asked })).toMatchObject({ error: '', names });
@@ -101,7 +101,7 @@ describe('an https listener', () => {
   it.each([
     ['that names none', null],
     ['whose certificate is missing', 'c/none'],
-  ])('without a default certificate (%s) serves one that it made', async (_, defaultCertificate) => {
+  ])('serves a self-made certificate when it has no default certificate (%s)', async (_, defaultCertificate) => {
     await using kit = await startTls({ 'c/b': [b, 'x.b.test'] }, { defaultCertificate });
     const { port } = kit.listener;
     expect(await askTls({ port })).toMatchObject({ error: '', names: 'default.easegress.invalid' });
@@ -112,7 +112,7 @@ describe('an https listener', () => {
     expect((await askTls({ port })).names).toBe(defaultCertificate === null ? 'default.easegress.invalid' : 'a.test');
   });
 
-  it('serves under the address that a certificate is for when a client names none', async () => {
+  it('serves the certificate for its IP address when a client sends no server name', async () => {
     const address = authority.server('2001:db8::1', '127.0.0.1');
     await using kit = await startTls({ 'c/ip': [address, '2001:db8::1', '127.0.0.1'] }, { defaultCertificate: 'c/ip' });
     const got = await askTls({ port: kit.listener.port, ca: authority.ca });
@@ -139,7 +139,7 @@ describe('an https listener', () => {
     expect((await askTls({ port, ALPNProtocols: ['ftp'] })).error).toMatch(/NO_APPLICATION_PROTOCOL/);
   });
 
-  it('takes the curves and ciphers of its policy only', async () => {
+  it('accepts only the curves and ciphers of its policy', async () => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a', curves: ['prime256v1'] });
     const { port } = kit.listener;
     expect((await askTls({ port, ecdhCurve: 'X25519' })).error).not.toBe('');
@@ -147,14 +147,14 @@ describe('an https listener', () => {
     expect((await askTls({ port, maxVersion: 'TLSv1.2', ciphers: 'AES128-SHA' })).error).not.toBe('');
   });
 
-  it('resets the connection when an answer breaks off, so that nobody takes a part for the whole', async () => {
+  it('resets the connection when a response is aborted, so that a partial response does not look complete', async () => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a' }, { handler: breakOff });
     const got = await askTls({ port: kit.listener.port });
     expect(got.error).toBe('ECONNRESET');
     await kit.until(() => kit.connections[0] === 0);
   });
 
-  it('refuses another handshake within a connection', async () => {
+  it('refuses renegotiation', async () => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a', maxVersion: 'TLSv1.2' });
     const socket = tlsConnect({ port: kit.listener.port, host: '127.0.0.1', rejectUnauthorized: false });
     await once(socket, 'secureConnect');
@@ -164,7 +164,7 @@ describe('an https listener', () => {
     const [error] = (await once(socket, 'error')) as [Error];
     expect(error.message).toContain('no renegotiation');
     expect(renegotiated).toBe(false);
-    // The server's reset may come behind it.
+    // The server's reset may follow.
     socket.on('error', () => {});
   });
 
@@ -174,7 +174,7 @@ describe('an https listener', () => {
     ['half a hello', '\x16\x03\x01\x40\x00'],
     ['nothing', ''],
     ['HTTP/2 in the clear', 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'],
-  ])('closes a connection that speaks %s, and its place is free again', async (_, text, told = /^(?![^]*HTTP\/)/) => {
+  ])('closes a connection that speaks %s, and releases its slot', async (_, text, told = /^(?![^]*HTTP\/)/) => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a' }, { limits: { headerTimeout: 50 } });
     const client = new RawClient(kit.listener.port).send(text);
     expect(await client.untilEnd()).toMatch(told);
@@ -183,14 +183,14 @@ describe('an https listener', () => {
     await kit.until(() => kit.connections[0] === 0);
   });
 
-  it('answers HTTP/2 without ALPN with a refusal', async () => {
+  it('refuses HTTP/2 without ALPN', async () => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a' });
     const got = await askTls({ port: kit.listener.port, send: 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n' });
     expect(got.text).toMatch(/^HTTP\/1\.1 (400|505) /);
     expect(kit.exchanges).toEqual([]);
   });
 
-  it('a certificate that OpenSSL refuses costs that name only', async () => {
+  it('loses only the affected name when OpenSSL refuses a certificate', async () => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a' });
     kit.put('c/b', { ...certificateContent(b), key: a.key }, 'x.b.test');
     const { port } = kit.listener;
@@ -203,7 +203,7 @@ describe('an https listener', () => {
     expect((await askTls({ port, servername: 'x.b.test' })).names).toBe('*.b.test');
   });
 
-  it('a policy that OpenSSL refuses serves nobody and heals', async () => {
+  it('serves no client while OpenSSL refuses its policy, and then recovers', async () => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a', curves: ['none'] });
     expect((await askTls({ port: kit.listener.port })).error).toBe('ECONNRESET');
     kit.update({ defaultCertificate: 'c/a' });
@@ -211,8 +211,8 @@ describe('an https listener', () => {
   });
 });
 
-describe('a certificate that is swapped', () => {
-  it('is served from the next handshake on; connections and their requests go on', async () => {
+describe('a swapped certificate', () => {
+  it('is served from the next handshake on, while existing connections and their requests continue', async () => {
     await using kit = await startTls(both, { defaultCertificate: 'c/a' });
     const { port } = kit.listener;
     const kept = tlsConnect({ port, host: '127.0.0.1', rejectUnauthorized: false });
@@ -230,7 +230,7 @@ describe('a certificate that is swapped', () => {
 
 describe('session tickets', () => {
   it.each(['TLSv1.2', 'TLSv1.3'] as const)(
-    'are good in every thread of the port, over a swap (%s)',
+    'are valid in every thread of the port, and across a swap (%s)',
     async (version) => {
       const secret = newTicketSecret();
       await using one = await startTls(both, { defaultCertificate: 'c/a', maxVersion: version }, { secret });
@@ -244,14 +244,14 @@ describe('session tickets', () => {
   );
 
   it.each(['TLSv1.2', 'TLSv1.3'] as const)(
-    'are good at another proxy once both have the secret of their fleet (%s)',
+    'are valid at another proxy once both have the secret of their fleet (%s)',
     async (maxVersion) => {
       await using one = await startTls(both, { defaultCertificate: 'c/a', maxVersion });
       await using two = await startTls(both, { defaultCertificate: 'c/a', maxVersion });
       const own = await askTls({ port: one.listener.port });
       const shared = newTicketSecret();
       for (const { tickets } of [one, two]) tickets.take(shared, Date.now());
-      // What was given before is only noise: the handshake is a full one.
+      // A ticket that was issued earlier is ignored, so the handshake is a full one.
       for (const { listener } of [one, two]) {
         expect(await askTls({ port: listener.port, session: own.session ?? undefined })).toMatchObject({
           error: '',
@@ -266,7 +266,7 @@ describe('session tickets', () => {
     },
   );
 
-  it('are good in the epoch that they were given in', async () => {
+  it('are valid in the epoch in which they were issued', async () => {
     let now = 1000;
     await using kit = await startTls(both, { defaultCertificate: 'c/a' }, { now: () => now });
     const { port } = kit.listener;
@@ -277,7 +277,7 @@ describe('session tickets', () => {
   });
 
   it.each(['TLSv1.2', 'TLSv1.3'] as const)(
-    'CVE-2025-23419: one of host A taken up on host B gives no access that a handshake would not (%s)',
+    'CVE-2025-23419: a ticket of host A resumed on host B gives no access that a handshake would not (%s)',
     async (maxVersion) => {
       await using kit = await startTls(both, { defaultCertificate: 'c/a', maxVersion });
       const { port } = kit.listener;
@@ -286,14 +286,14 @@ describe('session tickets', () => {
       const [first, second] = kit.exchanges.map(({ peer }) => peer.tls);
       expect(first).toMatchObject({ servername: 'a.test', authorized: false, certificate: null });
       expect(again).toMatchObject({ error: '', resumed: true });
-      // On a session of TLS 1.2 nobody can say which host the client asked for this time.
+      // In a resumed TLS 1.2 session, the host that the client requested this time is unknown.
       expect(second?.servername).toBe(maxVersion === 'TLSv1.2' ? '' : 'x.b.test');
       expect(second).toMatchObject({ authorized: false, certificate: null });
     },
   );
 
   it.each(['TLSv1.2', 'TLSv1.3'] as const)(
-    'are not given to clients that present certificates, nor taken from them under another authority (%s)',
+    'are not issued to clients that present certificates, nor accepted from them under another CA (%s)',
     async (maxVersion) => {
       const secret = newTicketSecret();
       const common = { defaultCertificate: 'c/a', maxVersion, clientAuth: 'optional' } as const;
@@ -309,7 +309,7 @@ describe('session tickets', () => {
     },
   );
 
-  it('have other keys for each listener, policy and epoch, so that not even a ticket of CA A opens under CA B', () => {
+  it('have different keys for each listener, policy and epoch, so a ticket from CA A cannot even be decrypted under CA B', () => {
     const secret = newTicketSecret();
     const scope = { listener: 'l', clientAuth: 'required', ca: 'A', crl: '' };
     const changes = [{}, { listener: 'm' }, { clientAuth: 'optional' }, { ca: 'B' }, { crl: 'x' }];
@@ -326,7 +326,7 @@ describe('client certificates', () => {
   const required = { defaultCertificate: 'c/a', clientAuth: 'required', ca: clientsA.ca } as const;
 
   it.each(['a.test', 'x.b.test', 'nobody.test'])(
-    'that are required let in whom the authority vouches for (%s)',
+    'admit clients that the CA has signed, when required (%s)',
     async (servername) => {
       await using kit = await startTls(both, required);
       const { port } = kit.listener;
@@ -350,7 +350,7 @@ describe('client certificates', () => {
     },
   );
 
-  it('that are optional may be absent, but not bad', async () => {
+  it('may be absent but not invalid, when optional', async () => {
     await using kit = await startTls(both, { ...required, clientAuth: 'optional' });
     const { port } = kit.listener;
     expect((await askTls({ port })).text).toContain('HTTP/1.1 200');
@@ -361,7 +361,7 @@ describe('client certificates', () => {
     expect(kit.exchanges.map(({ peer }) => peer.tls?.authorized)).toEqual([false, true]);
   });
 
-  it('that were revoked are refused', async () => {
+  it('are refused once revoked', async () => {
     await using kit = await startTls(both, { ...required, ca: revokingCa, crl: revocationList });
     const { port } = kit.listener;
     for (const servername of ['a.test', 'x.b.test']) {
@@ -370,7 +370,7 @@ describe('client certificates', () => {
     }
   });
 
-  it('of another authority end the connections that were made under the former', async () => {
+  it('have their connections closed when the CA changes', async () => {
     await using kit = await startTls(both, required);
     const { port } = kit.listener;
     const kept = tlsConnect({ port, host: '127.0.0.1', rejectUnauthorized: false, ...alice });
@@ -386,12 +386,12 @@ describe('client certificates', () => {
   });
 });
 
-/** Without the host that Node's client notes beside a session, so that it is offered to any. */
+/** Removes the host that Node's client stores with a session, so that the session is offered to any host. */
 function bare(session: Buffer | null): Buffer | undefined {
   return session?.subarray(session.indexOf(Buffer.from([0x30, 0x82])));
 }
 
-/** Answers until close and fails in the middle. */
+/** Sends a close-delimited response and fails in the middle. */
 function breakOff(exchange: Exchange): void {
   const body: Body = {
     length: -1,

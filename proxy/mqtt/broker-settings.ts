@@ -17,7 +17,7 @@ export const defaultBrokerSettings: BrokerSettings = {
   retryIntervalMs: 0,
 };
 
-/** Bounds that no setting changes. */
+/** Limits that are not configurable. */
 export const fixedLimits = {
   /** Leaves room for a will, a user name and a password of the largest size. */
   connectBytes: 256 * 1024,

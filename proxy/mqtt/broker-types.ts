@@ -8,7 +8,9 @@ import type { StoreOptions } from './store/store.ts';
 export interface Broker extends AsyncDisposable {
   /** Serves one connection. The broker owns the stream from here on, handles its errors and destroys it. */
   accept(stream: Duplex, peer: Peer): void;
-  /** Applies new settings and hooks without closing a connection. What CONNACK has promised a client stays valid. */
+  /**
+   * Applies new settings and hooks without closing any connection. Values announced to a client in CONNACK stay valid.
+   */
   configure(settings: BrokerSettings, hooks: PacketHooks): void;
   /** For the store's `onWill`. Passes a will through the `publish` hook to the subscribers. */
   readonly publishWill: StoreOptions['onWill'];
@@ -44,9 +46,9 @@ export interface BrokerSettings {
   readonly brokerMode: boolean;
   /** The claim that replaces the user name of a client whose password is a JSON Web Token. */
   readonly usernameClaim: string | undefined;
-  /** Refuses a client whose id belongs to a session of another user. Otherwise that session ends. */
+  /** Refuses a client whose id belongs to another user's session. If false, that session ends instead. */
   readonly protectsSessions: boolean;
-  /** A forbidden message of MQTT 3 ends its connection. Otherwise it is acknowledged and dropped. */
+  /** A forbidden message from an MQTT 3 client closes its connection. If false, it is acknowledged and dropped. */
   readonly closesOnForbidden: boolean;
   /** Connected clients on this proxy. 0 is unlimited. */
   readonly maxConnections: number;
@@ -61,7 +63,7 @@ export interface BrokerSettings {
   readonly topicAliasMaximum: number;
   /** Time from `accept` to CONNACK. */
   readonly connectTimeoutMs: number;
-  /** A client that reads nothing for this long while packets wait for it is disconnected. */
+  /** A client that reads nothing for this long while packets are queued for it is disconnected. */
   readonly writeTimeoutMs: number;
   /** MQTT 3 clients get unacknowledged messages again after this time. 0 disables it. MQTT 5 forbids it. */
   readonly retryIntervalMs: number;
@@ -77,7 +79,7 @@ export interface Client {
   readonly keepAliveSeconds: number;
   /** Milliseconds since the epoch. */
   readonly connectedAt: number;
-  /** Belongs to the hooks, which may keep here what they learned at CONNECT. */
+  /** Reserved for the hooks, which may store here what they learned at CONNECT. */
   data: unknown;
 }
 
@@ -112,7 +114,7 @@ export type Refusal = 'badCredentials' | 'notAuthorized' | 'banned' | 'quotaExce
 export type Verdict =
   | undefined
   | { readonly kind: 'refuse'; readonly reason: Refusal; readonly disconnect?: boolean }
-  /** For PUBLISH: acknowledge the message and give it to no subscriber. */
+  /** For PUBLISH: acknowledge the message, but deliver it to no subscriber. */
   | { readonly kind: 'consume' }
   /** For PUBLISH: subscribers get this instead. */
   | { readonly kind: 'replace'; readonly topic: string; readonly payload: Buffer };
@@ -120,9 +122,9 @@ export type Verdict =
 type Answer = Verdict | Promise<Verdict>;
 
 /**
- * An absent hook costs nothing. A hook that throws or rejects refuses with `unavailable`, and each must settle in
- * bounded time. `publish` is called in the order of a client's packets, up to `receiveMaximum` at once, and the
- * verdicts are applied in that order. The other hooks run one at a time for a client.
+ * An absent hook costs nothing. If a hook throws or rejects, the packet is refused with `unavailable`. Each hook must
+ * settle in bounded time. `publish` is called in the order of a client's packets, up to `receiveMaximum` at once, and
+ * the verdicts are applied in that order. The other hooks run one at a time for a client.
  */
 export interface PacketHooks {
   readonly connect?: (
@@ -155,7 +157,10 @@ export type CloseReason =
   | 'internalError'
   | 'shutdown';
 
-/** What a client did not get from the broker, and why. The texts come from the client, and may be long. */
+/**
+ * A packet that the broker refused or a connection that it closed, with the reason. The strings come from the client,
+ * and may be long.
+ */
 export interface Incident {
   /** `close` is a connection that the broker ended. The others are refused packets. */
   readonly kind: 'connect' | 'publish' | 'subscribe' | 'close';
@@ -168,7 +173,7 @@ export interface Incident {
   readonly topic?: string;
 }
 
-/** Plain numbers that metrics and status read when they are asked. The store counts sessions, queues and its drops. */
+/** Plain counters that metrics and status read on demand. The store counts sessions, queues and its own drops. */
 export interface BrokerCounters {
   /** Clients that are connected now. */
   connections: number;
@@ -183,6 +188,6 @@ export interface BrokerCounters {
   throttled: number;
   readonly refusedConnects: Record<Refusal | 'unsupportedVersion' | 'invalidClientId', number>;
   readonly closed: Record<CloseReason, number>;
-  /** Messages of clients that a hook or the store refused. */
+  /** Client messages that a hook or the store refused. */
   readonly dropped: Record<'refused', number>;
 }

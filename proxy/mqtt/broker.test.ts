@@ -38,7 +38,7 @@ it('closes a connection after DISCONNECT only when the store has recorded it', a
 const forbidden = { kind: 'refuse', reason: 'notAuthorized' } as const;
 
 describe('admission', () => {
-  it('refuses a client that nothing vouches for, and ignores what it sent after CONNECT', async () => {
+  it('refuses an unauthenticated client, and ignores what it sent after CONNECT', async () => {
     const { broker } = start({ anonymous: false });
     const connect: Packet = { cmd: 'connect', protocolVersion: 5, clientId: 'a' };
     expect(await new Device(broker).send(connect, message(1))).toMatchObject([{ cmd: 'connack', reasonCode: 0x87 }]);
@@ -56,7 +56,7 @@ describe('admission', () => {
     expect([first.closed, errors.length]).toEqual([false, 1]);
   });
 
-  it('keeps the session of a user whom the hook gives the name of their account', async () => {
+  it('keeps the session of a user whom the hook renames to their account name', async () => {
     const { broker } = start({ protectsSessions: true });
     await new Device(broker).connect('a', { username: 'ADA' });
     const settings = { ...defaultBrokerSettings, protectsSessions: true };
@@ -66,7 +66,7 @@ describe('admission', () => {
     }
   });
 
-  it('lets a client take over its own connection at the limit of connections', async () => {
+  it('lets a client take over its own connection at the connection limit', async () => {
     const { broker } = start({ maxConnections: 1 });
     const first = await connected(broker, 'a');
     expect(await new Device(broker).connect('b')).toMatchObject([{ reasonCode: 0x97 }]);
@@ -157,7 +157,7 @@ describe('incidents', () => {
 });
 
 describe('incomplete packets', () => {
-  it('share one bound, which spares small packets and is freed when their connections end', async () => {
+  it('share one limit, which exempts small packets and is released when their connections end', async () => {
     const { broker } = start();
     const devices = await Promise.all(Array.from({ length: 35 }, (_, index) => connected(broker, `d${index}`)));
     const packet = generate(message(1, 1, { payload: Buffer.alloc(4_000_000) }), { protocolVersion: 5 });
@@ -195,7 +195,7 @@ describe('delivery', () => {
     }
   });
 
-  it('takes thousands of subscriptions in one packet, over several turns', async () => {
+  it('accepts thousands of subscriptions in one packet, over several turns', async () => {
     const { broker, store } = start();
     const device = await connected(broker, 'hub', 4);
     const subscriptions = Array.from({ length: 3000 }, (_, index) => ({ topic: `t/${index}`, qos: 1 as const }));
@@ -252,7 +252,7 @@ describe('delivery', () => {
     expect(order).toEqual(Array.from({ length: 100 }, (_, index) => index));
   });
 
-  it('stops reading from a client that never reads its answers, and then disconnects it', async () => {
+  it('stops reading from a client that never reads its responses, and then disconnects it', async () => {
     fakeTime();
     const { broker } = start();
     const device = await connected(broker, 'a');
@@ -355,7 +355,7 @@ describe('the Publish hook', () => {
 });
 
 describe('a will', () => {
-  it("comes before the messages of the client's next connection, however long its pipeline takes", async () => {
+  it("is published before the messages of the client's next connection, however long its pipeline takes", async () => {
     const { answers, publish } = slowHook();
     const { broker } = start({}, { publish: (_client, _message, isWill) => (isWill ? publish() : undefined) });
     const watcher = await subscriber(broker, 0);
@@ -378,7 +378,7 @@ describe('a will', () => {
   });
 });
 
-describe('a store that answers later', () => {
+describe('an asynchronous store', () => {
   it('is waited for, and its failure closes the connection without an acknowledgement', async () => {
     const { broker, store } = start();
     const open = vi.spyOn(store, 'open');
@@ -399,7 +399,7 @@ describe('a store that answers later', () => {
   });
 });
 
-describe('time', () => {
+describe('timing', () => {
   it('closes a connection without CONNECT, and one that is silent for 1.5 times its keep-alive', async () => {
     fakeTime();
     const { broker } = start();
@@ -435,7 +435,7 @@ describe('time', () => {
     expect([(await old.send()).length, (await recent.send()).length]).toEqual([0, 1]);
   });
 
-  it('tells clients that the proxy shuts down, and admits no new ones', async () => {
+  it('notifies clients that the proxy is shutting down, and admits no new clients', async () => {
     const { broker } = start();
     const device = await connected(broker, 'a');
     await broker.drain(0);

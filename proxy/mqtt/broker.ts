@@ -100,7 +100,7 @@ async function publishWill(
 ): Promise<void> {
   const hook = context.hooks.publish;
   const { address = '', commonName } = owner;
-  // The connection is gone and may have been at another proxy, so only what the store keeps of the client is known.
+  // The connection is gone and may have been at another proxy, so only the client data in the store is available.
   const client: Client = {
     clientId: owner.clientId,
     username: owner.username,

@@ -21,11 +21,11 @@ function scripted(script: Script) {
 afterEach(() => void vi.useRealTimers());
 
 describe('the verdict of a pipeline', () => {
-  it('is not asked for without a rule', () => {
+  it('is not requested without a rule', () => {
     expect(packetHooks({})).toEqual({});
   });
 
-  it('refuses while the pipeline is missing, says so once, and follows the slot', () => {
+  it('refuses while the pipeline is missing, logs that once, and follows the slot', () => {
     const slot: { name: string; current: ReturnType<typeof buildPipeline> | null } = { name: 'line', current: null };
     const warn = vi.fn<() => void>();
     const { connect, publish } = packetHooks({ Connect: slot, Publish: slot }, warn);
@@ -66,7 +66,7 @@ describe('the verdict of a pipeline', () => {
     expect(publish()).toEqual(refused('unavailable'));
   });
 
-  it('refuses after 30 s, and gives the pipeline back', async () => {
+  it('refuses after 30 s, and releases the pipeline', async () => {
     vi.useFakeTimers();
     const { publish, pipeline } = scripted((ctx) => ctx.defer());
     const verdict = publish();
@@ -100,7 +100,7 @@ describe('the verdict of a pipeline', () => {
     await expect.poll(() => pipeline.uses).toBe(1);
   });
 
-  it('is about the same topic for a shared subscription', async () => {
+  it('applies to the same topic for a shared subscription', async () => {
     const { subscribe } = scripted((ctx) => (answerWith(ctx, ctx.packet?.topic === 'secret/#' ? 403 : 200), ''));
     expect(await subscribe?.(device(), '$share/all/secret/#', 0)).toEqual(refused('notAuthorized'));
   });

@@ -1,5 +1,5 @@
-// The broker's hooks, made of pipelines. A packet runs through the current version of its pipeline as a request, and the
-// way the flow ends is the verdict. Whatever goes wrong refuses the packet. A flow that waits for nothing costs no promise.
+// The broker's hooks, implemented by pipelines. A packet runs through the current version of its pipeline as a request,
+// and the outcome of the flow is the verdict. Any failure refuses the packet. A synchronous flow creates no promise.
 
 import { readWhole } from '#proxy/exchange/body.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
@@ -22,7 +22,7 @@ type PacketSlots = { readonly [type in Packet['type']]?: Slot | undefined };
 
 /** Longer than KafkaMQTT waits for its brokers. */
 export const longestRunMs = 30_000;
-/** For each packet type of a broker. The bounds of a connection are not enough, because a run can outlive it. */
+/** Per packet type and broker. The limits of a connection are not enough, because a run can outlive it. */
 export const mostWaitingBytes = 128 * 1024 * 1024;
 /** An estimate of what a run needs besides the payload. */
 export const runBytes = 4096;
@@ -30,7 +30,7 @@ export const runBytes = 4096;
 const mostDiscarded = 64 * 1024;
 const late = new ProxyError('DeadlineExceeded', `the pipeline took more than ${longestRunMs / 1000} s`);
 
-/** `warn` is told once a minute for each packet type why a pipeline cannot decide. */
+/** `warn` is called with the reason why a pipeline cannot decide, once a minute for each packet type. */
 export function packetHooks(slots: PacketSlots, warn?: Warn): PacketHooks {
   const [connect, publish, subscribe, unsubscribe, disconnect] = (
     ['Connect', 'Publish', 'Subscribe', 'Unsubscribe', 'Disconnect'] as const
@@ -55,7 +55,7 @@ export function packetHooks(slots: PacketSlots, warn?: Warn): PacketHooks {
   };
 }
 
-/** A check of the topic must also hold for a shared subscription to it. */
+/** A check on a topic must also apply to shared subscriptions to that topic. */
 function splitShare(text: string): Pick<PacketFacts, 'topic' | 'shareGroup'> {
   const { group, filter } = splitShared(text);
   return { topic: filter, shareGroup: group };
@@ -112,7 +112,7 @@ class PacketPipeline {
     });
     if (ctx.packet?.isBanned === true) return { kind: 'refuse', reason: 'banned', disconnect: true };
     if (status < 300) return undefined;
-    // A device can only retry after these failures.
+    // After these failures, all that a device can do is retry.
     if (status >= 500 || status < 400 || status === 404 || status === 405 || status === 408) {
       return this.unavailable((ctx.aborted ?? ctx.failure)?.message ?? `the response has status ${status}`);
     }

@@ -1,5 +1,5 @@
-// Presents an MQTT packet as an HTTP request, so that the filters for HTTP work on it. The topic is in a header and not in
-// the path, where a level such as `..` would let a device choose what a server is asked for.
+// Presents an MQTT packet as an HTTP request, so that HTTP filters work on it. The topic is in a header and not in the
+// path, where a level such as `..` would let a device choose which resource is requested from a server.
 
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -38,7 +38,7 @@ export function packetContext(client: Client, facts: PacketFacts): Context {
   const userProperties = Object.fromEntries(message?.properties?.userProperties ?? []);
   const retain = message?.retain ?? false;
   const commonName = peer.certificate?.commonName ?? '';
-  // Templates have integers as bigint.
+  // Templates represent integers as bigint.
   ctx.data['mqtt'] = { type, clientId, username, commonName, topic, qos: BigInt(qos), retain, userProperties };
   return ctx;
 }
@@ -73,7 +73,8 @@ function headersOf({ clientId, username, peer }: Client, facts: PacketFacts): He
 function authorization(username: string | undefined, password: Buffer = Buffer.alloc(0)): string | undefined {
   const token = tokenOf(password);
   if (token !== undefined) return `Bearer ${token}`;
-  // With a colon in the name, a filter would verify another user than the one that later packets carry (RFC 7617 2).
+  // With a colon in the name, a filter would verify a different user from the one that later packets carry (RFC 7617
+  // 2).
   if (username === undefined || username.includes(':')) return undefined;
   return `Basic ${Buffer.concat([Buffer.from(`${username}:`), password]).toString('base64')}`;
 }

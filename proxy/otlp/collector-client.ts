@@ -15,7 +15,10 @@ import { ExportError } from './export-error.ts';
 import { retryDelayIn } from './retry-info.ts';
 
 export interface CollectorClient {
-  /** Resolves to the number of items that the collector has rejected. Any error but an ExportError is one of the connection. */
+  /**
+   * Resolves to the number of items that the collector has rejected. Any error other than an ExportError is a
+   * connection error.
+   */
   send(body: Uint8Array, signal: AbortSignal): Promise<number>;
   close(): void;
 }
@@ -37,7 +40,7 @@ interface Posting {
   readonly rejectedIn?: RejectedIn;
 }
 
-/** It connects with the first batch. Idle connections do not keep the process alive. */
+/** Connects when the first batch is sent. Idle connections do not keep the process alive. */
 export function collectorClient(collector: Collector, signal: Signal, outbound: Outbound): CollectorClient {
   const allowed = collector.outside === true ? outbound.within([]) : outbound;
   const { protocol } = collector;
@@ -55,7 +58,7 @@ const compress = promisify(gzip);
 const retryableStatuses: ReadonlySet<number> = new Set([429, 502, 503, 504]);
 /** CANCELLED, DEADLINE_EXCEEDED, ABORTED, OUT_OF_RANGE, UNAVAILABLE, DATA_LOSS. */
 const retryableCodes: ReadonlySet<number> = new Set([1, 4, 10, 11, 14, 15]);
-/** Retryable only if the collector says when. */
+/** Only retryable if the collector specifies a delay. */
 const resourceExhausted = 8;
 
 export function postingClient(
@@ -84,7 +87,7 @@ export function postingClient(
           .on('error', (error) => reject(explained(error)))
           .end(bytes);
       });
-      // The body is not logged: a tenant could otherwise read what any server responds.
+      // The body is not logged, because a tenant could otherwise read the response of any server.
       const chunks = firstChunks(response);
       await new Promise((resolve) => response.on('error', resolve).on('close', resolve));
       checkStatus(response.statusCode ?? 0, response.headers['retry-after']);
@@ -110,7 +113,7 @@ function firstChunks(stream: Readable): Buffer[] {
   return chunks;
 }
 
-/** The web interfaces of tracing systems, and login pages, answer any path with 200. */
+/** The web interfaces of tracing systems, and login pages, respond to any path with 200. */
 function isWebPage({ statusCode, headers }: IncomingMessage): boolean {
   return statusCode === 200 && /^text\/html/i.test(headers['content-type'] ?? '') && headers['content-length'] !== '0';
 }
@@ -181,7 +184,7 @@ function grpcClient(
           stream.end(message);
         });
       } catch (error) {
-        // A connection that has timed out may be dead without our knowing.
+        // A connection that has timed out may be silently dead.
         close();
         throw error instanceof Error ? explained(error.cause instanceof Error ? error.cause : error) : error;
       }

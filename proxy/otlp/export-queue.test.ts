@@ -41,7 +41,7 @@ function queueTo(
   return { queue, seen, send };
 }
 
-it('repeats a batch after 503, drops one after 400, and reports each change once', async () => {
+it('retries a batch after 503, drops a batch after 400, and reports each change once', async () => {
   const statuses = [503, 200, 400, 400, 200];
   const bodies: string[] = [];
   using server = await serveLocally((request, response) => {
@@ -92,7 +92,7 @@ it.each([
   ['http/protobuf', Buffer.of(10, 2, 8, 1), 1],
   ['http/protobuf', Buffer.from('OK'), 0],
   ['grpc', Buffer.concat([Buffer.of(1, 0, 0, 0, 0), gzipSync(Buffer.of(10, 2, 8, 1))]), 1],
-] as const)('counts what a collector rejects in a successful response, by %s', async (protocol, body, dropped) => {
+] as const)('counts what a collector rejects in a successful response, over %s', async (protocol, body, dropped) => {
   const server = (protocol === 'grpc' ? createServer() : createHttpServer()).listen(0, '127.0.0.1');
   server.on('request', (_: unknown, response: ServerResponse) =>
     response.writeHead(200, { 'grpc-status': 0 }).end(body),
@@ -146,7 +146,7 @@ it('sends a batch that is too large in parts', async () => {
 it.each([
   ['http', 'responded with a web page'],
   ['https', 'does not speak TLS'],
-])('says what is wrong if the endpoint is a web server, by %s', async (scheme, message) => {
+])('explains the problem if the endpoint is a web server, over %s', async (scheme, message) => {
   using server = await serveLocally((_, response) => response.setHeader('content-type', 'text/html').end('<html>'));
   const { seen, send } = queueTo({ url: `${scheme}://127.0.0.1:${server.port}` });
   await send('a');
@@ -206,7 +206,7 @@ it('gives up on a gRPC call to a port that speaks HTTP/1.1', async () => {
 });
 
 it.each(['http/json', 'grpc'] as const)(
-  'verifies a collector with TLS and sends it the headers, by %s',
+  'verifies a collector with TLS and sends it the headers, over %s',
   async (protocol) => {
     const authority = testAuthority('collectors');
     const { certificate: cert, key } = authority.server('127.0.0.1');

@@ -1,5 +1,5 @@
-// The bounded queue between requests and a collector. Adding never waits. One batch is under way at a time; while the
-// collector is slow or down the queue fills, and further items are dropped and counted.
+// The bounded queue between requests and a collector. Adding never waits. One batch is in flight at a time; while the
+// collector is slow or down, the queue fills, and further items are dropped and counted.
 //
 //   add ─▶ queue ─(full batch, or batchTimeout)─▶ encode ─▶ send ─┬─▶ sent
 //            └─ full ─▶ dropped                      ▲─ back-off ─┴─▶ dropped after exportTimeout, or if it is refused
@@ -24,9 +24,9 @@ export interface ExportParts<T> {
   readonly maxBytes?: number | undefined;
   /** Called when a batch leaves the queue. */
   readonly taken?: (batch: readonly T[]) => void;
-  /** It may load its library first. */
+  /** May load its library first. */
   readonly encode: (batch: T[]) => Uint8Array | Promise<Uint8Array>;
-  /** Numbers of items. */
+  /** Receives item counts. */
   readonly counted: (sent: number, dropped: number) => void;
   /** Called when exports start to fail, and with null when they work again. */
   readonly troubled: (error: Error | null) => void;
@@ -37,7 +37,9 @@ const usualMaxBytes = 1_000_000;
 const firstWaitMs = 250;
 const longestWaitMs = 5000;
 const longestPauseMs = 60_000;
-/** A collector that fails now and then counts as working after this long without a failure, so the log stays short. */
+/**
+ * A collector that fails intermittently counts as working after this long without a failure, so the log stays short.
+ */
 const calmMs = 60_000;
 
 export class ExportQueue<T> {
@@ -46,7 +48,7 @@ export class ExportQueue<T> {
   private readonly items: T[] = [];
   /** Ends the wait for a retry. */
   private readonly closing = new AbortController();
-  /** Ends the export that is under way. */
+  /** Aborts the export that is in flight. */
   private readonly closed = new AbortController();
   private timer: NodeJS.Timeout | null = null;
   private sending: Promise<void> | null = null;
@@ -65,12 +67,12 @@ export class ExportQueue<T> {
     return this.room <= 0;
   }
 
-  /** How many more items it takes now. */
+  /** How many more items the queue accepts. */
   get room(): number {
     return this.closing.signal.aborted ? 0 : this.parts.limits.maxQueueSize - this.items.length;
   }
 
-  /** Nothing is queued or under way. */
+  /** Nothing is queued or in flight. */
   get isIdle(): boolean {
     return this.items.length === 0 && this.sending === null;
   }
@@ -155,7 +157,7 @@ export class ExportQueue<T> {
         const asked = error instanceof ExportError ? error.retryAfter : 0;
         const wait = Math.max(asked ?? 0, backOff * (0.8 + Math.random() * 0.4));
         if (asked === null || this.closing.signal.aborted || performance.now() + wait >= end) throw error;
-        // A single failure is usual: the collector may just have closed an idle connection.
+        // A single failure is normal: the collector may just have closed an idle connection.
         if (backOff > firstWaitMs) this.report(error);
         await this.pause(wait);
       }

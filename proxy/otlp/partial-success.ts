@@ -10,7 +10,7 @@ import {
 } from '@opentelemetry/otlp-transformer';
 import type { Collector } from '#proxy/contract/collector.ts';
 
-/** A response that cannot be read has rejected nothing: its status says that the batch was taken. */
+/** An unreadable response counts as no rejections, because its status shows that the batch was accepted. */
 export function rejectedIn(body: Buffer, protocol: Collector['protocol'], signal: 'traces' | 'logs'): number {
   const isJson = protocol === 'http/json';
   try {
@@ -21,7 +21,7 @@ export function rejectedIn(body: Buffer, protocol: Collector['protocol'], signal
             ?.rejectedSpans
         : (isJson ? JsonLogsSerializer : ProtobufLogsSerializer).deserializeResponse(message).partialSuccess
             ?.rejectedLogRecords;
-    // JSON has 64-bit numbers as text.
+    // JSON encodes 64-bit numbers as strings.
     return Math.max(0, Math.floor(Number(rejected)) || 0);
   } catch {
     return 0;

@@ -1,4 +1,4 @@
-// Reads the delay that a gRPC collector asks for (https://opentelemetry.io/docs/specs/otlp/#otlpgrpc-throttling).
+// Reads the retry delay that a gRPC collector requests (https://opentelemetry.io/docs/specs/otlp/#otlpgrpc-throttling).
 //
 //   Status    { repeated Any details = 3 }     Any      { string type_url = 1; bytes value = 2 }
 //   RetryInfo { Duration retry_delay = 1 }     Duration { int64 seconds = 1; int32 nanos = 2 }

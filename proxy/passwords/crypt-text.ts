@@ -1,8 +1,11 @@
-// What the hashes of crypt(3) have in common: their own base64, and how a digest is made as long as a password.
+// Helpers that the crypt(3) hashes share: their base64 variant, and repeating a digest to the length of a password.
 
 export const letters = './0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 
-/** `order` names the bytes of each group of three, the highest first; -1 = none. Four letters a group, the lowest bits first. */
+/**
+ * `order` lists the bytes of each group of three, highest first; -1 = none. Each group yields four characters, lowest
+ * bits first.
+ */
 export function cryptText(digest: Buffer, order: readonly number[]): string {
   let text = '';
   for (let at = 0; at < order.length; at += 3) {

@@ -5,7 +5,7 @@ import { setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { isPassword } from './password-hash.ts';
 
-/** Tells this thread from others that run the same bundle. */
+/** Distinguishes this thread from others that run the same bundle. */
 export const hashThreadRole = 'easegress-hash-thread';
 
 export interface HashQuestion {
@@ -16,11 +16,12 @@ export interface HashQuestion {
 export function runHashThread(): void {
   const port = parentPort;
   if (port === null) throw new Error('only a data thread can start a hashing thread');
-  // On Linux this is for the calling thread alone: traffic goes first.
+  // On Linux this only lowers the priority of the calling thread, so that traffic goes first.
   if (process.platform === 'linux') setPriority(10);
   port.on('message', ({ password, stored }: HashQuestion) => port.postMessage(isPassword(password, stored)));
 }
 
-// Among sources this file is the entry of the thread; a bundle starts it by the command.
+// When run from source, this file is the thread's entry point. In a bundle, the command's entry point starts the
+// thread.
 const isEntry = import.meta.url.endsWith('.ts') && (workerData as { role?: string } | null)?.role === hashThreadRole;
 if (isEntry) runHashThread();

@@ -1,5 +1,5 @@
-// The hashes that `htpasswd -m` and `openssl passwd -apr1` and `-1` make: MD5, a thousand times over, after a recipe of
-// Poul-Henning Kamp. Of no use for new passwords, but files are full of them.
+// The hashes that `htpasswd -m`, `openssl passwd -apr1` and `-1` produce: a thousand rounds of MD5, as designed by
+// Poul-Henning Kamp. Unsuitable for new passwords, but common in existing files.
 
 import { hash } from 'node:crypto';
 import { cryptText, repeated } from './crypt-text.ts';

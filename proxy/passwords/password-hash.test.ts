@@ -8,7 +8,7 @@ const password = 'open: sésame';
 const users = readUsers(readFileSync(path.join(import.meta.dirname, 'testdata/users.htpasswd'), 'utf8'));
 
 describe('a stored password', () => {
-  it.each([...users])('of %s is the one that the tool was given, and no other', (_, stored) => {
+  it.each([...users])('matches only the password that was hashed, for %s', (_, stored) => {
     expect(isPassword(password, stored)).toBe(true);
     expect(isPassword('open: sesame', stored)).toBe(false);
     expect(isPassword('', stored)).toBe(false);
@@ -22,18 +22,18 @@ describe('a stored password', () => {
     expect(isPassword(stored, `{PLAIN}${stored}`)).toBe(true);
   });
 
-  it('in the form of a word and a number stays a cleartext password', () => {
+  it('stays a cleartext password if it has the form of a word and a number', () => {
     expect([isPassword('Christmas2026', 'Christmas2026'), isPassword('Christmas', 'Christmas2026')]).toEqual([
       true,
       false,
     ]);
   });
 
-  it('of 13 characters is cleartext if DES cannot produce it', () => {
+  it('is cleartext if it has 13 characters but DES cannot produce it', () => {
     expect(isPassword('mypassword123', 'mypassword123')).toBe(true);
   });
 
-  it('is slow to compare with unless it is a plain digest or text', () => {
+  it('is slow to verify unless it is a plain digest or cleartext', () => {
     const quick = [...users].filter(([, stored]) => !isSlow(stored)).map(([name]) => name);
     expect(quick).toEqual(['sha', 'plain', 'ssha']);
   });
@@ -51,7 +51,7 @@ describe('a stored password', () => {
 });
 
 describe('a file of users', () => {
-  it('may have comments, empty lines, Windows line ends and a byte order mark', () => {
+  it('may have comments, empty lines, Windows line endings and a byte order mark', () => {
     expect([...readUsers('\uFEFF# all\r\n\r\na:1\r\nb:2:3\r\na:4\r\n')]).toEqual([
       ['a', '1'],
       ['b', '2:3'],
@@ -62,7 +62,7 @@ describe('a file of users', () => {
     ['a:1\nsecret', 'line 2'],
     [':secret', 'line 1'],
     ['a:$9$secret', 'a user on line 1 whose password has a hash of an unknown kind'],
-  ])('that says %j is refused without showing a password', (text, message) => {
+  ])('is refused without showing a password if it contains %j', (text, message) => {
     expect(() => readUsers(text)).toThrow(message);
     expect(() => readUsers(text)).not.toThrow('secret');
   });

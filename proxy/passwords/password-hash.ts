@@ -7,7 +7,7 @@ import { desCrypt } from './des-crypt.ts';
 import { md5Crypt } from './md5-crypt.ts';
 import { shaCrypt } from './sha-crypt.ts';
 
-/** More would keep a thread busy for seconds with each password. */
+/** More rounds would keep a thread busy for seconds per password. */
 const mostRounds = 1_000_000;
 const highestCost = 15;
 /** bcrypt is not defined below this cost. */
@@ -28,7 +28,7 @@ const forms = {
 /** Existing user files have cleartext passwords such as `Christmas2026`. About one DES hash in 40,000 has this form. */
 const wordLike = /^[A-Za-z]?[a-z]*\d*$/;
 
-/** What is wrong with a stored password, as the end of a sentence about it; null = nothing. */
+/** What is wrong with a stored password, phrased as the end of a sentence; null if it is valid. */
 export function hashFault(stored: string): string | null {
   if (stored === '' || stored === cleartext) return 'is empty';
   if (stored.startsWith(cleartext)) return null;
@@ -53,7 +53,7 @@ export function isHash(stored: string): boolean {
   return Object.values(forms).some((form) => form.test(stored));
 }
 
-/** `stored` has no fault. */
+/** `stored` must have passed hashFault(). */
 export function isPassword(password: string, stored: string): boolean {
   const bytes = Buffer.from(password);
   if (stored.startsWith(cleartext)) return isSame(password, stored.slice(cleartext.length));
@@ -65,7 +65,7 @@ export function isPassword(password: string, stored: string): boolean {
   if (md5 !== '') return isSame(md5Crypt(bytes, magic, md5Salt), md5);
   const [, kind = '', rounds = '5000', shaSalt = '', sha = ''] = forms.sha.exec(stored) ?? [];
   if (sha !== '') {
-    // Fewer than a thousand count as a thousand.
+    // The minimum is a thousand rounds.
     const times = Math.max(1000, Number(rounds));
     return isSame(shaCrypt(bytes, kind === '5' ? 'sha256' : 'sha512', shaSalt, times), sha);
   }

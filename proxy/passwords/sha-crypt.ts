@@ -1,5 +1,5 @@
-// The hashes `$5$` (SHA-256) and `$6$` (SHA-512) of crypt(3), as `htpasswd -2`, `-5`, `openssl passwd -6` and mkpasswd make
-// them. Source: "Unix crypt using SHA-256 and SHA-512", Ulrich Drepper, whose numbers of steps stand below.
+// The hashes `$5$` (SHA-256) and `$6$` (SHA-512) of crypt(3), as produced by `htpasswd -2`, `-5`, `openssl passwd -6`
+// and mkpasswd. Source: "Unix crypt using SHA-256 and SHA-512" by Ulrich Drepper. The step numbers below refer to it.
 
 import { hash } from 'node:crypto';
 import { cryptText, repeated } from './crypt-text.ts';
@@ -29,7 +29,7 @@ export function shaCrypt(password: Buffer, algorithm: 'sha256' | 'sha512', salt:
 const order256 = triples(10, [0, 10, 20]).concat(-1, 31, 30);
 const order512 = triples(21, [0, 21, 42]).concat(-1, -1, 63);
 
-/** Three bytes at a time, which change places after each step. */
+/** Groups of three bytes, whose order rotates after each step. */
 function triples(count: number, first: readonly [number, number, number]): number[] {
   const order: number[] = [];
   let [a, b, c] = first;

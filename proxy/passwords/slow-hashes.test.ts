@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { mostWaiting, SlowHashes } from './slow-hashes.ts';
 
-// Of "a", with the lowest cost.
+// The hash of "a", with the lowest cost.
 const stored = '$2y$04$000000000000000000000uvqwFkN3e0j/xoVOlAPlLi6VTSSXp7la';
 
 describe('slow hashes', () => {
@@ -11,7 +11,7 @@ describe('slow hashes', () => {
     expect(await Promise.all(compared)).toEqual([true, false]);
   });
 
-  it('of one asker are a limited number, and do not keep another one waiting', async () => {
+  it('are limited per requester, and do not keep another requester waiting', async () => {
     const hashes = new SlowHashes();
     const done: string[] = [];
     const ask = async (asker: { readonly name: string }): Promise<boolean | null> => {
@@ -20,7 +20,7 @@ describe('slow hashes', () => {
       return isSame;
     };
     const [crowd, other] = [{ name: 'crowd' }, { name: 'other' }];
-    // The first one is compared at once and waits no longer.
+    // The first hash is compared at once, so it does not count as waiting.
     const many = Array.from({ length: mostWaiting + 3 }, () => ask(crowd));
     const one = ask(other);
     expect(await one).toBe(true);

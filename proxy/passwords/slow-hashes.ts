@@ -1,7 +1,7 @@
 // Sends a data thread's password checks to a hash thread, one at a time. Each caller has its own queue and the queues
 // take turns, so a flood of wrong passwords at one caller does not starve the others.
 //
-// The other thread is started with the first password and ended when none has come for a minute.
+// The hash thread starts with the first password and stops after a minute without any.
 
 import { Worker } from 'node:worker_threads';
 import { type HashQuestion, hashThreadRole } from './hash-thread.ts';
@@ -20,7 +20,7 @@ export class SlowHashes {
   private worker: Worker | null = null;
   private idle: NodeJS.Timeout | null = null;
 
-  /** Null = not compared: too many wait, or the thread has failed. */
+  /** Null if the password was not checked, because the queue is full or the thread has failed. */
   isPassword(asker: object, password: string, stored: string): Promise<boolean | null> {
     const queue = this.queues.get(asker) ?? [];
     if (queue.length >= mostWaiting) return Promise.resolve(null);
@@ -35,7 +35,7 @@ export class SlowHashes {
     if (this.running !== null) return;
     for (const [asker, queue] of this.queues) {
       const question = queue.shift();
-      // To the end of the line, or out of it.
+      // The caller moves to the back of the line, or is removed if its queue is empty.
       this.queues.delete(asker);
       if (question === undefined) continue;
       if (queue.length > 0) this.queues.set(asker, queue);
@@ -62,7 +62,7 @@ export class SlowHashes {
     });
     worker.unref();
     worker.on('message', (isSame: boolean) => this.settle(isSame));
-    // An error is followed by the exit, after which the next question starts another thread.
+    // An error is followed by the exit, after which the next check starts another thread.
     worker.on('error', () => {});
     worker.on('exit', () => {
       if (this.worker !== worker) return;

@@ -5,7 +5,7 @@ import { hashFault, isHash } from './password-hash.ts';
 /** Stored password by name. */
 export type Users = ReadonlyMap<string, string>;
 
-/** The message follows the name of the field, and shows nothing of the file. */
+/** The message is appended to the field name, and never quotes the file. */
 export class UserFileError extends Error {}
 
 export interface UserEntry {
@@ -46,7 +46,7 @@ export function usersFrom(entries: Iterable<UserEntry>): Users {
 
 /**
  * A hash may be followed by `:comment` (nginx), or have its dollar signs doubled (Docker Compose). If it were not
- * recognized, it would count as a cleartext password. Those are left unchanged.
+ * recognized, it would count as a cleartext password. Cleartext passwords are left unchanged.
  */
 function storedPassword(text: string): string {
   const field = (text.split(':', 1)[0] ?? '').trim();

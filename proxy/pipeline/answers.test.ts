@@ -4,7 +4,7 @@ import { RequestWorld, answer } from '#test/support/request-world.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { answerWith, reject, rejection } from './answers.ts';
 
-describe('an answer in place of a server', () => {
+describe('a response that a filter sends in place of a server', () => {
   it.each<[string | Buffer, string]>([
     ['grüße', 'grüße'],
     [Buffer.from('bytes'), 'bytes'],
@@ -24,10 +24,10 @@ describe('an answer in place of a server', () => {
   });
 });
 
-describe('a request that a filter turns away', () => {
+describe('a request that a filter rejects', () => {
   const denied = rejection({ name: 'door' }, 401, 'no token');
 
-  it('gets the status and headers, and nothing of an earlier answer; the log names the filter and the reason', () => {
+  it('gets the status and headers and nothing of an earlier response, and the log names the filter and the reason', () => {
     const body = new BodyProbe();
     const world = new RequestWorld({
       pipelines: { main: { filters: [{ name: 'main' }, { name: 'door' }] } },
@@ -50,7 +50,7 @@ describe('a request that a filter turns away', () => {
     });
   });
 
-  it('is none when a later filter answers', () => {
+  it('does not count as rejected when a later filter responds', () => {
     const world = new RequestWorld({
       pipelines: {
         main: {

@@ -1,11 +1,14 @@
-// Answers that a filter gives in place of a server.
+// Responses that a filter generates in place of a server.
 
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import type { FilterScope, RequestContext } from './filter.ts';
 
-/** Replaces the response of the active namespace. The listener states the length. `headers` now belongs to the response. */
+/**
+ * Replaces the response of the active namespace. The listener sets the length. The response takes ownership of
+ * `headers`.
+ */
 export function answerWith(
   ctx: RequestContext,
   status: number,
@@ -25,7 +28,7 @@ export function rejection({ name }: Pick<FilterScope, 'name'>, status: number, r
   return new ProxyError('FilterRejected', `filter ${name}: ${reason}`, { status });
 }
 
-/** Answers with the status of `error`, without a body. The result of the node is the filter's to return. */
+/** Responds with the status of `error`, without a body. The filter must return the node's result itself. */
 export function reject(ctx: RequestContext, error: ProxyError, headers?: HeaderList): void {
   answerWith(ctx, error.status, '', headers);
   ctx.fail(error);

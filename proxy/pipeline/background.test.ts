@@ -45,8 +45,8 @@ class Fetching {
   }
 }
 
-describe('what a filter fetches in the background', () => {
-  it('is tried again with back-off until it is there, with one warning a minute', async () => {
+describe('a value that a filter fetches in the background', () => {
+  it('is retried with back-off until it arrives, with one warning a minute', async () => {
     const fetching = new Fetching();
     fetching.build(1);
     const waits: number[] = [];
@@ -61,7 +61,7 @@ describe('what a filter fetches in the background', () => {
       }
       waits.push(waited);
     }
-    // The fake clock's random is 0.5, which makes three quarters of 1, 2, 4 … 60 s.
+    // The fake clock's random number is 0.5, which gives three quarters of 1, 2, 4 … 60 s.
     expect(waits).toEqual([750, 1500, 3000, 6000, 12_000, 24_000, 45_000, 45_000, 45_000]);
     expect(fetching.warnings).toEqual(Array(2).fill('a background fetch of a filter failed; retrying: refused'));
     await fetching.answer('keys');
@@ -69,7 +69,7 @@ describe('what a filter fetches in the background', () => {
     expect(fetching.kit.clock.pending).toBe(0);
   });
 
-  it('gives up a fetch without a result, and keeps what it has', async () => {
+  it('is kept when a fetch without a result is abandoned', async () => {
     const fetching = new Fetching(60_000);
     fetching.build(1);
     await fetching.answer('first');
@@ -84,7 +84,7 @@ describe('what a filter fetches in the background', () => {
     expect(fetching.latest?.value).toBe('second');
   });
 
-  it('passes to the next build of the filter when it is the same thing, and ends with the last', async () => {
+  it('passes to the next build of the filter if that fetches the same thing, and ends with the last build', async () => {
     const fetching = new Fetching(60_000);
     fetching.build(1);
     await fetching.answer('keys of 1');
@@ -99,7 +99,7 @@ describe('what a filter fetches in the background', () => {
     expect(fetching.kit.clock.pending).toBe(1);
   });
 
-  it('is renewed when the filter needs it, but not again and again', async () => {
+  it('is refreshed when the filter needs it, but not repeatedly', async () => {
     const fetching = new Fetching(60_000);
     fetching.build(1);
     const renew = (): Promise<void> => fetching.latest?.renew() ?? Promise.reject(new Error('nothing is fetched'));

@@ -1,5 +1,5 @@
 // A value that a filter fetches from the network while it serves, such as the keys of a login server. Building a filter
-// never waits for it: until it is there the filter answers 503, or uses what its former build had.
+// never waits for it: until it has arrived, the filter responds with 503 or uses the value of its previous build.
 //
 //   fetch ──there──▶ value ──refreshMs──▶ fetch
 //     └──failed, or 10 s without a result──▶ 1 s, 2 s, 4 s … 60 s ──▶ fetch      the value stays
@@ -7,11 +7,11 @@
 import { RareWarning, type Warn } from './rare-warning.ts';
 
 export interface Background<T> {
-  /** Null until it was fetched once. */
+  /** Null until the first successful fetch. */
   readonly value: T | null;
   /** The last fetch has failed. */
   readonly isFailing: boolean;
-  /** Fetches again, unless that was done within the last 10 s. Resolves when it is over, whatever came of it. */
+  /** Fetches again, unless that was done within the last 10 s. Resolves when the fetch ends, whatever its outcome. */
   renew(): Promise<void>;
 }
 
@@ -26,9 +26,9 @@ export interface BackgroundOptions<T> {
   /** For the log: which filter, and what it fetches. */
   readonly fields: Readonly<Record<string, unknown>>;
   readonly fetch: (signal: AbortSignal) => Promise<T>;
-  /** 0 = once is enough. */
+  /** 0 = fetch only once. */
   readonly refreshMs: number;
-  /** What the former build of the filter had. */
+  /** The value from the filter's previous build. */
   readonly value: T | null;
 }
 

@@ -1,4 +1,4 @@
-/** The unit cannot be built. `path` is the place inside its content. */
+/** The unit cannot be built. `path` locates the fault in its content. */
 export class PipelineBuildError extends Error {
   readonly path: string;
   /** True if the content may come from a newer operator and use a feature that this proxy lacks. */

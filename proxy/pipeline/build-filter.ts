@@ -13,7 +13,7 @@ import type { FilterDefinition, FilterInstance } from './filter.ts';
 import { HeldFilter, type UpstreamsByPath } from './held-filter.ts';
 import type { PipelineInstance } from './instance.ts';
 
-/** What building needs from the runtime. */
+/** Runtime dependencies for building a pipeline. */
 export interface PipelineKit extends ScopeKit {
   readonly filters: ReadonlyMap<string, FilterDefinition>;
   /** The upstream unit of that name. Throws when there is none. */
@@ -29,13 +29,13 @@ type FilterContent = PipelineContent['filters'][number];
 export interface FilterPlace {
   readonly unit: Unit<'pipeline'>;
   readonly kit: PipelineKit;
-  /** Inside the unit's content. */
+  /** The filter's path in the unit's content. */
   readonly path: string;
 }
 
 /**
- * The caller holds the result: it must release() it once. A promise only when the kind prepares something that takes a
- * while.
+ * The caller owns the result and must release() it once. Returns a promise only if the filter is created
+ * asynchronously.
  */
 export function buildFilter(content: FilterContent, place: FilterPlace): HeldFilter | Promise<HeldFilter> {
   const { kit, path, unit } = place;
@@ -67,7 +67,7 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
   };
   const fail = (error: unknown): never => {
     scope.dispose();
-    // The text of a module is no secret, and words of it are what its errors are about.
+    // A module's source is not secret, and its error messages need to quote it.
     const secrets = (definition.schema.runsModule ?? definition.schema.hasBinaryValues) === true ? noValues : values;
     throw new PipelineBuildError(`${path}.spec`, messageWithout(secrets, error), causeOf(secrets, error));
   };
@@ -81,7 +81,7 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
 
 const noEvents: readonly string[] = [];
 
-/** The rest of the change waits for it. */
+/** The rest of the change waits while a filter is prepared. */
 const longestPreparationMs = 10_000;
 
 async function inTime(made: Promise<FilterInstance>, { timer }: ScopeKit): Promise<FilterInstance> {
@@ -112,14 +112,14 @@ function upstreamsOf(content: FilterContent, { kit, path }: FilterPlace): Upstre
   );
 }
 
-/** Ten thousand routes have the same few specs. */
+/** Interned, because thousands of routes share a few specs. */
 const specTexts = new SharedTexts();
 
-/** All that a filter is built from but for its upstreams: another text makes another instance. */
+/** Everything a filter is built from, except its upstreams. A different text requires a new instance. */
 function textOf({ spec, values, sharedValues, inside, retry }: FilterContent): string {
   const text = canonicalJson((inside ?? retry) === undefined ? spec : [spec, inside ?? null, retry ?? null]);
   if (values === undefined && sharedValues === undefined) return text;
-  // Names of shared values have a digest of their content.
+  // The names of shared values include a digest of their content.
   return `${text} ${sha256Hex(canonicalJson([values ?? {}, sharedValues ?? {}]))}`;
 }
 
@@ -163,7 +163,7 @@ function valuesOf({ values, sharedValues }: FilterContent, { kit, path }: Filter
   return found;
 }
 
-/** Parsers like to quote what they could not read. */
+/** Parser errors often quote their input, which may be secret. */
 function messageWithout(values: FilterValues, error: unknown): string {
   let message = messageOf(error);
   for (const value of values.values()) message = withoutValue(message, value.toString());

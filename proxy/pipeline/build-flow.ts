@@ -19,7 +19,7 @@ export function flowOf({ flow, filters }: PipelineContent): readonly NodeContent
   return flow.length > 0 ? flow : filters.map(({ name }) => ({ filter: name, alias: '', namespace: '', jumpIf: {} }));
 }
 
-/** Schemas by the name of the filter. */
+/** Key: the filter's name. */
 export type SchemasByName = ReadonlyMap<string, FilterSchema | undefined>;
 
 export function schemasOf(
@@ -29,7 +29,7 @@ export function schemasOf(
   return new Map(filters.map(({ name, kind }) => [name, definitions.get(kind)?.schema]));
 }
 
-/** The same check for results that only the instances know. */
+/** Checks jumps against the results that only the filter instances know. */
 export function checkOwnResults(flow: readonly NodeContent[], held: FlowKit['held'], path = 'flow'): void {
   for (const [index, node] of flow.entries()) {
     const at = `${path}[${index}]`;
@@ -126,7 +126,7 @@ function buildParallel(node: NodeContent, kit: FlowKit): ParallelNode {
   });
 }
 
-/** A filter that answers the request ends its branch; that is no failure. */
+/** A filter that responds ends its branch, which does not count as a failure. */
 function intended({ filter }: NodeContent, schemas: SchemasByName): Record<string, string> {
   return Object.fromEntries((schemas.get(filter)?.answers ?? []).map((result) => [result, 'END']));
 }
@@ -138,7 +138,7 @@ interface Jump {
   readonly path: string;
 }
 
-/** Index of the one later node that `target` names. */
+/** Returns the index of the single later node that `target` names. */
 function resolveJump(flow: readonly NodeContent[], index: number, { result, target, path }: Jump): number {
   if (target === 'END') return endOfFlow;
   const at = `${path}.jumpIf.${result}`;

@@ -1,5 +1,6 @@
-// Memory for what filters build from a body, which can be a thousand times what the client has sent. What is only needed
-// while a filter runs has a bound, because filters run one at a time. What the request keeps counts as its client's memory.
+// Limits the memory for data that filters build from a body, which can be a thousand times what the client sent.
+// Temporary data is limited per run, because filters run one at a time. Data that the request keeps is charged to its
+// client.
 
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { holdBytes, memoryBudget, overBudget } from '#proxy/exchange/memory-budget.ts';
@@ -18,12 +19,15 @@ export const builtLimits = {
 
 const compressedLengths = new WeakMap<object, number>();
 
-/** For a message that a filter decompresses. `length` is that of its former body, or -1. */
+/** Records that a filter decompresses the message. `length` is the compressed length, or -1. */
 export function noteDecompressed(message: object, length: number): void {
   compressedLengths.set(message, Math.max(0, length));
 }
 
-/** Bytes that one run of a filter may build from these bodies, by message. Without any, it works on data of earlier runs. */
+/**
+ * The bytes that one run of a filter may build from these bodies, keyed by message. With no bodies, the filter works on
+ * data from earlier runs.
+ */
 export function maxBuiltBytes(bodies: ReadonlyMap<object, Buffer>): number {
   const { least, perByte, most } = builtLimits;
   const { limit } = memoryBudget;
@@ -34,7 +38,10 @@ export function maxBuiltBytes(bodies: ReadonlyMap<object, Buffer>): number {
   return Math.min(max, Math.max(least, perByte * sent));
 }
 
-/** Null if the request may keep that much more. The first to exceed a limit may, so that a single large body is served. */
+/**
+ * Returns null if the request may keep that many more bytes. The first request to exceed a limit is allowed, so that a
+ * single large body is served.
+ */
 export function refusalToKeep({ peer }: RequestContext, bytes: number): ProxyError | null {
   if (bytes <= builtLimits.uncounted) return null;
   if (overBudget()) return new ProxyError('Overloaded', 'the data thread is out of memory for clients');

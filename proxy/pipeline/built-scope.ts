@@ -1,4 +1,4 @@
-// What a filter may use, made of the parts of the runtime that pipelines are built with.
+// Implements FilterScope on top of the runtime dependencies that pipelines are built with.
 
 import { eventSeries, meterSeries } from '#proxy/contract/filter-schema.ts';
 import type { TableRequest } from '#proxy/contract/shared-data.ts';
@@ -16,20 +16,20 @@ import { RareWarning } from './rare-warning.ts';
 
 type FilterContent = PipelineContent['filters'][number];
 
-/** What the filter takes from elsewhere, by `sourceId`. */
+/** The external values that the filter refers to. Key: `sourceId`. */
 export type FilterValues = ReadonlyMap<string, Buffer>;
 
 /** What scopes need from the runtime. */
 export interface ScopeKit extends BackgroundKit {
   readonly shared: (key: string, slots: number) => Int32Array;
-  /** Adds one to the event of that index. */
+  /** The returned function increments the event with that index. */
   readonly counter?: (series: string) => (event: number) => void;
-  /** Tells the name of an event that the schema of its filter does not list. */
+  /** Registers the name of an event that the filter's schema does not list. */
   readonly nameEvent?: (series: string, event: number, name: string) => void;
   readonly meter?: (series: string) => Meter;
   readonly thread?: DataThread;
   readonly outbound: Outbound;
-  /** As FilterScope has it. */
+  /** See FilterScope. */
   readonly fileRoots?: readonly string[] | null;
   readonly isShared?: boolean;
   readonly cache?: object;
@@ -43,7 +43,7 @@ export interface ScopeKit extends BackgroundKit {
   readonly forwarder?: (name: string, settings: ForwarderSettings, outside: boolean) => Forwarder;
 }
 
-/** A longer one would run at once (setTimeout takes 31 bits). */
+/** setTimeout takes 31 bits; a longer timer would fire immediately. */
 export const longestTimer = 2 ** 31 - 1;
 
 interface Surroundings {
@@ -56,7 +56,7 @@ interface Surroundings {
   readonly events: readonly string[];
 }
 
-/** Lives as long as its filter, so it refers to no more than it needs: neither the unit nor the former pipeline. */
+/** Lives as long as its filter, so it retains only what it needs: neither the unit nor the previous pipeline. */
 export class BuiltScope implements FilterScope {
   readonly name: string;
   readonly pipeline: string;
@@ -81,7 +81,7 @@ export class BuiltScope implements FilterScope {
   private kit: ScopeKit | null;
   private former: ReadonlyMap<string, Background<unknown>> | null;
   private values: FilterValues | null;
-  /** Null when the filter is built. */
+  /** Null once the filter is built. */
   private makeForwarder: ((settings: ForwarderSettings) => Forwarder | undefined) | null;
 
   constructor(
@@ -148,7 +148,7 @@ export class BuiltScope implements FilterScope {
 
   background<T>(key: string, fetch: (signal: AbortSignal) => Promise<T>, refreshMs = 0): Background<T> {
     const fields = { pipeline: this.pipeline, filter: this.name, what: withoutSecrets(key) };
-    // Whatever has the same key is the same thing.
+    // The same key always has the same type of value.
     const value = (this.former?.get(key)?.value ?? null) as T | null;
     const { now, random, startTimer: timer, warn } = this;
     const made = new BackgroundFetch<T>({ fields, fetch, refreshMs, value }, { now, random, timer, warn });
@@ -208,7 +208,7 @@ export class BuiltScope implements FilterScope {
 
   counter(event: string): () => void {
     const cell = cellOf(event, (key, slots) => this.shared(key, slots));
-    // As eventSeries() has it.
+    // Must match eventSeries().
     const series = `events/${this.id}/${this.kind}`;
     const count = this.kit?.counter?.(series);
     if (cell === null || count === undefined) return () => {};
@@ -216,7 +216,7 @@ export class BuiltScope implements FilterScope {
     return () => count(cell);
   }
 
-  /** The filter is built: values are let go of, which may be large or secret. */
+  /** Called once the filter is built. Drops the values, which may be large or secret. */
   close(): void {
     this.values = null;
     this.tenant = this.id;
@@ -225,7 +225,7 @@ export class BuiltScope implements FilterScope {
     this.kit = null;
   }
 
-  /** It was never built. */
+  /** Called if the filter could not be built. */
   dispose(): void {
     this.close();
     for (const background of this.backgrounds?.values() ?? []) background[Symbol.dispose]();

@@ -2,7 +2,7 @@
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 
-/** RFC 9530 with its forerunner; RFC 1864. Also sent as trailers. */
+/** RFC 9530 and its predecessor; RFC 1864. Also sent as trailers. */
 export const digestFields: readonly string[] = ['content-digest', 'repr-digest', 'digest', 'content-md5'];
 
 /** What to do with ETag and Last-Modified. */
@@ -39,7 +39,7 @@ export function hasChangedCopy(headers: HeaderList, requestHeaders: HeaderList):
   return etag?.startsWith('"') === true && requestHeaders.getAll('if-none-match').join(',').includes(`W/${etag}`);
 }
 
-/** Removes digests and ETag, which describe the former bytes. */
+/** Removes digests and ETag, which describe the original bytes. */
 export function validTrailers(trailers: HeaderList | null): HeaderList | null {
   if (trailers === null || !staleTrailers.some((name) => trailers.has(name))) return trailers;
   const rest = trailers.clone();

@@ -13,7 +13,7 @@ function response(status: number, body: BodyProbe | null = null): PipelineRespon
 }
 
 describe('namespaces', () => {
-  it('give each node the messages of its own, and only DEFAULT starts with the request of the client', () => {
+  it('give each node the messages of its own namespace, and only DEFAULT starts with the request of the client', () => {
     const seen: [string, string | undefined, number | undefined][] = [];
     const look = (ctx: RequestContext): string => {
       seen.push([ctx.namespace, ctx.request?.target, ctx.response?.status]);
@@ -54,7 +54,7 @@ describe('namespaces', () => {
     expect(ctx.answer).toBeNull();
   });
 
-  it('called DEFAULT is the default one', () => {
+  it('treat the name DEFAULT as the default namespace', () => {
     const { ctx } = startFlow(
       { filters: [{ name: 'a' }], flow: [{ filter: 'a', namespace: 'DEFAULT' }] },
       {
@@ -67,7 +67,7 @@ describe('namespaces', () => {
     expect(ctx.answer?.status).toBe(204);
   });
 
-  it('are seen by a node after a waiting one as by any other', () => {
+  it('look the same to a node that follows a waiting node', () => {
     const { ctx, ends } = startFlow(
       { filters: [{ name: 'wait' }, { name: 'last' }], data: { k: 1 } },
       {
@@ -96,7 +96,7 @@ describe('namespaces', () => {
 });
 
 describe('bodies', () => {
-  it('of a response that is replaced are cancelled, unless the new one has the same body', () => {
+  it('are cancelled when their response is replaced, unless the new response has the same body', () => {
     const ctx = testContext();
     const [first, second] = [new BodyProbe(), new BodyProbe()];
     ctx.response = response(200, first);
@@ -108,7 +108,7 @@ describe('bodies', () => {
     expect(second.cancels).toBe(1);
   });
 
-  it('that nobody read are cancelled at the end in every namespace but the answer', () => {
+  it('are cancelled at the end if unread, in every namespace, except for the response to the client', () => {
     const ctx = testContext();
     const [answer, other, built] = [new BodyProbe(), new BodyProbe(), new BodyProbe()];
     ctx.response = response(200, answer);
@@ -119,7 +119,7 @@ describe('bodies', () => {
     expect([answer.cancels, other.cancels, built.cancels]).toEqual([0, 1, 1]);
   });
 
-  it('that arrive after the end are cancelled at once', () => {
+  it('are cancelled at once if they arrive after the end', () => {
     const ctx = testContext();
     ctx.close(null);
     const [late, named, built] = [new BodyProbe(), new BodyProbe(), new BodyProbe()];
@@ -131,7 +131,7 @@ describe('bodies', () => {
     expect(ctx.response).toBeNull();
   });
 
-  it('of a request that a filter replaces in a namespace are cancelled', () => {
+  it('are cancelled when a filter replaces their request in a namespace', () => {
     const ctx = testContext();
     ctx.namespace = 'n';
     const [first, second] = [new BodyProbe(), new BodyProbe()];
@@ -154,7 +154,7 @@ describe('onResponse', () => {
   });
 });
 
-describe('what the log gets', () => {
+describe('the data for the log', () => {
   it('is bounded', () => {
     const ctx = testContext();
     for (let i = 0; i < 1000; i++) ctx.addTag(`tag ${i}`.padEnd(2000, 'x'));
@@ -163,8 +163,8 @@ describe('what the log gets', () => {
   });
 });
 
-describe('interim answers', () => {
-  it('go to the client until it is gone or answered', () => {
+describe('interim responses', () => {
+  it('go to the client until it disconnects or has its final response', () => {
     const sent: number[] = [];
     const origin = { peer: testPeer, startedAt: 0, inform: (status: number) => sent.push(status) };
     const ctx = new Context(testRequest(), origin, '192.0.2.1');

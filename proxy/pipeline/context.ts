@@ -3,8 +3,8 @@
 // exist from the start so that contexts keep one shape. Rarely used parts (named namespaces, tags, data) are created on
 // demand.
 //
-// A node that answers later holds the token that defer() gave it. The context knows the one token that counts now; any
-// other is void: that of a former node, one that was used, and that of a request whose client has left.
+// A node that completes asynchronously holds the token that defer() gave it. Only the context's current token is valid.
+// A token becomes invalid when its node ends, when it is used, or when the client disconnects.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Exchange, Peer, RepeatableBody } from '#proxy/exchange/exchange.ts';
@@ -33,8 +33,8 @@ export const defaultNamespace = 'DEFAULT';
 export const anyPath: RoutePath = { exact: '', prefix: '', regexp: null };
 
 /**
- * How a flow ended. `passed`: its last node let it through; `ended`: END, or a result that is not mapped;
- * `failed`: a filter threw; `aborted`: the client is gone or broke a limit, or nobody waits any longer.
+ * How a flow ended. `passed`: its last node let it through; `ended`: END, or an unmapped result; `failed`: a filter
+ * threw; `aborted`: the client disconnected or exceeded a limit, or nothing is waiting for the flow any more.
  */
 export type FlowEnd = 'passed' | 'ended' | 'failed' | 'aborted';
 
@@ -47,7 +47,7 @@ export interface RunningFlow {
   fail(ctx: Context, thrown: unknown): void;
 }
 
-/** What a context needs of the exchange it stands for. */
+/** The parts of the exchange that a context needs. */
 export type ContextOrigin = Pick<Exchange, 'peer' | 'startedAt' | 'inform'>;
 
 /** Limits on a request's log tags: their number, and the characters in each. */
@@ -80,7 +80,9 @@ export class Context implements RequestContext {
   /** Set by the request path. */
   waited = 0;
   cacheOffer: RequestContext['cacheOffer'] = null;
-  /** Nodes that follow the running flow: those after a branch, or in the pipeline that runs after that of the route. */
+  /**
+   * Nodes that follow the running flow: those after a branch, or in the pipeline that runs after the route's pipeline.
+   */
   laterReaders: readonly Reader[] = noReaders;
   /** Set by the request path. */
   trace: RequestTrace | null = null;
@@ -116,9 +118,9 @@ export class Context implements RequestContext {
   unmapped = false;
   /** The steps of that flow's trace. */
   steps = noSteps;
-  /** While the node's handle() runs. */
+  /** True while the node's handle() runs. */
   handling = false;
-  /** The one token that may end the node. */
+  /** The only token that may end the node. */
   deferred: DeferredNode | null = null;
   /** A result that the token received while handle() was still running. */
   earlyResult: string | null = null;
@@ -151,7 +153,9 @@ export class Context implements RequestContext {
     return this.namedRequests?.get(this.namespace) ?? null;
   }
 
-  /** The client's request lives on until the exchange is done; one that a filter made gives up its body. */
+  /**
+   * The client's request stays alive until the exchange ends. A request that a filter created has its body cancelled.
+   */
   setRequest(request: PipelineRequest): void {
     if (this.namespace === defaultNamespace) {
       this.defaultRequest = request;
@@ -315,15 +319,18 @@ export class Context implements RequestContext {
     if (this.dataFields !== null) this.dataFields['PIPELINE'] = flow.data;
   }
 
-  /** The request cannot go on: the client is gone, or sent more than it may. Ends the flow that runs, if any. */
+  /**
+   * Called when the request cannot continue because the client disconnected or sent too much. Ends the running flow, if
+   * any.
+   */
   abort(cause: ProxyError): void {
     if (this.aborted !== null || this.closed) return;
     this.aborted = cause;
-    // While handle() runs the flow is below us on the stack, and looks at `aborted` as soon as it returns.
+    // While handle() runs, the flow is on the call stack and checks `aborted` as soon as handle() returns.
     if (!this.handling) this.flow?.resume(this, this.endDeferred(cause));
   }
 
-  /** Makes the token void and tells its filter. The result is for the trace. */
+  /** Invalidates the token and notifies its filter. Returns the result for the trace. */
   endDeferred(cause: ProxyError): string {
     const listener = this.deferred?.listener ?? null;
     this.deferred = null;
@@ -345,7 +352,7 @@ export class Context implements RequestContext {
     this.replaceResponse(defaultNamespace, response);
   }
 
-  /** Runs what filters registered by onResponse(), last first. After a throw the next call goes on with the rest. */
+  /** Runs the onResponse() hooks in reverse order. If a hook throws, the next call continues with the rest. */
   runResponseHooks(response: PipelineResponse): void {
     const { hooks } = this;
     if (hooks === null) return;

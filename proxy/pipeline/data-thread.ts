@@ -5,11 +5,11 @@ import type { FleetValues, TopicName } from '#proxy/contract/fleet-topics.ts';
 import type { Warn } from './rare-warning.ts';
 
 export interface ThreadKit {
-  /** From 0. A thread that replaces a crashed one has its index. */
+  /** Zero-based. A thread that replaces a crashed thread takes over its index. */
   readonly index: number;
   /** Number of data threads in this proxy. */
   readonly count: number;
-  /** As FilterScope has them. */
+  /** See FilterScope. */
   readonly now: () => number;
   readonly timer: (ms: number, fn: () => void) => () => void;
   readonly shared: (key: string, slots: number) => Int32Array;
@@ -27,14 +27,14 @@ export class DataThread {
     this.kit = kit;
   }
 
-  /** The one object of that key in this thread. It lives as long as the thread. */
+  /** Returns this thread's singleton for the key. It lives as long as the thread. */
   once<T>(key: string, create: (thread: DataThread) => T): T {
     if (!this.made.has(key)) this.made.set(key, create(this));
     // A key belongs to one module, which always creates the same type.
     return this.made.get(key) as T;
   }
 
-  /** For a topic that is marked `forThreads`: gets what other threads and proxies have reported. */
+  /** Subscribes to what other threads and proxies report on a topic that is marked `forThreads`. */
   listens(topic: TopicName, listener: (values: FleetValues) => void): void {
     this.listeners.set(topic, listener);
   }

@@ -1,9 +1,9 @@
-// The token of ctx.defer(): the right of a filter to end its node later. Whether it still counts is the context's to
-// say, so a token that is kept too long costs nothing and does nothing.
+// The token that ctx.defer() returns, which lets a filter end its node later. The context decides whether it is still
+// valid, so a stale token costs nothing and has no effect.
 
 import type { AbortListener, Deferred } from './filter.ts';
 
-/** What a token needs of its context. */
+/** The parts of the context that a token needs. */
 export interface DeferringContext {
   complete(token: DeferredNode, result: string): void;
   completeFailed(token: DeferredNode, error: Error): void;

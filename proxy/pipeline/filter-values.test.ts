@@ -32,8 +32,8 @@ function taking(take: (field: z.infer<typeof spec>['word'], scope: FilterScope) 
   });
 }
 
-describe('a value from elsewhere', () => {
-  it('is handed to the filter as the text of its own field would be', () => {
+describe('a value from an external source', () => {
+  it('is passed to the filter like an inline value', () => {
     const taken: unknown[] = [];
     const kit = new TestKit(
       taking((field, scope) => taken.push(scope.value(field), scope.bytes(field).toString('hex'))),
@@ -43,7 +43,7 @@ describe('a value from elsewhere', () => {
     expect(taken).toEqual(['é', 'c3a9', 'é', 'c3a9']);
   });
 
-  it('makes another filter when it changes, and leaves the others alone', () => {
+  it('rebuilds its filter when it changes, and leaves other filters alone', () => {
     const built: string[] = [];
     const kit = new TestKit(taking((field, scope) => built.push(`${scope.name} ${scope.value(field)}`)));
     const unit = (value: string) =>
@@ -57,14 +57,14 @@ describe('a value from elsewhere', () => {
     expect(built).toEqual(['a one', 'b same', 'a two']);
   });
 
-  it('is let go of once the filter is built', () => {
+  it('is released once the filter is built', () => {
     let late = (): unknown => null;
     const kit = new TestKit(taking((field, scope) => (late = () => scope.value(field))));
     buildPipeline(pipelineText({ filters: [{ name: 'a', spec: { word }, values: valued('one') }] }), kit);
     expect(late).toThrow('no value for Secret//keys/word');
   });
 
-  it('stands in no message about a filter that could not be built', () => {
+  it('appears in no message about a filter that could not be built', () => {
     const kit = new TestKit(taking((field, scope) => void JSON.parse(scope.value(field))));
     const unit = pipelineText({ filters: [{ name: 'a', spec: { word }, values: valued('top-secret') }] });
     expect(() => buildPipeline(unit, kit)).toThrow(/JSON/);

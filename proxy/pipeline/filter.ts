@@ -1,5 +1,6 @@
-// The contract between a pipeline and a filter. A filter is built once per unit version (`create` prepares all that
-// depends on its spec) and then only works (`handle`). It never sees another filter, a listener or the router.
+// The contract between a pipeline and a filter. A filter is built once per unit version (`create` prepares everything
+// that depends on its spec) and then only handles requests (`handle`). It never sees another filter, a listener or the
+// router.
 //
 //   create(spec, scope) ─▶ handle(ctx) × n ─▶ dispose()       create may return a promise
 //                            │ returns a result at once, a promise of one, or the token of ctx.defer()
@@ -24,7 +25,7 @@ import type { AttemptSpan, RequestTrace } from './request-trace.ts';
 /** A request inside the pipeline: the head may be changed by filters, the body has one owner. */
 export interface PipelineRequest extends RequestHead {
   body: Body | null;
-  /** Raw bytes of the client after an accepted upgrade; only in namespace DEFAULT. */
+  /** The client's raw bytes after an accepted upgrade; only in namespace DEFAULT. */
   tunnel: Body | null;
   /** The client's deadline for a gRPC call, on the performance.now() clock; absent if it set none. */
   deadline?: number | undefined;
@@ -35,11 +36,11 @@ export interface PipelineRequest extends RequestHead {
 
 export interface PipelineResponse extends ResponseHead {
   body: Body | null;
-  /** Where it came from, also by way of the cache. Absent if the gateway or a filter has made it. */
+  /** The upstream that sent it, directly or through the cache. Absent if the gateway or a filter generated it. */
   upstream?: Upstream | undefined;
 }
 
-/** One call of an upstream, for log and metrics. */
+/** One upstream call, for the log and metrics. */
 export interface UpstreamNote {
   /** Name of the unit. */
   readonly upstream: string;
@@ -48,7 +49,7 @@ export interface UpstreamNote {
   readonly endpoint: string;
   /** The response status, or 0 if no head arrived. */
   readonly status: number;
-  /** Until the head, or the failure. */
+  /** Time until the response head or the failure. */
   readonly durationMs: number;
   readonly error: ProxyErrorCode | null;
 }
@@ -65,13 +66,13 @@ export interface Deferred {
 
 /** Notified if the client leaves while a filter holds the request: at most once, and never after the node ends. */
 export interface AbortListener {
-  /** Gives up what runs for the request. Returns the result that the trace shows; nothing runs after it. */
+  /** Cancels the work in progress for the request. Returns the result to show in the trace; nothing runs after it. */
   aborted(cause: ProxyError): string;
 }
 
 export type HandleResult = string | Promise<string> | Deferred;
 
-/** The paths that the request's route matches. What the route does not state is `` or null. */
+/** The paths that the request's route matches. Fields that the route does not set are `` or null. */
 export interface RoutePath {
   readonly exact: string;
   readonly prefix: string;
@@ -82,7 +83,7 @@ export interface RoutePath {
 export interface RequestContext {
   /** Request of the active namespace, or null when none was built there. */
   readonly request: PipelineRequest | null;
-  /** Response of the active namespace, or null. Setting it replaces (and cancels the body of) the one before. */
+  /** Response of the active namespace, or null. Setting it cancels the body of the previous response. */
   response: PipelineResponse | null;
   setRequest(request: PipelineRequest): void;
   readonly namespace: string;
@@ -103,30 +104,32 @@ export interface RequestContext {
   cacheOffer: object | null;
   /** The client's address after trusted forwarding headers. */
   readonly realIp: string;
-  /** As the access log and upstreams know it; `` when requests have none. */
+  /** The ID in the access log and in upstream requests; `` if requests have no IDs. */
   readonly requestId: string;
-  /** Path and query as the client sent them, whatever the route and filters have made of `request.target` since. */
+  /**
+   * Path and query as the client sent them, regardless of later changes to `request.target` by the route or filters.
+   */
   readonly sentTarget: string;
-  /** The same for `request.authority`. */
+  /** The authority as the client sent it, regardless of later changes to `request.authority`. */
   readonly sentAuthority: string;
   /** `sentTarget` as the router normalised it, before any rewrite. Null if the router left it unchanged. */
   readonly settledTarget: string | null;
-  /** Paths are compared merely decoded, and never normalised. */
+  /** Paths are only decoded for comparison, never normalised. */
   readonly matchesAsSent: boolean;
   readonly routePath: RoutePath;
-  /** Bytes that the body of the client's request may have; -1 = any number. */
+  /** Maximum size of the client's request body in bytes; -1 = no limit. */
   readonly maxBodySize: number;
   /** performance.now() when the head of the request was complete. */
   readonly startedAt: number;
   /** Milliseconds of the `requestTimeout` that earlier pipelines have used. */
   readonly waited: number;
-  /** The trace that the client's request belongs to, as its headers say now; null without one. */
+  /** The trace context in the current headers of the client's request; null if there is none. */
   readonly traceContext: TraceContext | null;
   /** Null unless the gateway traces the request. */
   readonly trace: RequestTrace | null;
   /** Null while the client is connected. */
   readonly aborted: ProxyError | null;
-  /** Text for the access log's tags. */
+  /** Adds a tag to the access log line. */
   addTag(text: string): void;
   /** Records a finished upstream call. Not used for calls that the client aborted. */
   noteUpstream(note: UpstreamNote, span?: AttemptSpan): void;
@@ -142,8 +145,8 @@ export interface RequestContext {
   /** Runs once when the response or tunnel has ended, or the client has left. `fn` must not throw. */
   onDone(fn: () => void): void;
   /**
-   * For a filter that answers later: handle() returns the token. A node has one token, so a second call gives the same
-   * one and replaces the listener, if it states one.
+   * For a filter that completes asynchronously: handle() returns the token. A node has one token, so a second call
+   * returns the same token and replaces the listener, if one is passed.
    */
   defer(listener?: AbortListener): Deferred;
   /**
@@ -155,11 +158,11 @@ export interface RequestContext {
   inform(status: number, headers: HeaderList): void;
 }
 
-/** Counts into the `metrics` of a filter kind. */
+/** Records the `metrics` of a filter kind. */
 export interface Meter {
   /** Status 0 = no response. */
   request(status: number, durationMs: number): void;
-  /** `index` counts through `failures`, then `counters`. */
+  /** `index` is a position in `failures` followed by `counters`. */
   add(index: number, amount: number): void;
 }
 
@@ -167,92 +170,97 @@ export interface Meter {
 export interface FilterScope {
   readonly name: string;
   readonly pipeline: string;
-  /** Names the filter and nothing else in this proxy; the same in all threads and unit versions. */
+  /** Identifies the filter uniquely in this proxy; the same in all threads and unit versions. */
   readonly id: string;
   /** Namespace of the object that the pipeline belongs to. State may only be shared within it. Only while `create` runs. */
   readonly tenant: string;
-  /** Upstream of the pool at that path of the spec (`pools[0]`). Throws when there is none: a bug of ours. */
+  /** The upstream of the pool at that path in the spec (`pools[0]`). Throws if there is none, which is a bug. */
   upstream(path: string): Upstream;
   /** False for a pool that the operator's version does not support. */
   hasUpstream(path: string): boolean;
-  /** The text that a `sourced` field of the spec has or refers to. Only while `create` runs. */
+  /** The text that a `sourced` field of the spec contains or refers to. Only while `create` runs. */
   value(field: SourcedText): string;
-  /** The same as bytes, for what is no text. */
+  /** Like value(), but for binary data. */
   bytes(field: SourcedText): Buffer;
-  /** Absolute path of the file that such a field names; `` for other sources. Only while `create` runs. */
+  /** Absolute path of the file that a `sourced` field names; `` for other sources. Only while `create` runs. */
   fileOf(field: SourcedText): string;
   /**
-   * Fetches from the network what `create` may not wait for: at once, again with back-off while it fails, and every
-   * `refreshMs`. `key` says what is fetched, as a URL does; a new build of the filter goes on with the value of that key.
+   * Fetches data from the network, which `create` must not wait for: immediately, with back-off after a failure, and
+   * every `refreshMs`. `key` identifies the data, like a URL. A new build of the filter starts with the previous value
+   * for that key.
    */
   background<T>(key: string, fetch: (signal: AbortSignal) => Promise<T>, refreshMs?: number): Background<T>;
-  /** The only way to servers that are no upstreams: it knows which addresses may be connected to. */
+  /** The only way to reach servers that are not upstreams. It enforces the connect policy. */
   readonly outbound: Outbound;
-  /** A filter that serves files may only serve those below one of these folders; null = all that the process can read. */
+  /** The folders that a filter may serve files from; null = any file that the process can read. */
   readonly fileRoots: readonly string[] | null;
-  /** In a cluster: pipelines may be written by others than the owner of the process. */
+  /** True in a cluster, where pipelines may be written by people other than the owner of the process. */
   readonly isShared: boolean;
-  /** Sends each request to the server that its own authority names, and gives CONNECT its tunnel. Only in `create`. */
+  /**
+   * Sends each request to the server that its authority names, and opens tunnels for CONNECT. Only while `create` runs.
+   */
   forwarder(settings: ForwarderSettings): Forwarder;
   /**
-   * `what` is such a server, as a URL. The returned function logs why it is of no use, once a minute at most. `message` is
-   * for other kinds of trouble.
+   * `what` is the URL of a server that the filter depends on. The returned function logs why it is unusable, at most
+   * once a minute. Set `message` for other kinds of failure.
    */
   trouble(what: string, message?: string): (error: unknown) => void;
-  /** Monotonic milliseconds, of one clock for all threads of the process (`proxy/pipeline/clock.ts`). */
+  /** Monotonic milliseconds, from a clock shared by all threads of the process (`proxy/pipeline/clock.ts`). */
   now(): number;
   /** [0, 1). */
   random(): number;
   /** Runs `fn` after `ms`; the returned function cancels it. */
   timer(ms: number, fn: () => void): () => void;
-  /** Adds one to an event of the schema, shown as `easegress_filter_events_total`. */
+  /** Increments an event that the schema lists, shown as `easegress_filter_events_total`. */
   count(event: string): void;
-  /** The same for an event that the schema cannot list. Only while `create` runs. */
+  /** Returns a counter for an event that the schema cannot list. Only while `create` runs. */
   counter(event: string): () => void;
-  /** `value` is that of the field which `metrics` of the schema names. Only while `create` runs. */
+  /** `value` is the value of the field that the schema's `metrics` names. Only while `create` runs. */
   meter(value: string): Meter;
   /** Only while `create` runs. */
   thread(): DataThread;
-  /** Counters shared by all data threads of this proxy, by a key that stays the same over unit versions. */
+  /** Counters shared by all data threads of this proxy, under a key that is stable across unit versions. */
   shared(key: string, slots: number): Int32Array;
-  /** The same, but for all filters together: what they keep there is told apart by their `id`. */
+  /** Like shared(), but common to all filters, which distinguish their entries by `id`. */
   sharedByAll(key: string, slots: number): Int32Array;
   /**
-   * The memory of this filter's DataTable, which all threads and proxies share. `version` and `values` are those of the field
-   * `sharedData` in its spec. Rejects if too many filters have one.
+   * The memory of this filter's DataTable, which all threads and proxies share. `version` and `values` come from the
+   * `sharedData` field of its spec. Rejects if too many filters have a table.
    */
   sharedData(version: string, values: Readonly<Record<string, string>>): Promise<SharedArrayBuffer>;
-  /** Logs a text that a user's code has written. The caller limits the rate. */
+  /** Logs a message from user code. The caller limits the rate. */
   log(level: 'debug' | 'info' | 'warn' | 'error', text: string): void;
   /** The response cache of the proxy. Only while `create` runs. */
   cacheStore(): object;
 }
 
 export interface FilterInstance extends HasStates {
-  /** Where only the instance knows them: the legal keys of `jumpIf` beside ``. */
+  /** The valid keys of `jumpIf` besides ``, if only the instance knows them. */
   readonly results?: readonly string[];
   handle(ctx: RequestContext): HandleResult;
   /**
-   * Whether it reads the response in `namespace` when it runs in `own`. The server is then asked for all of it, without the
-   * client's HEAD, range and conditions.
+   * Whether it reads the response in `namespace` when it runs in `own`. If so, the full response is requested from the
+   * server, ignoring the client's HEAD, range and conditions.
    */
   readsResponse?(namespace: string, own: string): boolean;
   /** For a filter that `decorates`, if handle() does more than that. */
   decorate?(ctx: RequestContext): string;
-  /** Takes over state of the instance that had this name and kind in the version before. */
+  /** Takes over state from the instance with the same name and kind in the previous version. */
   inherit?(previous: FilterInstance): void;
-  /** It has gone live. An instance of a change that was given up is disposed of without this. */
+  /** Called when it goes live. If the change is abandoned, the instance is disposed without this call. */
   activate?(): void;
-  /** It was replaced or removed, after the activation of what replaces it. Requests in progress may still reach it. */
+  /** Called when it is removed, or after its replacement is activated. Requests in progress may still reach it. */
   retire?(): void;
   /** Finishes work that outlives its request. Shutdown waits for it after the last request, up to the deadline. */
   flush?(): Promise<void>;
   dispose?(): void;
-  /** Takes CONNECT requests, which pipelines without such a filter never get. */
+  /** Accepts CONNECT requests, which never reach a pipeline without such a filter. */
   readonly connects?: true;
   /** It caches responses, and needs `ctx.arrival`. */
   readonly caches?: boolean;
-  /** It `answers` CORS preflights or `edits` the answer. No other filter runs if the route does not match OPTIONS. */
+  /**
+   * It `answers` CORS preflights or `edits` their response. No other filter runs if the route does not match OPTIONS.
+   */
   readonly preflights?: 'answers' | 'edits';
   /** Milliseconds that it allows for the whole request, including `ctx.waited`; 0 = no limit. */
   readonly requestTimeout?: number;
@@ -261,7 +269,7 @@ export interface FilterInstance extends HasStates {
 export interface FilterDefinition<S extends z.ZodObject = z.ZodObject> {
   readonly schema: FilterSchema<S>;
   /**
-   * Prepares all that depends on the spec. A promise holds up the whole change, 10 s at most, so it may wait for a
+   * Prepares everything that depends on the spec. A promise delays the whole change by up to 10 s, so it may wait for a
    * computation but never for the network.
    */
   create(spec: z.infer<S>, scope: FilterScope): FilterInstance | Promise<FilterInstance>;

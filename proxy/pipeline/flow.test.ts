@@ -94,7 +94,7 @@ const table: Case[] = [
   },
 ];
 
-/** The three ways of giving a result mean the same. */
+/** The three ways of returning a result are equivalent. */
 const ways: Record<string, (result: string) => Script> = {
   'at once': (result) => () => result,
   'by a token that is used before handle returns': (result) => (ctx) => {
@@ -122,11 +122,11 @@ describe.each(Object.keys(ways))('a flow whose filters answer %s', (way) => {
 });
 
 describe('a flow', () => {
-  it('answers before run() returns when its filters do', () => {
+  it('responds before run() returns if its filters do', () => {
     expect(startFlow({ filters: three }, {}).ends).toEqual(['passed']);
   });
 
-  it('measures each node by itself', () => {
+  it('measures each node separately', () => {
     const { ctx } = startFlow({ filters: three }, {});
     expect(ctx.traces).toEqual([
       {
@@ -137,7 +137,7 @@ describe('a flow', () => {
     ]);
   });
 
-  it('gives data.PIPELINE to its filters and no way to change it for others', () => {
+  it('gives its filters data.PIPELINE, which they cannot change for others', () => {
     let seen: unknown;
     const { ends } = startFlow(
       { filters: [{ name: 'a' }, { name: 'b' }], data: { list: [1] } },
@@ -157,7 +157,7 @@ describe('a flow', () => {
     expect(ends).toEqual(['failed']);
   });
 
-  it('survives thousands of nodes that answer at once without deepening the stack', () => {
+  it('survives thousands of synchronous nodes without deepening the stack', () => {
     const flow = Array.from({ length: 20_000 }, (_, index) => ({ filter: 'a', alias: `n${index}` }));
     const early: Script = (ctx) => {
       const token = ctx.defer();
@@ -194,7 +194,7 @@ describe('a filter that fails', () => {
         return token;
       },
     ],
-  ])('%s: the client gets 500 and the flow is over', async (_, script) => {
+  ])('%s: the client gets 500 and the flow ends', async (_, script) => {
     const before = misuse.failures;
     const { ctx, ends } = startFlow({ filters: three }, { b: script });
     await new Promise(setImmediate);
@@ -207,7 +207,7 @@ describe('a filter that fails', () => {
     expect(misuse.failures).toBe(before + 1);
   });
 
-  it('does not leave the answer that was there before', () => {
+  it('discards the earlier response', () => {
     const { ctx } = startFlow(
       { filters: three },
       {
@@ -243,7 +243,7 @@ describe('a token', () => {
   it.each<[string, (token: Deferred) => void]>([
     ['ends its node only once', (token) => token.complete('failed')],
     ['does not fail a node that has ended', (token) => token.fail(new Error('late'))],
-  ])('%s, and never a later one', (_, again) => {
+  ])('%s, and never affects a later node', (_, again) => {
     const { tokens, ends, ran } = twoNodes((token) => {
       token.complete('');
       again(token);
@@ -255,7 +255,7 @@ describe('a token', () => {
     expect([ran(), ends]).toEqual([['a()', 'b()'], ['passed']]);
   });
 
-  it('is one for a node, however often it is asked for', () => {
+  it('is the same within a node, however often it is requested', () => {
     let same = false;
     startFlow(
       { filters: three },
@@ -272,7 +272,7 @@ describe('a token', () => {
   it.each<[string, Script, string[]]>([
     ['a result', () => '', ['a()', 'b()']],
     ['a promise', () => new Promise((resolve) => void setImmediate(() => resolve(''))), ['a(failed)']],
-  ])('beside %s: the first of them counts', async (_, script, ran) => {
+  ])('races with %s, and the first to finish counts', async (_, script, ran) => {
     const { ctx, ends } = startFlow(
       { filters: [{ name: 'a' }, { name: 'b' }] },
       {
@@ -290,7 +290,7 @@ describe('a token', () => {
     expect(nodesOf(ctx)).toEqual(ran);
   });
 
-  it('of another node, returned by mistake, is a failure and no endless wait', () => {
+  it('causes a failure instead of an endless wait if another node returns it by mistake', () => {
     let former: Deferred | null = null;
     const { ctx, ends } = startFlow(
       { filters: three },
@@ -308,7 +308,7 @@ describe('a token', () => {
 });
 
 describe('an abort', () => {
-  it('tells the waiting filter once and ends the flow with the result that it names', () => {
+  it('notifies the waiting filter once and ends the flow with the result that the filter returns', () => {
     const causes: ProxyError[] = [];
     const { ctx, ends } = startFlow(
       { filters: three },
@@ -331,7 +331,7 @@ describe('an abort', () => {
     expect(nodesOf(ctx)).toEqual(['a()']);
   });
 
-  it('is not told to a filter whose turn is over', () => {
+  it('is not signalled to a filter that has finished', () => {
     let told = 0;
     const { ctx, ends } = startFlow(
       { filters: three },
@@ -349,7 +349,7 @@ describe('an abort', () => {
     expect(nodesOf(ctx)).toEqual(['a()', 'b(aborted)']);
   });
 
-  it('inside handle() is told when handle() has returned, so that the filter knows what it has started', () => {
+  it('is signalled only after handle() has returned, so that the filter knows what it has started', () => {
     const ctx = testContext();
     let started = false;
     const { ends } = startFlow(
@@ -371,7 +371,7 @@ describe('an abort', () => {
     ['answers at once', () => ''],
     ['would wait', (context) => context.defer()],
     ['promises', () => new Promise(() => {})],
-  ])('inside handle() of a filter that %s ends the flow', (_, script) => {
+  ])('ends the flow if it occurs inside handle() of a filter that %s', (_, script) => {
     const ctx = testContext();
     const { ends } = startFlow(
       { filters: three },
@@ -387,14 +387,14 @@ describe('an abort', () => {
     expect(nodesOf(ctx)).toHaveLength(1);
   });
 
-  it('before the flow starts runs nothing', () => {
+  it('runs nothing if it occurs before the flow starts', () => {
     const ctx = testContext();
     ctx.abort(gone);
     expect(startFlow({ filters: three }, {}, ctx).ends).toEqual(['aborted']);
     expect(nodesOf(ctx)).toEqual([]);
   });
 
-  it('makes a token void, and a promise too', async () => {
+  it('invalidates both a token and a promise', async () => {
     let settle: (result: string) => void = () => {};
     let reject: (error: Error) => void = () => {};
     let token: Deferred | null = null;

@@ -1,5 +1,5 @@
-// A filter instance with the pipelines that hold it. An update that leaves a filter's spec and upstreams alone
-// carries the instance into the next pipeline; it is disposed when the last pipeline that has it is gone.
+// A reference-counted filter instance. An update that leaves a filter's spec and upstreams unchanged reuses the
+// instance in the next pipeline. It is disposed when the last pipeline releases it.
 
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import type { Backgrounds } from './background.ts';
@@ -15,7 +15,7 @@ export interface HeldFilterParts {
   /** Canonical text of the spec. */
   readonly spec: string;
   readonly upstreams: UpstreamsByPath;
-  /** What it fetches while it lives. */
+  /** The filter's background fetches. */
   readonly backgrounds: Backgrounds | null;
 }
 
@@ -27,7 +27,7 @@ export class HeldFilter {
   private readonly spec: string;
   private readonly upstreams: UpstreamsByPath;
   private holders = 1;
-  /** Live pipelines that have it: two while an update carries it over. */
+  /** The number of live pipelines that use it: two while an update carries it over. */
   private live = 0;
 
   constructor(parts: HeldFilterParts) {
@@ -39,7 +39,7 @@ export class HeldFilter {
     this.backgrounds = parts.backgrounds;
   }
 
-  /** True when an instance built from these parts would be this one: the very same upstreams, not only their names. */
+  /** True if these parts would build an identical instance. Upstreams are compared by identity, not by name. */
   matches(kind: string, spec: string, upstreams: UpstreamsByPath): boolean {
     if (this.kind !== kind || this.spec !== spec) return false;
     const entries = Object.entries(upstreams);

@@ -1,6 +1,6 @@
-// A pipeline that runs: the flow of one unit over its filters, as Easegress defines it. Nodes follow one another; the
-// empty result goes on, a mapped result jumps forward, any other result ends the flow. Nothing here knows a kind of
-// filter, and no promise is made unless a filter returns one.
+// A running pipeline: executes the flow of one unit over its filters, as Easegress defines it. Nodes run in order. The
+// empty result continues, a mapped result jumps forward, and any other result ends the flow. Nothing here depends on a
+// filter's kind, and no promise is created unless a filter returns one.
 //
 // Instances are reference-counted. The creator holds one reference and so does each running request. The last release()
 // disposes the filters that no newer instance reuses.
@@ -18,7 +18,7 @@ import { misuse } from './misuse.ts';
 import type { PipelineTrace, TraceStep } from './trace.ts';
 import { askForWhole, isRead, type Reader } from './whole-response.ts';
 
-/** Index that stands for the end of the flow by END. */
+/** The node index that represents END. */
 export const endOfFlow = -1;
 
 export interface FlowNode {
@@ -28,7 +28,9 @@ export interface FlowNode {
   readonly filter: FilterInstance | null;
   /** Result → index of a later node, or `endOfFlow`; null when nothing is mapped. */
   readonly jumps: ReadonlyMap<string, number> | null;
-  /** Later nodes that may read the response to its request. Absent if the request is left alone at this node. */
+  /**
+   * Later nodes that may read the response to its request. Absent if the request is not changed for them at this node.
+   */
   readonly readers?: readonly Reader[] | undefined;
   readonly schema?: Pick<FilterSchema, 'role' | 'decorates' | 'results'> | undefined;
 }
@@ -70,7 +72,7 @@ export class PipelineInstance implements RunningFlow {
     this.now = parts.now;
   }
 
-  /** Runs the flow; `done` is called once, maybe before this returns. */
+  /** Runs the flow. `done` is called once, possibly before this returns. */
   run(ctx: Context, done: (end: FlowEnd) => void): void {
     ctx.enterFlow(this);
     ctx.flowDone = done;
@@ -83,8 +85,9 @@ export class PipelineInstance implements RunningFlow {
   }
 
   /**
-   * Runs only the filters that `decorates`, so that they register their changes of the response. Headers behind a filter
-   * that is left out may be meant for admitted requests only. Returns whether every request like this one passes the flow.
+   * Runs only the filters marked `decorates`, so that they register their changes to the response. Headers set after a
+   * skipped filter may be meant for admitted requests only. Returns whether every request like this one passes the
+   * flow.
    */
   decorate(ctx: Context, isAdmitted: boolean): boolean {
     const { answer } = ctx;
@@ -121,7 +124,7 @@ export class PipelineInstance implements RunningFlow {
     for (const filter of this.filters) filter.release();
   }
 
-  /** One of its filters takes CONNECT. */
+  /** Whether any of its filters accepts CONNECT. */
   get connects(): boolean {
     return this.filters.some(({ instance }) => instance.connects === true);
   }
@@ -173,7 +176,7 @@ export class PipelineInstance implements RunningFlow {
     }
   }
 
-  /** The result, if it is there already; null when the flow goes on later, or is over. */
+  /** Returns the result if it is already available; null if the flow resumes later or has ended. */
   private wait(ctx: Context, later: Promise<string> | Deferred): string | null {
     const { earlyFailure, earlyResult } = ctx;
     const token = later instanceof DeferredNode ? later : follow(later as Promise<string>, ctx.defer());
@@ -205,10 +208,13 @@ export class PipelineInstance implements RunningFlow {
     ctx.steps.push(step);
   }
 
-  /** A filter threw or rejected: the client gets 500 (or 400 or 414), the flow is over, the connection lives. */
+  /**
+   * Handles a filter that threw or rejected: the client gets 500 (or 400 or 414), the flow ends, and the connection
+   * stays open.
+   */
   fail(ctx: Context, thrown: unknown): void {
     const node = this.nodes[ctx.node] as FlowNode;
-    // The first two are caused by the path of the request.
+    // The first two errors are caused by the request's path.
     const code =
       thrown instanceof EffortError ? 'UriTooLong' : thrown instanceof PathError ? 'BadRequest' : 'FilterFailed';
     if (code === 'FilterFailed') misuse.failures++;
@@ -229,7 +235,7 @@ function serveReaders(ctx: Context, readers: readonly Reader[]): void {
   if (request !== null && (isRead(readers, namespace) || isRead(laterReaders, namespace))) askForWhole(request);
 }
 
-/** Whatever the node still does has no effect on the flow. */
+/** After this, nothing that the node does affects the flow. */
 function endTurn(ctx: Context): void {
   ctx.handling = false;
   ctx.deferred = null;

@@ -12,7 +12,7 @@ const gone = new ProxyError('ClientAbort', 'client left');
 const line = { filters: [{ name: 'a' }, { name: 'b' }] };
 
 describe('a filter that waits', () => {
-  it('goes on when the time is over', () => {
+  it('continues when the time has elapsed', () => {
     const clock = new FakeClock();
     const { ctx } = startFlow(line, { a: (context) => afterDelay(context, clock, { ms: 5, resume: () => 'failed' }) });
     clock.advance(4);
@@ -21,7 +21,7 @@ describe('a filter that waits', () => {
     expect(nodesOf(ctx)).toEqual(['a(failed)']);
   });
 
-  it('gives up its timer with the client', () => {
+  it('cancels its timer when the client leaves', () => {
     const clock = new FakeClock();
     const { ctx, ends } = startFlow(line, {
       a: (context) => afterDelay(context, clock, { ms: 5, resume: () => 'failed' }),
@@ -42,7 +42,7 @@ describe('a filter that waits', () => {
 });
 
 describe('a filter that needs the whole body', () => {
-  it('gets it when it is there, and later nodes find it as it was', () => {
+  it('gets the body once it has arrived, and later nodes find it unchanged', () => {
     const body = new BodyProbe();
     const seen: string[] = [];
     const { ctx, ends } = startFlow(
@@ -72,7 +72,7 @@ describe('a filter that needs the whole body', () => {
     expect([text, ends]).toEqual(['héllo', ['passed']]);
   });
 
-  it('gets nothing where there is no message', () => {
+  it('gets nothing if there is no message', () => {
     const sizes: number[] = [];
     const use = (_: unknown, data: Buffer): string => (sizes.push(data.length), '');
     startFlow(
@@ -83,7 +83,7 @@ describe('a filter that needs the whole body', () => {
     expect(sizes).toEqual([0, 0]);
   });
 
-  it('gets the error of a body that breaks off, and no later node takes it for an empty one', () => {
+  it('gets the error of an aborted body, and no later node mistakes that body for an empty one', () => {
     const body = new BodyProbe();
     const later = new SinkProbe();
     const request = testRequest('/', { body });
@@ -103,7 +103,7 @@ describe('a filter that needs the whole body', () => {
     expect(later.got).toEqual(['error BadRequest']);
   });
 
-  it('is not asked when the client has left, and answers with 500 when it throws', () => {
+  it('is not called when the client has left, and causes 500 when it throws', () => {
     const [left, broken] = [new BodyProbe(), new BodyProbe()];
     const use = (): string => {
       throw new Error('broken');
@@ -120,7 +120,7 @@ describe('a filter that needs the whole body', () => {
     ]);
   });
 
-  it('works with a body that is delivered while it is started', () => {
+  it('works with a body that is delivered during start()', () => {
     const request = testRequest('/', { body: new BufferBody(Buffer.from('x')) });
     const { ends } = startFlow(line, { a: (context) => withRequestBody(context, () => '') }, testContext(request));
     expect(ends).toEqual(['passed']);

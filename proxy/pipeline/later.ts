@@ -1,5 +1,5 @@
-// For filters that go on later: after a time, or when a body is there. Each function is the end of a handle():
-// `return afterDelay(…)`. If the client leaves meanwhile, what was started is given up and the callback is not called.
+// Helpers for filters that continue after a delay or once a body has been read. handle() returns their result: `return
+// afterDelay(…)`. If the client disconnects meanwhile, the work is cancelled and the callback is not called.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Deferred, FilterScope, HandleResult, RequestContext } from './filter.ts';
@@ -30,10 +30,10 @@ export function afterDelay(ctx: RequestContext, scope: Pick<FilterScope, 'timer'
   return token;
 }
 
-/** A result, or the token of the node if something else is waited for before it ends. */
+/** A result, or the node's token if the node has more to wait for. */
 export type ResultOrToken = string | Deferred;
 
-/** With an error there are no bytes, and the body of the message stays broken. */
+/** On an error `data` is empty, and the message's body stays broken. */
 export type UseBody = (error: ProxyError | null, data: Buffer) => ResultOrToken;
 
 /** Reads the whole body of the active request, at most 4 MiB, and leaves it there for later nodes. */
@@ -42,7 +42,7 @@ export function withRequestBody(ctx: RequestContext, use: UseBody): ResultOrToke
   return request === null ? use(null, empty) : withBody(ctx, use, (done) => wholeRequest(request, done));
 }
 
-/** The same for the active response. */
+/** Like withRequestBody(), for the active response. */
 export function withResponseBody(ctx: RequestContext, use: UseBody): ResultOrToken {
   const { response } = ctx;
   return response === null ? use(null, empty) : withBody(ctx, use, (done) => wholeResponse(response, done));
@@ -59,7 +59,7 @@ function withBody(ctx: RequestContext, use: UseBody, read: (done: WholeBodyDone)
     try {
       result = use(error, data);
     } catch (thrown) {
-      // We may stand on the stack of the client's connection, which has nothing to do with it.
+      // The client's connection may be on the call stack, and the error must not propagate to it.
       return token.fail(thrown);
     }
     if (typeof result === 'string') token.complete(result);

@@ -23,7 +23,7 @@ describe('a limited body', () => {
     expect(source.cancels).toBe(0);
   });
 
-  it('cancels the source where the limit is crossed, tells first, and lets nothing more through', () => {
+  it('cancels the source when the limit is crossed, reports that first, and lets nothing more through', () => {
     const source = new BodyProbe();
     const { body, told, sink } = limited(source, 4);
     body.start(sink);
@@ -47,7 +47,7 @@ describe('a limited body', () => {
     expect(told).toHaveLength(1);
   });
 
-  it('has no limit below zero', () => {
+  it('has no limit if the limit is negative', () => {
     const source = new BodyProbe();
     const { body, sink } = limited(source, -1);
     body.start(sink);
@@ -56,7 +56,7 @@ describe('a limited body', () => {
     expect(sink.got.at(-1)).toBe('end');
   });
 
-  it('hands pause, resume and cancel on until it is over', () => {
+  it('forwards pause, resume and cancel until it has ended', () => {
     const source = new BodyProbe();
     const { body, sink } = limited(source, 1);
     body.start(sink);
@@ -69,7 +69,7 @@ describe('a limited body', () => {
     expect(source.cancels).toBe(1);
   });
 
-  it('passes a broken source on as it is', () => {
+  it('passes on the failure of its source unchanged', () => {
     const source = new BodyProbe();
     const { body, sink, told } = limited(source, 1);
     body.start(sink);
@@ -78,14 +78,14 @@ describe('a limited body', () => {
     expect(told).toEqual([]);
   });
 
-  it('works with a body that delivers everything while it is started', () => {
+  it('works with a body that delivers everything during start()', () => {
     const sink = new SinkProbe();
     new LimitedBody(new BufferBody(Buffer.from('abcde')), { bytes: 5 }).start(sink);
     expect(sink.got).toEqual(['abcde', 'end']);
   });
 });
 
-describe('what must be counted', () => {
+describe('counting the bytes of a body', () => {
   it.each([
     [5, 4, true, false],
     [4, 4, false, false],
@@ -94,13 +94,13 @@ describe('what must be counted', () => {
     [-1, 0, false, true],
     [5, -1, false, false],
     [-1, -1, false, false],
-  ])('length %i under limit %i: refused %s, counted %s', (length, limit, over, counted) => {
+  ])('length %i with limit %i: refused %s, counted %s', (length, limit, over, counted) => {
     const body = new BodyProbe(length);
     expect(declaredOver(body, limit)).toBe(over);
     expect(needsCounting(body, limit)).toBe(counted);
   });
 
-  it('is nothing without a body', () => {
+  it('is not needed without a body', () => {
     expect(declaredOver(null, 0)).toBe(false);
     expect(needsCounting(null, 0)).toBe(false);
   });

@@ -1,6 +1,6 @@
-// Faults of filters that a request survives, counted per thread for the metrics.
+// Per-thread metrics for filter faults that a request survives.
 
 export const misuse = {
-  /** handle(), a promise of it, or a callback threw. */
+  /** handle() or a callback threw, or the promise from handle() rejected. */
   failures: 0,
 };

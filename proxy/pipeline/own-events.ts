@@ -1,11 +1,12 @@
-// Events of a filter whose kind does not list them, because a module declares them. A filter has 40 cells for its counters. The
-// threads agree on the cell of each event in shared memory, and it stays the same over all versions of the filter.
+// Counts events that a module declares, and that the filter's kind therefore does not list. A filter has 40 cells for
+// its counters. The threads agree on each event's cell through shared memory, and the cell is stable across versions of
+// the filter.
 
 import { fnv1 } from '#proxy/primitives/fnv.ts';
 
 const mostEvents = 40;
 
-/** Null = there were 40 others. `shared`: as FilterScope has it. */
+/** Returns null if 40 other events have taken all cells. `shared`: see FilterScope. */
 export function cellOf(event: string, shared: (key: string, slots: number) => Int32Array): number | null {
   const taken = shared('events', mostEvents);
   const mark = fnv1(event) | 0;

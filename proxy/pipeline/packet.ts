@@ -23,7 +23,7 @@ export function packetOf({ packet }: { readonly packet: Packet | null }): Packet
   return packet;
 }
 
-/** Gives a client that connects the name of its account, for the rest of this flow and for its connection. */
+/** Sets a connecting client's username to its account name, for the rest of this flow and for its connection. */
 export function renameUser(
   { packet, data }: { readonly packet: Packet | null; readonly data: Record<string, unknown> },
   headers: HeaderList,
@@ -35,7 +35,7 @@ export function renameUser(
   headers.set('X-MQTT-Username', escapedForHeader(username));
 }
 
-/** MQTT allows texts that would break a header, or that HTTP would trim. */
+/** MQTT allows strings that would break a header, or that HTTP would trim. */
 export function escapedForHeader(text: string): string {
   return text.replace(/[^!-$&-~]+/g, (part) => encodeURIComponent(part.toWellFormed()));
 }

@@ -21,7 +21,7 @@ import { buildPipeline } from './pipeline.ts';
 type Nodes = NonNullable<PipelineText['flow']>;
 type Branches = readonly (readonly (string | readonly [filter: string, jumpIf: Record<string, string>])[])[];
 
-/** Branches by their filters; the first works in namespace `n0` and so on. */
+/** Each branch is given as its filters. The first branch works in namespace `n0`, and so on. */
 function parallel(branches: Branches, timeout?: number): Nodes[number] {
   return {
     parallel: {
@@ -36,7 +36,7 @@ function parallel(branches: Branches, timeout?: number): Nodes[number] {
   };
 }
 
-/** Filters that wait until the test lets them go on. */
+/** Filters that wait until the test releases them. */
 class Held {
   readonly tokens = new Map<string, Deferred>();
   readonly aborted: string[] = [];
@@ -71,7 +71,7 @@ const respond =
   };
 
 describe('branches', () => {
-  it('all run before the first has ended, and the node ends with the last', () => {
+  it('all start before the first has ended, and the node ends with the last', () => {
     const held = new Held();
     const { ctx, ends } = run([parallel([['wait'], ['wait'], ['wait']]), { filter: 'next' }], {
       wait: held.script,
@@ -130,7 +130,7 @@ describe('branches', () => {
     expect(answer.headers.getAll('x-seen')).toEqual(['n1', 'n0']);
   });
 
-  it('share data, and see what the nodes before have made', () => {
+  it('share data, and see what earlier nodes have produced', () => {
     const seen: unknown[] = [];
     run([{ filter: 'before', namespace: 'old' }, parallel([['look'], ['look']])], {
       before: respond(201),
@@ -146,7 +146,7 @@ describe('branches', () => {
     ]);
   });
 
-  it('may work in the namespace of the client’s answer', () => {
+  it('may work in the namespace of the response to the client', () => {
     const node = { filter: 'send', alias: '', namespace: '', jumpIf: {} };
     const { ctx } = run([{ parallel: { branches: [[node], [{ ...node, namespace: 'a' }]] } }], { send: respond(202) });
     expect([ctx.answer?.status, ctx.responses.size]).toEqual([202, 2]);
@@ -185,7 +185,7 @@ describe('a branch that fails', () => {
     ['has a filter that throws', () => Promise.reject(new Error('no')), ['bad'], 'sorry()'],
     ['maps the result to a later node', () => 'failed', [['bad', { failed: 'good' }], 'good'], 'good()'],
     ['maps the result to END', () => 'failed', [['bad', { failed: 'END' }], 'good'], 'good()'],
-  ])('gives branchFailed unless the flow has a use for it: it %s', async (_, bad, branch, next) => {
+  ])('results in branchFailed unless its flow handles the result: it %s', async (_, bad, branch, next) => {
     const { ctx } = run(flow(branch), scripts(bad));
     await new Promise(setImmediate);
     expect(ctx.traces[0]?.steps[1]).toMatchObject({ node: next.slice(0, -2) });
@@ -202,7 +202,7 @@ describe('a branch that fails', () => {
 });
 
 describe('a branch that is late', () => {
-  it('is given up, and the others are used', () => {
+  it('is abandoned, and the other branches are used', () => {
     const held = new Held();
     const { ctx, ends, clock } = run([parallel([['wait'], ['send']], 100)], { wait: held.script, send: respond(200) });
     clock.advance(99);
@@ -211,12 +211,12 @@ describe('a branch that is late', () => {
     expect([held.aborted, ends]).toEqual([['n0'], ['ended']]);
     expect(nodesOf(ctx)).toEqual(['parallel(branchFailed)', 'wait(gone)', 'send()']);
     expect(ctx.responses.get('n1')?.status).toBe(200);
-    // Nobody hears of it any more.
+    // A late completion is ignored.
     held.tokens.get('n0')?.complete('');
     expect(ends).toHaveLength(1);
   });
 
-  it('has no timer when all were in time', () => {
+  it('leaves no timer behind when all branches finish in time', () => {
     const held = new Held();
     const { clock } = run([parallel([['wait']], 100)], { wait: held.script });
     expect(clock.pending).toBe(1);
@@ -226,7 +226,7 @@ describe('a branch that is late', () => {
 });
 
 describe('a client that leaves', () => {
-  it('aborts all branches, and what they have made is given up', () => {
+  it('aborts all branches, and their results are discarded', () => {
     const held = new Held();
     const body = new BodyProbe();
     const { ctx, ends, clock } = run([parallel([['send', 'wait'], ['wait']], 100)], {
@@ -254,7 +254,7 @@ describe('the memory of branches', () => {
     expect([first.cancels, second.cancels]).toEqual([1, 1]);
   });
 
-  it('does not copy a body that is there', () => {
+  it('does not copy a body that is already in memory', () => {
     const data = Buffer.from('abc');
     const got: Buffer[] = [];
     const read: Script = (ctx: RequestContext) => {

@@ -16,7 +16,7 @@ export const branchFailed = 'branchFailed';
 
 export interface Branch {
   readonly flow: PipelineInstance;
-  /** Used by its nodes. Branches of one node have none in common. */
+  /** The namespaces that its nodes use. Branches of the same node never share a namespace. */
   readonly namespaces: readonly string[];
 }
 

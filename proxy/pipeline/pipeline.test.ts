@@ -28,7 +28,7 @@ function errorOf(build: () => unknown): PipelineBuildError {
   throw new Error('nothing was thrown');
 }
 
-describe('building refuses', () => {
+describe('building a pipeline', () => {
   it.each<[string, PipelineText, string, RegExp]>([
     ['a filter called END', { filters: [{ name: 'END' }] }, 'filters[0].name', /END/],
     ['a filter name used twice', { filters: [{ name: 'a' }, { name: 'a' }] }, 'filters[1].name', /twice/],
@@ -78,13 +78,13 @@ describe('building refuses', () => {
       'filters[0].upstreams.pools[0]',
       /upstream\/x/,
     ],
-  ])('%s', (_, text, path, message) => {
+  ])('refuses %s', (_, text, path, message) => {
     const error = errorOf(() => buildPipeline(pipelineText(text), new TestKit(scriptedFilter({}))));
     expect(error.path).toBe(path);
     expect(error.message).toMatch(message);
   });
 
-  it('a filter that cannot be created, and gives back those it had', () => {
+  it('refuses a filter that cannot be created, and releases the filters built so far', () => {
     const life: Life = [];
     const broken = {
       ...scriptedFilter({}),
@@ -103,7 +103,7 @@ describe('building refuses', () => {
     ['kind', { filters: [{ name: 'a', kind: 'Nope' }] }, true],
     ['field', { filters: [{ name: 'a', spec: { x: 1 } }] }, true],
     ['jump', { filters: two, flow: [{ filter: 'a', jumpIf: { failed: 'a' } }] }, false],
-  ])('an unknown %s as unsupported only where a newer operator may know it', (_, text, unsupported) => {
+  ])('refuses an unknown %s as unsupported only where a newer operator may know it', (_, text, unsupported) => {
     expect(errorOf(() => buildPipeline(pipelineText(text), new TestKit(scriptedFilter({})))).unsupported).toBe(
       unsupported,
     );
@@ -134,7 +134,7 @@ describe('an update', () => {
     expect(life).toEqual(['create a@1', 'dispose a@1']);
   });
 
-  it('lets a changed filter inherit from the one of its name and kind', () => {
+  it('lets a changed filter inherit from the previous filter with its name and kind', () => {
     const { life, built } = versions(
       { filters: [{ name: 'a', spec: { version: 1 } }, { name: 'b' }] },
       { filters: [{ name: 'a', spec: { version: 2 } }, { name: 'c' }] },
@@ -144,9 +144,9 @@ describe('an update', () => {
     expect(life.slice(5)).toEqual(['dispose a@1', 'dispose b']);
   });
 
-  it('leaves nothing of the pipelines before the one that runs', async () => {
+  it('retains nothing of the pipelines that preceded the running one', async () => {
     const kinds = scriptedFilter({});
-    // As filters do, it keeps its scope.
+    // Keeps its scope, as real filters do.
     const keeping = { ...kinds, create: (_: unknown, scope: FilterScope) => ({ handle: () => scope.name }) };
     const { now, timer, random, shared, filters, outbound } = new TestKit(keeping as FilterDefinition);
     const upstream = (): Upstream => ({ name: 'u' }) as Upstream;
@@ -159,14 +159,14 @@ describe('an update', () => {
       seen.push(new WeakRef(built));
       previous = built;
     }
-    // A WeakRef holds what it was made of until the turn is over.
+    // A WeakRef keeps its target alive until the end of the turn.
     await new Promise((resolve) => setImmediate(resolve));
     collect();
     expect(seen.map((each) => each.deref() !== undefined)).toEqual([false, false, true]);
     expect(previous?.uses).toBe(1);
   });
 
-  it('starts anew when the kind under a name has changed', () => {
+  it('starts afresh when the kind under a name has changed', () => {
     const life: Life = [];
     const other = scriptedFilter({}, life);
     const kit = new TestKit(scriptedFilter({}, life), { ...other, schema: { ...other.schema, kind: 'Other' } });
@@ -175,7 +175,7 @@ describe('an update', () => {
     expect(life).toEqual(['create a', 'create a']);
   });
 
-  it('builds a filter again when an upstream of the same name is another one', () => {
+  it('rebuilds a filter when its upstream is replaced by another with the same name', () => {
     const life: Life = [];
     const kit = new TestKit(scriptedFilter({}, life));
     const text = { filters: [{ name: 'a', upstreams: { 'pools[0]': 'u' } }] };
@@ -188,7 +188,7 @@ describe('an update', () => {
     expect(life).toEqual(['create a', 'create a', 'inherit a']);
   });
 
-  it('that is given up leaves the running pipeline whole', () => {
+  it('leaves the running pipeline intact if it is abandoned', () => {
     const { life, built } = versions(
       { filters: [{ name: 'a' }, { name: 'b', spec: { version: 1 } }] },
       { filters: [{ name: 'a' }, { name: 'b', spec: { version: 2 } }] },
@@ -215,7 +215,7 @@ describe('a replaced pipeline', () => {
     expect(pipeline.uses).toBe(0);
   });
 
-  it('that is released too often is a bug, not a silent one', () => {
+  it('throws if it is released too often', () => {
     const pipeline = buildPipeline(pipelineText({ filters: two }), new TestKit(scriptedFilter({})));
     pipeline.release();
     expect(() => pipeline.release()).toThrow(/released more often/);
@@ -223,7 +223,7 @@ describe('a replaced pipeline', () => {
 });
 
 describe('the scope of a filter', () => {
-  it('never arms a timer that would run at once because it is too long', () => {
+  it('never sets a timer so long that it would overflow and fire at once', () => {
     const kit = new TestKit({
       ...scriptedFilter({}),
       create(_, scope) {

@@ -1,6 +1,6 @@
-// From a pipeline unit to a running pipeline: checks all that compile promised (a proxy may be older than its
-// operator), builds or carries over the filters, and puts them into the flow. Called by the
-// runtime while it prepares a change; a throw rejects this unit and touches nothing that runs.
+// Builds a running pipeline from a pipeline unit: repeats the checks of compile (a proxy may be older than its
+// operator), builds or reuses the filters, and puts them into the flow. The runtime calls it while preparing a change.
+// A throw rejects this unit and does not affect running pipelines.
 
 import type { PipelineContent, Unit } from '#proxy/contract/units.ts';
 import { PipelineBuildError } from './build-error.ts';
@@ -13,14 +13,16 @@ export { PipelineBuildError } from './build-error.ts';
 export type { PipelineKit } from './build-filter.ts';
 export type { PipelineInstance } from './instance.ts';
 
-/** As `preparePipeline`, for filters that are ready at once. */
+/** Like `preparePipeline`, for filters that are created synchronously. */
 export function buildPipeline(unit: Unit<'pipeline'>, kit: PipelineKit): PipelineInstance {
   const built = preparePipeline(unit, kit);
   if (built instanceof Promise) throw new Error(`${unit.name} has a filter that must be prepared asynchronously`);
   return built;
 }
 
-/** The caller holds the result: it must release() it once. A promise only when a filter prepares something. */
+/**
+ * The caller owns the result and must release() it once. Returns a promise only if a filter is created asynchronously.
+ */
 export function preparePipeline(
   unit: Unit<'pipeline'>,
   kit: PipelineKit,
@@ -49,7 +51,7 @@ export function preparePipeline(
       hash: unit.hash,
       identifies: filters.some(({ kind }) => kit.filters.get(kind)?.schema.identifies === true),
       nodes: buildNodes(flow, { schemas, held, timer: kit.timer, pipeline }),
-      // Just as long as it has to be.
+      // The copy has no spare capacity.
       filters: filters.slice(),
     });
   };

@@ -3,7 +3,10 @@ import { type Life, pipelineText, scriptedFilter, TestKit, testContext } from '#
 import type { FilterDefinition, FilterInstance } from './filter.ts';
 import { preparePipeline } from './pipeline.ts';
 
-/** Builds each filter when `ready` of its name is called, and fails when it gets an error. */
+/**
+ * Finishes building a filter when the `ready` function for its name is called, or fails if that is called with an
+ * error.
+ */
 function slowly(life: Life) {
   const script = scriptedFilter({}, life);
   const ready = new Map<string, (error?: Error) => void>();
@@ -21,7 +24,7 @@ function slowly(life: Life) {
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('a filter that takes a while to prepare', () => {
-  it('makes its pipeline wait, beside the others', async () => {
+  it('makes its pipeline wait, and is prepared in parallel with the other filters', async () => {
     const life: Life = [];
     const { definition, ready } = slowly(life);
     const built = preparePipeline(pipelineText({ filters: [{ name: 'a' }, { name: 'b' }] }), new TestKit(definition));
@@ -35,7 +38,7 @@ describe('a filter that takes a while to prepare', () => {
     expect(ctx.traces[0]?.steps.map(({ node }) => node)).toEqual(['a', 'b']);
   });
 
-  it('that fails leaves nothing behind of the others', async () => {
+  it('leaves nothing of the other filters behind if it fails', async () => {
     const life: Life = [];
     const { definition, ready } = slowly(life);
     const names = ['early', 'bad', 'late'];
@@ -49,7 +52,7 @@ describe('a filter that takes a while to prepare', () => {
     expect(life).toEqual(['create early', 'dispose early', 'create late', 'dispose late']);
   });
 
-  it('holds nobody up for longer than 10 s', async () => {
+  it('times out after 10 s', async () => {
     const life: Life = [];
     const { definition, ready } = slowly(life);
     const kit = new TestKit(definition);

@@ -1,4 +1,4 @@
-// One log line a minute about a server that a filter depends on, however many requests run into the same trouble.
+// Logs at most one line a minute about a server that a filter depends on, however many requests hit the same failure.
 
 import { withoutSecrets } from '#proxy/primitives/redact.ts';
 
@@ -11,7 +11,7 @@ export class RareWarning {
   private readonly fields: Readonly<Record<string, unknown>>;
   private toldAt = Number.NEGATIVE_INFINITY;
 
-  /** `fields` say which filter it is, and what it needs. */
+  /** `fields` identify the filter and what it depends on. */
   constructor(fields: Readonly<Record<string, unknown>>, warn: Warn | undefined) {
     this.fields = fields;
     this.warn = warn;

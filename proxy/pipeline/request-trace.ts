@@ -4,14 +4,17 @@ import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { TraceStep } from './trace.ts';
 
 export interface RequestTrace {
-  /** False if no spans will be made, so that nothing has to be noted for them. */
+  /** False if no spans will be created, so nothing needs to be recorded for them. */
   readonly mayBeKept: boolean;
-  /** Puts the trace into the headers of an attempt at a server. Returns the ID of its span, or '' if it needs none. */
+  /**
+   * Adds the trace context to the headers of an upstream attempt. Returns the attempt's span ID, or '' if it needs no
+   * span.
+   */
   passOn(headers: HeaderList): string;
   attempted(attempt: Attempt): void;
 }
 
-/** What a filter says about the span of an attempt. '' leaves a field to the default. */
+/** A filter's settings for the span of an attempt. '' selects a field's default. */
 export interface AttemptSpan {
   readonly spanId: string;
   readonly spanName: string;
@@ -29,9 +32,9 @@ export interface Attempt extends AttemptSpan {
   };
   readonly method: string;
   readonly target: string;
-  /** On the clock of pipelines. */
+  /** On the pipeline clock. */
   readonly endedAt: number;
-  /** The node that made it will be `steps[step]`. */
+  /** The node that made the attempt will be `steps[step]`. */
   readonly steps: readonly TraceStep[];
   readonly step: number;
 }

@@ -18,7 +18,7 @@ function shared(tooLong: 'PayloadTooLarge' | 'UpstreamTooLarge' = 'PayloadTooLar
 }
 
 describe('a body that several messages share', () => {
-  it('is not read until one of them needs it, and then once', () => {
+  it('is not read until a message needs it, and then only once', () => {
     const { source, read } = shared();
     expect(source.calls).toEqual([]);
     const early = [read(0), read(1)];
@@ -45,12 +45,15 @@ describe('a body that several messages share', () => {
     expect(got).toEqual(['a', 'end']);
   });
 
-  it.each(['PayloadTooLarge', 'UpstreamTooLarge'] as const)('fails for all over 4 MiB: %s', (code) => {
-    const { source, read } = shared(code);
-    const first = read(0);
-    source.sink?.chunk(Buffer.alloc(maxWholeBody + 1));
-    expect([first, read(1), source.cancels]).toEqual([[`error ${code}`], [`error ${code}`], 1]);
-  });
+  it.each(['PayloadTooLarge', 'UpstreamTooLarge'] as const)(
+    'fails for all messages if it exceeds 4 MiB: %s',
+    (code) => {
+      const { source, read } = shared(code);
+      const first = read(0);
+      source.sink?.chunk(Buffer.alloc(maxWholeBody + 1));
+      expect([first, read(1), source.cancels]).toEqual([[`error ${code}`], [`error ${code}`], 1]);
+    },
+  );
 
   it('is cancelled with the last message that has it', () => {
     const { source, bodies } = shared();

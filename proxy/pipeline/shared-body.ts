@@ -8,7 +8,7 @@ import type { Body, BodySink } from '#proxy/exchange/exchange.ts';
 import { CopiedBody } from '#proxy/exchange/repeatable-body.ts';
 import { maxWholeBody } from './whole-body.ts';
 
-/** The error for a body over 4 MiB: of a request or of a response. */
+/** The error code for a request body or a response body over 4 MiB. */
 export type TooLong = 'PayloadTooLarge' | 'UpstreamTooLarge';
 
 /** Returns a body for a copy of `message`. The message itself gets one that reads from the same buffer. */
@@ -90,7 +90,7 @@ class Whole {
     });
   }
 
-  /** A message has given up its body. Without any left the source is cancelled. */
+  /** Called when a message releases its body. The source is cancelled when no message is left. */
   leave(cause: ProxyError | null): void {
     if (--this.messages > 0 || this.data !== null || this.failure !== null) return;
     this.failure = cause ?? new ProxyError('Internal', 'the body was abandoned');

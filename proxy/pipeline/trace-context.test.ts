@@ -32,8 +32,8 @@ describe('the trace context of a request', () => {
   });
 });
 
-describe('what every filter knows of its request', () => {
-  it('is the id in the log, the trace, and when it began', () => {
+describe('the request metadata that every filter gets', () => {
+  it('has the logged id, the trace and the start time', () => {
     let seen: unknown[] = [];
     const world = new RequestWorld({
       requestIds: true,
@@ -49,7 +49,7 @@ describe('what every filter knows of its request', () => {
     expect(world.record.requestId).not.toBe('');
   });
 
-  it('has no trace where there is no request', () => {
+  it('has no trace in a namespace without a request', () => {
     let trace: unknown;
     const world = new RequestWorld({
       pipelines: { main: { filters: [{ name: 'main' }], flow: [{ filter: 'main', namespace: 'other' }] } },

@@ -1,4 +1,4 @@
-// What a request says of the trace that it belongs to (W3C Trace Context, https://www.w3.org/TR/trace-context/).
+// Reads a request's trace context (W3C Trace Context, https://www.w3.org/TR/trace-context/).
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 
@@ -18,7 +18,7 @@ const digits = new Uint8Array(256).fill(3, 0x31, 0x3a).fill(3, 0x61, 0x67).fill(
 const anyNumber = 1;
 const notZero = 3;
 
-/** Null without a valid `traceparent`, of which there must be one. */
+/** Returns null unless there is exactly one `traceparent` and it is valid. */
 export function readTraceContext(headers: HeaderList): TraceContext | null {
   const parent = readTraceparent(headers);
   if (parent === null) return null;
@@ -32,7 +32,7 @@ export function readTraceparent(
 ): (Omit<TraceContext, 'state'> & { readonly random: boolean }) | null {
   const first = headers.indexOf('traceparent');
   if (first === -1 || headers.indexOf('traceparent', first + 1) !== -1) return null;
-  // VERSION-TRACE-PARENT-FLAGS. Later versions may have more behind a dash; `ff` is none.
+  // VERSION-TRACE-PARENT-FLAGS. Later versions may add fields after a dash; version `ff` is invalid.
   const text = headers.values[first] as string;
   const version = text.slice(0, 2);
   if (text.length !== 55 && (version === '00' || text[55] !== '-')) return null;
@@ -49,7 +49,10 @@ export function readTraceparent(
   };
 }
 
-/** 0 unless all are digits. A regular expression takes several times as long, and traced requests all come here. */
+/**
+ * Returns 0 unless all characters are hexadecimal digits. This runs for every traced request, and a regular expression
+ * is several times slower.
+ */
 function numberIn(text: string, from: number, to: number): number {
   let all = anyNumber;
   let some = 0;

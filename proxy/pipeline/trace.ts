@@ -1,5 +1,5 @@
-// What ran for one request: per pipeline its nodes in order, with result and duration. Made while the flow runs,
-// read once by the access log; it costs one object per pipeline and one per node.
+// Records what ran for one request: each pipeline's nodes in order, with result and duration. It is built while the
+// flow runs and read once by the access log. It costs one object per pipeline and one per node.
 
 export interface TraceStep {
   /** The node's name: its alias, or else the filter's name. */
@@ -14,6 +14,6 @@ export interface PipelineTrace {
   /** Name of its unit. */
   readonly unit: string;
   readonly steps: TraceStep[];
-  /** On the clock of pipelines. Only set if the request's spans may be exported. */
+  /** On the pipeline clock. Only set if the request's spans may be exported. */
   startedAt?: number;
 }

@@ -45,7 +45,7 @@ describe('a transformed response', () => {
     expect(trailers?.names).toEqual(['X-Sum']);
   });
 
-  it('no longer states what was true of the former bytes', () => {
+  it('drops the headers that described the original bytes', () => {
     const answer = response(new BufferBody(Buffer.from('abc')), {
       'Content-Length': '3',
       'Content-Type': 'text/plain',
@@ -93,7 +93,7 @@ describe('a transformed response', () => {
 });
 
 describe('a transformed request', () => {
-  it('goes through a function for each chunk and its end', async () => {
+  it('goes through a function for each chunk and for the end', async () => {
     const request = testRequest('/', { body: new BufferBody(Buffer.from('abc')) });
     request.headers.set('Content-Length', '3');
     transformRequest(request, { ...upperCase, end: () => Buffer.from('!') });
@@ -107,14 +107,14 @@ describe('a transformed request', () => {
     expect((await read(request.body)).error).toMatchObject({ code: 'BadRequest', status: 400 });
   });
 
-  it('that is cut short is not taken for the whole', async () => {
+  it('is not treated as complete if it is truncated', async () => {
     const half = gzipSync(Buffer.from('abc'.repeat(1000))).subarray(0, 20);
     const request = testRequest('/', { body: new BufferBody(half) });
     transformRequest(request, () => createGunzip());
     expect((await read(request.body)).error).toMatchObject({ code: 'BadRequest' });
   });
 
-  it('without a body, or with a part of one, stays as it is', () => {
+  it('stays unchanged if it has no body or a partial body', () => {
     expect(transformRequest(testRequest(), upperCase)).toBe(false);
     const part = testRequest('/', { body: new BufferBody(Buffer.from('abc')) });
     part.headers.set('Content-Range', 'bytes 0-2/9');
@@ -130,7 +130,7 @@ describe('a body that flows through a stream', () => {
     return { body: answer.body as Body, stream };
   }
 
-  it('holds its source back while its reader waits, and lets it go on afterwards', async () => {
+  it('pauses its source while its reader waits, and resumes it afterwards', async () => {
     const source = new BodyProbe();
     const { body, stream } = streamed(source);
     const sink = new SinkProbe();
@@ -148,7 +148,7 @@ describe('a body that flows through a stream', () => {
     expect([source.cancels, stream.destroyed]).toEqual([1, true]);
   });
 
-  it('ends the stream when its source breaks off', () => {
+  it('ends the stream when its source fails', () => {
     const source = new BodyProbe();
     const { body, stream } = streamed(source);
     const sink = new SinkProbe();
@@ -157,7 +157,7 @@ describe('a body that flows through a stream', () => {
     expect([sink.got, stream.destroyed]).toEqual([['error UpstreamReset'], true]);
   });
 
-  it('breaks off when the stream closes before its end', async () => {
+  it('fails when the stream closes prematurely', async () => {
     const source = new BodyProbe();
     const { body, stream } = streamed(source);
     const whole = read(body);

@@ -40,7 +40,7 @@ export function transformResponse(
   return wrapResponseBody(response, (body) => transformed(body, transform, 'UpstreamProtocol'), validators);
 }
 
-/** The same for a transform that is a Body itself. */
+/** Like transformResponse(), for a transform that is itself a Body. */
 export function wrapResponseBody(
   response: PipelineResponse,
   wrap: (body: Body) => Body,
@@ -51,7 +51,7 @@ export function wrapResponseBody(
   if (body !== null) response.body = wrap(body);
   else if (status !== 304 && !(Number(headers.get('content-length')) > 0)) return false;
   dropLengthAndDigests(headers);
-  // The origin would cut its own bytes, not these.
+  // The origin would serve ranges of its own bytes, not of the transformed body.
   headers.delete('accept-ranges');
   adjustValidators(headers, validators);
   return true;

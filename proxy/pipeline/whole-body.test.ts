@@ -10,13 +10,13 @@ function answerWith(body: BodyProbe): PipelineResponse {
   return { status: 200, reason: '', headers: new HeaderList(), body };
 }
 
-/** What `done` was called with, in words. */
+/** Records the arguments of `done` as text. */
 function outcome(got: string[]) {
   return (error: ProxyError | null, data: Buffer) => got.push(error === null ? data.toString() : error.code);
 }
 
-describe('the whole of a body', () => {
-  it('is read once and put back for those who come later', () => {
+describe('a body that is read whole', () => {
+  it('is read once and put back for later readers', () => {
     const body = new BodyProbe();
     const request = testRequest('/', { body });
     const got: string[] = [];
@@ -54,7 +54,7 @@ describe('the whole of a body', () => {
   it.each([
     ['declared', new BodyProbe(maxWholeBody + 1)],
     ['counted', new BodyProbe()],
-  ])('of a request over 4 MiB, %s, is 413', (_, body) => {
+  ])('causes 413 for a request over 4 MiB (%s)', (_, body) => {
     const request = testRequest('/', { body });
     const errors: (ProxyError | null)[] = [];
     wholeRequest(request, (error) => errors.push(error));
@@ -68,7 +68,7 @@ describe('the whole of a body', () => {
     expect(later.got).toEqual(['error PayloadTooLarge']);
   });
 
-  it('of a response over the bound is 500, and the upstream is to blame', () => {
+  it('causes 500 for a response over the limit, and the upstream is blamed', () => {
     const body = new BodyProbe();
     const errors: (ProxyError | null)[] = [];
     wholeResponse(answerWith(body), (error) => errors.push(error), 3);
@@ -76,7 +76,7 @@ describe('the whole of a body', () => {
     expect(errors[0]).toMatchObject({ code: 'UpstreamTooLarge', status: 500, source: 'upstream' });
   });
 
-  it('that breaks off gives its own cause', () => {
+  it('reports its own cause if it is aborted', () => {
     const body = new BodyProbe();
     const got: string[] = [];
     wholeResponse(answerWith(body), outcome(got));
@@ -87,7 +87,7 @@ describe('the whole of a body', () => {
 });
 
 describe('a request whose body is replaced', () => {
-  it('has the new bytes, and no field that described the former ones', () => {
+  it('has the new bytes, and no field that described the original bytes', () => {
     const former = new BodyProbe();
     const headers = HeaderList.of(
       ['Content-Type', 'text/plain'],

@@ -1,6 +1,5 @@
-// For filters that need the whole of a body (a signature, a template, a schema): reads at most 4 MiB, as Easegress
-// does, and puts the bytes back, so that later nodes and the upstream find the body as if nobody had read it.
-// Everything else streams.
+// Buffers a body for filters that need all of it (a signature, a template, a schema). Reads at most 4 MiB, as Easegress
+// does, and puts the bytes back, so that later nodes and the upstream see an unread body. Everything else streams.
 
 import { BufferBody, readWhole } from '#proxy/exchange/body.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
@@ -12,12 +11,12 @@ export const maxWholeBody = 4 * 1024 * 1024;
 
 export type WholeBodyDone = (error: ProxyError | null, data: Buffer) => void;
 
-/** Over the bound: PayloadTooLarge, 413. `done` is called once, maybe before this returns. */
+/** A body over the limit fails with PayloadTooLarge (413). `done` is called once, possibly before this returns. */
 export function wholeRequest(request: PipelineRequest, done: WholeBodyDone, limit: number = maxWholeBody): void {
   whole(request, limit, done);
 }
 
-/** Over the bound: UpstreamTooLarge, 500. What follows a 101 is no body, and is left alone. */
+/** A body over the limit fails with UpstreamTooLarge (500). The data after a 101 is not a body and is left alone. */
 export function wholeResponse(response: PipelineResponse, done: WholeBodyDone, limit: number = maxWholeBody): void {
   if (response.status === 101) return done(null, empty);
   whole(response, limit, (error, data) => {
@@ -34,7 +33,9 @@ export function replaceRequestBody(request: PipelineRequest, data: Buffer): void
   replaceBody(request, data, fieldsOfBody);
 }
 
-/** The same for a response. One that was a part of something (206) is whole now. A 101 keeps its tunnel. */
+/**
+ * Like replaceRequestBody(), for a response. A partial response (206) becomes a full response. A 101 keeps its tunnel.
+ */
 export function replaceResponseBody(response: PipelineResponse, data: Buffer): void {
   if (response.status === 101) return;
   replaceBody(response, data, fieldsOfResponseBody);
@@ -74,7 +75,7 @@ function whole(message: PipelineRequest | PipelineResponse, limit: number, done:
 
 const inUse = new ProxyError('FilterFailed', 'a filter was still reading the body');
 
-/** Stands for a response body while it is read, so that the end of the request still reaches the server. */
+/** Stands in for a response body while it is read, so that ending the request still cancels the upstream read. */
 class PendingBody extends BrokenBody {
   giveUp: ((cause: ProxyError) => void) | null = null;
 

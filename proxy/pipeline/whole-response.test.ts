@@ -69,7 +69,7 @@ describe('a request whose response a filter reads', () => {
     expect(seenIn(nodes('proxy'), {}, ['reader'])).toEqual(['proxy: GET']);
   });
 
-  it('stays at a filter that only answers with a result of its own', () => {
+  it('stays unchanged at a filter that only responds with a result of its own', () => {
     expect(seenIn(nodes('cors'), {}, ['reader'])).toEqual([`cors: ${asSent}`]);
     expect(seenIn(nodes('cors', 'reader', 'proxy'))).toEqual([`cors: ${asSent}`, `proxy: ${asSent}`]);
   });
@@ -90,7 +90,7 @@ describe('a request whose response a filter reads', () => {
     ['runs before the server is asked', nodes('reader', 'proxy')],
     ['only runs after a failure', [{ filter: 'proxy', jumpIf: { failed: 'reader', '': 'END' } }, { filter: 'reader' }]],
     ['reads another namespace', [{ filter: 'proxy' }, { filter: 'reader', namespace: 'other' }]],
-  ])('stays if the reader %s', (_, flow) => {
+  ])('stays unchanged if the reader %s', (_, flow) => {
     expect(seenIn(flow)).toEqual([`proxy: ${asSent}`]);
   });
 });

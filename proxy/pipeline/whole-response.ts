@@ -1,5 +1,5 @@
-// A client may ask for a part of a response, for its head only, or for nothing if it is unchanged. A filter that reads the
-// response can use none of these. So a request whose response a later filter reads asks the server for all of it.
+// A client may request part of a response, only its head, or nothing if it is unchanged. A filter that reads the
+// response can use none of these, so the request is changed to fetch the full response.
 
 import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 import type { FilterInstance, PipelineRequest } from './filter.ts';
@@ -16,7 +16,7 @@ export function isRead(readers: readonly Reader[], namespace: string): boolean {
   return readers.some((reader) => reader.filter?.readsResponse?.(namespace, reader.namespace) === true);
 }
 
-/** Changes a request once, and only that of a client or a copy of it. What a filter sets afterwards stays. */
+/** Changes only the client's request or a copy of it, and only once, so that later changes by filters are kept. */
 export function askForWhole(request: PipelineRequest): void {
   const { method, version, headers } = request;
   if ((method !== 'GET' && method !== 'HEAD') || version === undefined || changed.has(request)) return;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { addAll } from './add-all.ts';
 
-it('adds more than the stack has room for, in order', () => {
+it('adds more items than fit on the stack, in order', () => {
   const list = [0];
   addAll(
     list,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { allowAll, clusterConnectPolicy, tenantConnectPolicy } from './connect-policy.ts';
 
-describe('where a proxy in a cluster may connect to', () => {
+describe('the connect policy of a proxy in a cluster', () => {
   const policy = clusterConnectPolicy();
 
   it.each([
@@ -32,7 +32,7 @@ describe('where a proxy in a cluster may connect to', () => {
     },
   );
 
-  it('allows what a CIDR excepts, also in its IPv4-mapped form, and nothing beside it', () => {
+  it('allows a CIDR that is listed as an exception, also in its IPv4-mapped form, and nothing else', () => {
     const excepted = clusterConnectPolicy(['127.0.0.8/30', '::1']);
     expect(['127.0.0.9', '::ffff:127.0.0.9', '::1', '127.0.0.1'].map((a) => excepted.allows(a))).toEqual([
       true,
@@ -42,16 +42,16 @@ describe('where a proxy in a cluster may connect to', () => {
     ]);
   });
 
-  it('refuses what is added, such as the API server', () => {
+  it('refuses additional addresses, such as the API server', () => {
     expect(clusterConnectPolicy([], ['10.96.0.1']).allows('10.96.0.1')).toBe(false);
   });
 
-  it('does not take a malformed CIDR for an empty list', () => {
+  it('does not treat a malformed CIDR as an empty list', () => {
     expect(() => clusterConnectPolicy(['10.0.0/8'])).toThrow('not an address or CIDR: 10.0.0/8');
   });
 });
 
-describe('where the addresses of a tenant may lead', () => {
+describe('the connect policy for the addresses of a tenant', () => {
   const policy = tenantConnectPolicy(clusterConnectPolicy(), { allowed: ['10.9.0.0/16'], inside: ['2001:db8:1::/48'] });
 
   it.each(['10.0.0.1', '172.20.0.1', '192.168.1.1', '100.64.1.1', 'fd00::1', '::ffff:10.0.0.1', '2001:db8:1::5'])(
@@ -65,13 +65,13 @@ describe('where the addresses of a tenant may lead', () => {
     expect(policy.allows(address, true)).toBe(true);
   });
 
-  it('is never wider than where the proxy may connect to', () => {
+  it('is never wider than the connect policy of the proxy', () => {
     for (const address of ['127.0.0.1', 'not-an-address']) expect(policy.allows(address, true)).toBe(false);
     expect(tenantConnectPolicy(allowAll, { allowed: [] }).allows('10.0.0.1', true)).toBe(false);
   });
 });
 
-describe('where a proxy on a laptop may connect to', () => {
+describe('the connect policy of a proxy on a laptop', () => {
   it('allows everything', () => {
     expect(allowAll.allows('127.0.0.1')).toBe(true);
   });

@@ -15,8 +15,9 @@ export interface ConnectPolicy {
 export const allowAll: ConnectPolicy = { allows: () => true };
 
 /**
- * For Kubernetes: refuses what is never another machine's service, except for the given CIDRs (or addresses).
- * BlockList judges `::ffff:127.0.0.1`, in any spelling, as the IPv4 address that it reaches (RFC 4291 2.5.5.2).
+ * For Kubernetes: refuses addresses that are never another machine's service, except for the given CIDRs (or
+ * addresses). BlockList treats `::ffff:127.0.0.1`, in any spelling, as the IPv4 address that it reaches (RFC 4291
+ * 2.5.5.2).
  */
 export function clusterConnectPolicy(allowed: readonly string[] = [], refused: readonly string[] = []): ConnectPolicy {
   const allow = blockList(allowed);
@@ -102,7 +103,7 @@ export interface ConnectSettings {
   readonly clusterNetworks?: readonly string[];
 }
 
-/** The policy that the flags of a proxy ask for. */
+/** Builds the policy from a proxy's flags. */
 export function connectPolicyOf(settings: ConnectSettings): ConnectPolicy {
   const { allowUpstreams: allowed, clusterNetworks: inside } = settings;
   const reachable = settings.restrictUpstreams ? clusterConnectPolicy(allowed, settings.refuseUpstreams) : allowAll;

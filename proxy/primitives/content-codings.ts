@@ -5,7 +5,7 @@ import { brotliDecompressSync, unzipSync, zstdDecompressSync } from 'node:zlib';
 /** Throws RangeError above the limit, and another Error for a body that is not valid in its coding. */
 type Decoder = (body: Buffer, limit: { readonly maxOutputLength: number }) => Buffer;
 
-/** By the name of the coding in lower case. */
+/** Key: the name of the coding, in lower case. */
 export const contentDecoders: ReadonlyMap<string, Decoder> = new Map<string, Decoder>([
   ['gzip', unzipSync],
   ['x-gzip', unzipSync],

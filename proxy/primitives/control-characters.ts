@@ -9,17 +9,17 @@ export function hasControls(text: string): boolean {
   return control.test(text);
 }
 
-/** Writes them as `\u001b`, which means the same inside a string of JSON or a double-quoted one of YAML. */
+/** Escapes control characters as `\u001b`, which is valid in JSON strings and double-quoted YAML strings. */
 export function escapeControls(text: string): string {
   return text.replace(everyControl, escape);
 }
 
-/** The same for output of several lines: tabs and line feeds stay. */
+/** Like escapeControls(), but keeps tabs and line feeds, for multi-line output. */
 export function escapeControlsInLines(text: string): string {
   return text.replace(everyControlInLines, escape);
 }
 
-/** Returns the text on one line and with `�` for each of them, so that columns keep their width. */
+/** Returns the text on one line, with `�` for each control character, so that columns keep their width. */
 export function visible(text: string): string {
   return text.replace(everyControl, '�');
 }

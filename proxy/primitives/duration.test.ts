@@ -33,7 +33,7 @@ describe('parseDuration', () => {
 });
 
 describe('durationMs', () => {
-  it('throws for what no schema would have let through', () => {
+  it('throws for a value that no schema would accept', () => {
     expect(() => durationMs('soon')).toThrow('"soon"');
   });
 });
@@ -46,7 +46,7 @@ describe('formatDuration', () => {
     [90_000, '1m30s'],
     [3_600_000, '1h0m0s'],
     [-250, '-250ms'],
-  ])('prints %d ms as %s, which reads back', (ms, text) => {
+  ])('prints %d ms as %s, which parses back', (ms, text) => {
     expect(formatDuration(ms)).toBe(text);
     expect(parseDuration(text)).toBe(ms);
   });

@@ -20,8 +20,8 @@ const maxNanos = 2 ** 63;
 const part = /(\d+(?:\.\d*)?|\.\d+)(ns|us|\u00b5s|\u03bcs|ms|s|m|h)/y;
 
 /**
- * Milliseconds, or null when `text` is no Go duration. What is above zero but below one millisecond becomes 1,
- * because 0 means "none" in most fields; other fractions are rounded.
+ * Returns milliseconds, or null if `text` is not a Go duration. A positive value below one millisecond becomes 1,
+ * because 0 means "none" in most fields. Other fractions are rounded.
  */
 export function parseDuration(text: string): number | null {
   const signed = text.startsWith('-') || text.startsWith('+');
@@ -40,7 +40,7 @@ export function parseDuration(text: string): number | null {
   return text.startsWith('-') ? -ms || 0 : ms;
 }
 
-/** Milliseconds of a text that the schema has checked. Anything else is a bug of ours. */
+/** Converts a duration that the schema has validated to milliseconds. An invalid duration here is a bug. */
 export function durationMs(text: string): number {
   const ms = parseDuration(text);
   if (ms === null) throw new TypeError(`not a duration: ${JSON.stringify(text)}`);

@@ -6,7 +6,7 @@ import { isObjectName } from './names.ts';
 const takes = (schema: z.ZodType, value: unknown): boolean => schema.safeParse(value).success;
 
 describe('fields', () => {
-  it.each(['', 'YQ==', 'YQ', 'YWI=', 'YW\nJj', 'abcd'])('base64 takes %j', (value) => {
+  it.each(['', 'YQ==', 'YQ', 'YWI=', 'YW\nJj', 'abcd'])('base64 accepts %j', (value) => {
     expect(takes(base64Field('x'), value)).toBe(true);
   });
 
@@ -15,23 +15,26 @@ describe('fields', () => {
   });
 
   it.each(['10.0.0.1', '10.0.0.0/8', '::1', 'fd00::/8', '::ffff:10.0.0.1'])(
-    'an address or network takes %s',
+    'an address or network accepts %s',
     (value) => {
       expect(takes(cidrField('x'), value)).toBe(true);
     },
   );
 
-  it.each(['', '10.0.0', '10.0.0.0/33', 'localhost', 'fe80::1%eth0', '010.0.0.1'])('it refuses %j', (value) => {
-    expect(takes(cidrField('x'), value)).toBe(false);
-  });
+  it.each(['', '10.0.0', '10.0.0.0/33', 'localhost', 'fe80::1%eth0', '010.0.0.1'])(
+    'an address or network refuses %j',
+    (value) => {
+      expect(takes(cidrField('x'), value)).toBe(false);
+    },
+  );
 
-  it('an expression is refused with the reason, and without its own text twice', () => {
+  it('an expression is refused with the reason, without repeating its text', () => {
     const result = regexpField('x').safeParse('a(b');
     expect(result.error?.issues[0]?.message).toBe('a regular expression in RE2 syntax (missing closing ): `a(b`)');
     expect(takes(regexpField('x'), '(?i)^/a(b|c)+$')).toBe(true);
   });
 
-  it('texts, lists and maps have bounds', () => {
+  it('strings, lists and maps have limits', () => {
     expect(takes(text('x', 2), 'abc')).toBe(false);
     expect(takes(requiredText('x'), '')).toBe(false);
     expect(takes(list(text('x'), 1, 'x'), ['a', 'b'])).toBe(false);
@@ -41,7 +44,7 @@ describe('fields', () => {
 });
 
 describe('isObjectName', () => {
-  it.each(['a', 'Web-1_~.x', 'ä', '名前', 'a'.repeat(253)])('takes %.20s', (name) => {
+  it.each(['a', 'Web-1_~.x', 'ä', '名前', 'a'.repeat(253)])('accepts %.20s', (name) => {
     expect(isObjectName(name)).toBe(true);
   });
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { fnv1 } from './fnv.ts';
 
-it('is FNV-1, not FNV-1a, in the known vectors', () => {
+it('matches the known vectors of FNV-1, not FNV-1a', () => {
   expect([fnv1(''), fnv1('a'), fnv1('foobar')]).toEqual([0x811c9dc5, 0x050c5d7e, 0x31f0b262]);
 });
 

@@ -1,4 +1,4 @@
-/** As `Map.prototype.getOrInsertComputed`, which Node 24 lacks. Values must not be undefined. */
+/** Like `Map.prototype.getOrInsertComputed`, which Node 24 lacks. Values must not be undefined. */
 export function getOrInsert<K, V>(
   map: { get(key: K): V | undefined; set(key: K, value: V): unknown },
   key: K,

@@ -24,6 +24,6 @@ it.each([
   ['*ücher.test', ''],
   ['büch*', ''],
   ['bü\u0001cher.test', ''],
-])('%j is asked for as %j', (text, expected) => {
+])('normalizes %j to %j', (text, expected) => {
   expect(hostName(text)).toBe(expected);
 });

@@ -41,14 +41,15 @@ describe('ipVersion', () => {
     expect(ipVersion(text)).toBe(version);
   });
 
-  it('agrees with Node about what is an address', () => {
+  it('agrees with Node on what is a valid address', () => {
     const piece = fc.constantFrom('0', '1', '12', 'abcd', 'ffff', ':', '::', '.', '255', '256', '1.2.3.4', 'g', '00');
     fc.assert(
       fc.property(fc.array(piece, { maxLength: 12 }), (pieces) => {
         const text = pieces.join('');
         const mine = ipVersion(text);
         const mapped = mine === 4 && text.includes(':');
-        // One Node refuses nothing that is refused here, but for `1:2:3:4:5:6:7::8`, where `::` stands for no group.
+        // The only address that Node accepts and this code refuses has the form `1:2:3:4:5:6:7::8`, where `::` stands
+        // for no group.
         const full = isIP(text) === 6 && text.includes('::') && groupsOf(text) === 8;
         expect(mine, text).toBe(full ? 0 : mapped ? 4 : isIP(text));
       }),
@@ -82,7 +83,7 @@ describe('CidrSet', () => {
     [['fe80::/10'], 'fe80::1%eth0', true],
     [['10.0.0.0/8'], 'not an address', false],
     [[], '10.0.0.1', false],
-  ])('%j has %j: %j', (entries, address, expected) => {
+  ])('%j contains %j: %j', (entries, address, expected) => {
     expect(new CidrSet(entries).has(address)).toBe(expected);
   });
 
@@ -102,8 +103,8 @@ describe('CidrSet', () => {
     expect(() => new CidrSet([entry])).toThrow(`"${entry}"`);
   });
 
-  // But for ::/0, of which Node thinks that it holds IPv4 addresses; Go, and so Easegress, does not.
-  it('agrees with BlockList of Node for many entries', () => {
+  // Except for ::/0, which contains IPv4 addresses in Node but not in Go, and therefore not in Easegress.
+  it("agrees with Node's BlockList for many entries", () => {
     const address = fc.oneof(
       fc
         .tuple(fc.constantFrom(1, 2), fc.nat(3), fc.constantFrom(0, 128), fc.nat(255))
@@ -138,7 +139,7 @@ describe('clientNetwork', () => {
     ['::1', '0:0::/64'],
     ['unix', 'unix'],
     ['', ''],
-  ])('counts %j by %j', (address, network) => {
+  ])('counts %j as %j', (address, network) => {
     expect(clientNetwork(address)).toBe(network);
   });
 });
@@ -152,7 +153,7 @@ describe('addresses', () => {
     expect(sameAddress('0.0.0.1', '::1')).toBe(false);
   });
 
-  it('writes a mapped address as the IPv4 address that it is', () => {
+  it('writes an IPv4-mapped address as plain IPv4', () => {
     expect(unmapped('::ffff:192.168.0.255')).toBe('192.168.0.255');
     expect(unmapped('::1')).toBe('::1');
     expect(unmapped('1.2.3.4')).toBe('1.2.3.4');

@@ -4,14 +4,19 @@
 
 export type IpVersion = 4 | 6;
 
-/** The address parsed last: version and four words, most significant first. IPv4 stands in the last word. */
+/**
+ * The most recently parsed address: version and four words, most significant first. An IPv4 address is in the last
+ * word.
+ */
 const words = new Uint32Array(4);
 /** The 16-bit groups of an IPv6 address while it is parsed. */
 const groups = new Uint16Array(8);
 let parsedText = '';
 let parsedVersion: IpVersion | 0 = 0;
 
-/** 4, 6 or 0 for text that is no address. A zone (`fe80::1%eth0`) is ignored. Leading zeros are refused. */
+/**
+ * Returns 4 or 6, or 0 if the text is not an address. A zone (`fe80::1%eth0`) is ignored. Leading zeros are refused.
+ */
 export function ipVersion(text: string): IpVersion | 0 {
   if (text === parsedText) return parsedVersion;
   parsedText = text;
@@ -19,7 +24,7 @@ export function ipVersion(text: string): IpVersion | 0 {
   return parsedVersion;
 }
 
-/** True when both are addresses and the same one, however they are spelt. */
+/** True if both are the same address, however they are spelt. */
 export function sameAddress(a: string, b: string): boolean {
   const versionA = ipVersion(a);
   if (versionA === 0 || a === b) return versionA !== 0;
@@ -27,7 +32,7 @@ export function sameAddress(a: string, b: string): boolean {
   return ipVersion(b) === versionA && a0 === words[0] && a1 === words[1] && a2 === words[2] && a3 === words[3];
 }
 
-/** IPv4-mapped IPv6 as IPv4 (`::ffff:1.2.3.4` is `1.2.3.4`); anything else as it is. */
+/** Converts IPv4-mapped IPv6 to IPv4 (`::ffff:1.2.3.4` becomes `1.2.3.4`). Anything else is returned unchanged. */
 export function unmapped(address: string): string {
   if (!address.includes(':') || ipVersion(address) !== 4) return address;
   const v4 = words[3] as number;
@@ -49,7 +54,7 @@ function hex(word: number | undefined): string {
   return (word ?? 0).toString(16);
 }
 
-/** `text` must be an address, for 4 bytes an IPv4 one; for 16 an IPv4 one is mapped. */
+/** `text` must be an address, and IPv4 if `size` is 4. If `size` is 16, an IPv4 address is mapped to IPv6. */
 export function addressBytes(text: string, size: 4 | 16): Buffer {
   const version = ipVersion(text);
   const bytes = Buffer.alloc(16);
@@ -99,7 +104,7 @@ export class CidrSet {
     this.ends6 = Uint32Array.from(merged6.flatMap((range) => range.end));
   }
 
-  /** False for text that is no address. */
+  /** False if the text is not an address. */
   has(address: string): boolean {
     const version = ipVersion(address);
     if (version === 4) return this.has4(words[3] as number);
@@ -137,7 +142,7 @@ interface Range {
   readonly end: number[];
 }
 
-/** `10.0.0.0/8`, `10.1.2.3`, `fd00::/8`. Bits behind the prefix length are ignored, as Go does. */
+/** `10.0.0.0/8`, `10.1.2.3`, `fd00::/8`. Bits beyond the prefix length are ignored, as in Go. */
 function parseCidr(entry: string): Range {
   const slash = entry.indexOf('/');
   const address = slash === -1 ? entry : entry.slice(0, slash);
@@ -147,7 +152,7 @@ function parseCidr(entry: string): Range {
   const most = colons ? 128 : 32;
   let length = slash === -1 ? most : prefixLength(entry, slash + 1);
   if (length < 0 || length > most) throw new CidrError(entry, `needs a prefix length from 0 to ${most} after "/"`);
-  // A mapped network narrower than the mapping itself is the IPv4 network; a wider one makes no sense as either.
+  // A network within the IPv4-mapped /96 is an IPv4 network. A wider one makes no sense as either IPv4 or IPv6.
   if (version === 4 && colons) length -= 96;
   if (length < 0) throw new CidrError(entry, 'is an IPv4-mapped network with a prefix length below 96');
   const bits = version === 4 ? length + 96 : length;
@@ -210,7 +215,10 @@ function parseInto(text: string): IpVersion | 0 {
   return 6;
 }
 
-/** The address as a number, or -1. Four decimal octets without leading zeros (`010.` was octal to some). */
+/**
+ * The address as a number, or -1. Requires four decimal octets without leading zeros, which some parsers read as octal
+ * (`010.`).
+ */
 function parse4(text: string, from: number, to: number): number {
   let value = 0;
   let octet = -1;

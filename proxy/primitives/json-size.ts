@@ -7,7 +7,7 @@ const sizes = { slot: 8, container: 96, string: 24, member: 24, number: 104 };
 /** Numbers of up to this many characters are shared, not built. */
 export const shortNumber = 2;
 
-/** `onNumber` gets the place of each run of characters that looks like a number. */
+/** `onNumber` gets the position of each run of characters that looks like a number. */
 export function jsonSize(text: string, onNumber?: (start: number, end: number) => void): number {
   let size = text.length;
   for (let at = 0; at < text.length; at++) {
@@ -28,7 +28,7 @@ export function jsonSize(text: string, onNumber?: (start: number, end: number) =
   return size;
 }
 
-/** Behind the quote that ends the string which begins at `start`. */
+/** Returns the index after the closing quote of the string that begins at `start`. */
 export function endOfString(text: string, start: number): number {
   let at = start + 1;
   while (at < text.length) {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ManyMap } from './many-map.ts';
 import { shareTexts, SharedTexts, SharedValues } from './shared-texts.ts';
 
-describe('a map of many', () => {
+describe('a multimap', () => {
   it('holds each member once and forgets a key with its last member', () => {
     const map = new ManyMap();
     map.add('a', 'x');
@@ -21,8 +21,8 @@ describe('a map of many', () => {
   });
 });
 
-describe('what is shared', () => {
-  it('is one object for equal values, and as many as the table may hold', () => {
+describe('interning', () => {
+  it('returns one object for equal values, up to the capacity of the table', () => {
     const values = new SharedValues<{ readonly n: number }>(2);
     const first = values.shared({ n: 1 });
     expect(values.shared({ n: 1 })).toBe(first);
@@ -33,7 +33,7 @@ describe('what is shared', () => {
     expect(later).not.toBe(first);
   });
 
-  it('is put in the place of equal texts, and the value stays the same', () => {
+  it('replaces equal strings without changing the value', () => {
     const value = {
       name: 'abc',
       list: ['abc', 1, null, { '': 'abc', deep: [true, 'ab', 'de\u0000'] }],
@@ -44,7 +44,7 @@ describe('what is shared', () => {
     expect(shareTexts('other', texts)).toBe('other');
   });
 
-  it('is the first of equal texts', () => {
+  it('returns the first of equal strings', () => {
     const texts = new SharedTexts(1);
     expect([texts.shared('a'), texts.shared('b'), texts.shared('a')]).toEqual(['a', 'b', 'a']);
   });

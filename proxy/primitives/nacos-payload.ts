@@ -14,7 +14,7 @@ export interface Payload {
   readonly body: unknown;
 }
 
-/** A compression flag and a length stand before each gRPC message. */
+/** Each gRPC message is prefixed with a compression flag and a length. */
 const prefixBytes = 5;
 
 /** Returns the payload as one gRPC message. */

@@ -10,11 +10,11 @@ describe('nearest', () => {
     ['backends', 'backend'],
     ['ｐｏｒｔ', 'port'],
     ['prot', 'port'],
-  ])('takes %s for %s', (name, meant) => {
+  ])('matches %s to %s', (name, meant) => {
     expect(nearest(name, ['port', 'rules', 'ipFilter', 'backend', 'pathPrefix'])).toBe(meant);
   });
 
-  it.each(['colour', 'x', '', 'a'.repeat(100_000)])('takes %.10s for nothing', (name) => {
+  it.each(['colour', 'x', '', 'a'.repeat(100_000)])('finds no match for %.10s', (name) => {
     expect(nearest(name, ['port', 'rules', 'ipFilter', 'backend'])).toBeNull();
   });
 
@@ -25,7 +25,7 @@ describe('nearest', () => {
 });
 
 describe('editDistance', () => {
-  it('counts a swap of neighbours once', () => {
+  it('counts a transposition as one edit', () => {
     expect(editDistance('prot', 'port')).toBe(1);
     expect(editDistance('', 'abc')).toBe(3);
     expect(editDistance('kitten', 'sitting')).toBe(3);

@@ -1,10 +1,12 @@
-// The known name that a person most likely meant. Used only in messages and for the rule that a field which resembles
-// a protecting one is refused; it never changes what an object means.
+// Finds the known name that a user most likely meant. Used only in messages and to refuse a field that resembles a
+// protecting field. It never changes what an object means.
 
 /** Longer names are not compared, because the time is quadratic in the length. */
 const longestName = 64;
 
-/** The nearest of `known`, or null when none is near enough to be a slip. Case, width and `-`/`_` count for nothing. */
+/**
+ * The nearest of `known`, or null if none is close enough to be a typo. Case, character width and `-`/`_` are ignored.
+ */
 export function nearest(name: string, known: Iterable<string>): string | null {
   if (name.length > longestName) return null;
   const wanted = fold(name);

@@ -26,7 +26,7 @@ export function explained(
 
 function reasonOf(error: unknown, abortReason: unknown): string | null {
   if (abortReason instanceof Error && abortReason.name === 'TimeoutError') return 'the request timed out';
-  // A host with several addresses, all of which failed.
+  // The host has several addresses, and all of them failed.
   if (error instanceof AggregateError) {
     return error.errors.map((each: unknown) => (each instanceof Error ? each.message : String(each))).join(', ');
   }

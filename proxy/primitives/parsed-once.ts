@@ -1,5 +1,5 @@
-// Ten thousand routes may share one filter, whose users, keys and tables are then read ten thousand times. Equal texts give one
-// result, as long as somebody holds it.
+// Caches parse results by text. Ten thousand routes may share one filter, whose users, keys and tables would otherwise
+// be parsed ten thousand times. Equal texts share one result for as long as it is referenced.
 
 import { sha256Hex } from './crypto/digest.ts';
 

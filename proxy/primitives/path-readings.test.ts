@@ -6,7 +6,7 @@ import { beginEffort, compile, EffortError } from './regexp.ts';
 const piece = fc.constantFrom(...'/ / / a b .. . %2e %2F \\ %5c ; ;x ;x.y %3B % %2 f %25 %c3'.split(' '));
 const path = fc.array(piece, { maxLength: 10, size: 'max' }).map((pieces) => `/${pieces.join('')}`);
 
-it('finds a path plain only if it has one reading', () => {
+it('considers a path plain only if it has one reading', () => {
   const property = fc.property(path, (raw) => {
     if (plainPathOf(`${raw}?//`) !== null) expect([plainPathOf(raw), ...readingsOf(raw)]).toEqual([raw, raw]);
   });

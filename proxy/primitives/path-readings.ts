@@ -1,11 +1,12 @@
-// What servers make of a path. nginx, Node and Tomcat differ on escaped slashes, dot segments, doubled slashes, backslashes
-// and `;` parameters, so such a path has several readings. Whoever decides by the path asks for each reading:
+// How servers interpret a path. nginx, Node and Tomcat differ on escaped slashes, dot segments, doubled slashes,
+// backslashes and `;` parameters, so such a path has several readings. Code that decides by the path must check each
+// reading:
 //
 //   all agree ─▶ the path stays as it is
 //   else      ─▶ its tidy form, if the readings of that agree ─▶ its normal form, which has one reading ─▶ 400
 //
-// The readings of a path include those of both forms. A later change to one of them thus never undoes an earlier decision.
-// Functions here take raw paths without a query, unless they say otherwise. Readings are decoded.
+// The readings of a path include those of both forms, so a later change to either form never undoes an earlier
+// decision. Functions here take raw paths without a query, unless stated otherwise. Readings are decoded.
 
 import { decodedPathOf } from './decoded-path.ts';
 import { inOneAccount } from './regexp.ts';
@@ -18,7 +19,9 @@ export class PathError extends Error {
 
 export const aboveRoot = 'the path leads above the root';
 
-/** The path of a target, if it needs no decoding and certainly has one reading. This is all that most requests cost. */
+/**
+ * The path of a target, if it needs no decoding and certainly has one reading. Most requests take only this fast path.
+ */
 export function plainPathOf(target: string): string | null {
   let slash = -2;
   for (let i = 0; i < target.length; i++) {
@@ -44,8 +47,8 @@ export function isAmbiguous(path: string): boolean {
 }
 
 /**
- * The form of `path` that the server is to get: the first whose readings `agree`. Null if there is none. Throws EffortError,
- * because the regular expressions of all readings share one account.
+ * The form of `path` to send to the server: the first whose readings `agree`, or null if there is none. Throws
+ * EffortError, because the regular expressions of all readings share one budget.
  */
 export function settledPath(
   path: string,
@@ -65,10 +68,10 @@ export function normalizedPathOf(target: string): string {
   return plainPathOf(target) ?? decodedPathOf(withoutDots(separated(rawPathOf(target))).path);
 }
 
-/** Router and filters of a request ask for the same path. */
+/** Cached, because the router and the filters of a request look up the same path. */
 let last = { path: '', readings: [''] };
 
-/** Without duplicates. The first is the path merely decoded. */
+/** Has no duplicates. The first reading is the path with only its escapes decoded. */
 export function readingsOf(path: string): readonly string[] {
   if (path === last.path) return last.readings;
   const tidy = tidyForm(path) ?? path;
@@ -77,7 +80,7 @@ export function readingsOf(path: string): readonly string[] {
   return last.readings;
 }
 
-/** The paths that servers arrive at, each still to be decoded once. */
+/** The paths that servers resolve it to. Each still needs to be decoded once. */
 function formsOf(path: string): string[] {
   if (!isAmbiguous(path)) return [path];
   const slashed = path.replaceAll('\\', '/');
@@ -86,11 +89,11 @@ function formsOf(path: string): string[] {
   const nginx = cleaned(withSlashes(path));
   const bare = path.replaceAll(/;[^/]*/g, '');
   return [
-    // Routers that match the path as it comes, before or after they decode it.
+    // Routers that match the path as received, before or after decoding it.
     path,
     withEscapedSlashes(path),
     merged(path),
-    // Node's URL, for which a leading `//` begins a host, and file servers that go on from there.
+    // Node's URL, which treats a leading `//` as the start of a host, and file servers that build on its result.
     ...[url, relativeUrl].flatMap((one) => [one, withEscapedSlashes(one), cleaned(withSlashes(one))]),
     // nginx, also with `merge_slashes off` and on Windows. Node's path.normalize() leaves no slash for a last dot segment.
     nginx,
@@ -106,7 +109,7 @@ function formsOf(path: string): string[] {
   ];
 }
 
-/** Changes only what hardly any server takes for data: escaped slashes and parameters stay. */
+/** Changes only what almost no server treats as data. Escaped slashes and parameters are kept. */
 function tidyForm(path: string): string | null {
   const { path: tidy, isAboveRoot } = withoutDots(merged(path.replaceAll('\\', '/')));
   return isAboveRoot ? null : tidy;
@@ -117,7 +120,7 @@ function normalForm(path: string): string | null {
   return isAboveRoot ? null : normal;
 }
 
-/** Single slashes are the only separators, and parameters are gone. In a name such as `a;b.pdf`, the `;` is escaped. */
+/** Makes single slashes the only separators and removes parameters. In a name such as `a;b.pdf`, the `;` is escaped. */
 function separated(path: string): string {
   const segments = withAllSlashes(path).split('/');
   return merged(segments.map((one) => (one.includes(';') ? withoutParameters(one) : one)).join('/'));
@@ -134,7 +137,7 @@ const resolved = (path: string): string => withoutDots(path).path;
 const cleaned = (path: string): string => resolved(merged(path));
 const withSlashes = (path: string): string => path.replaceAll(/%2f/gi, '/');
 const withAllSlashes = (path: string): string => path.replaceAll(/%2f|%5c|\\/gi, '/');
-/** They are still escapes after decoding. */
+/** Escaped slashes stay escaped after decoding. */
 const withEscapedSlashes = (path: string): string => path.replaceAll(/%2f/gi, '%252F');
 
 const dotSegment = /\/(?:\.|%2e){1,2}(?:\/|$)/i;

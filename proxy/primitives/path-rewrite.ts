@@ -1,5 +1,6 @@
-// Builds rewritten paths. No part of the request may lead out of the text before it, however the server reads the result.
-// The result is checked, not the request: a rewrite can cut `..` out of a harmless name such as `/api../x`.
+// Builds rewritten paths. No part taken from the request may escape the prefix before it, however the server reads the
+// result. The result is checked, not the request, because a rewrite can cut `..` out of a harmless name such as
+// `/api../x`.
 
 import { decodedPathOf } from './decoded-path.ts';
 import type { Regexp } from './regexp.ts';
@@ -8,8 +9,8 @@ import { escapeInPath } from './request-path.ts';
 export const leavesPrefix = 'the rewritten path would leave its prefix';
 
 /**
- * Joins escaped pieces. Those at even positions are written by the rewrite, the others come from the request. Null if one of
- * these leads upwards.
+ * Joins escaped pieces. Pieces at even indexes come from the rewrite, the others from the request. Returns null if a
+ * piece from the request escapes its prefix.
  */
 export function joinedPath(pieces: readonly string[]): string | null {
   let path = '';
@@ -18,7 +19,7 @@ export function joinedPath(pieces: readonly string[]): string | null {
   return path.startsWith('/') ? path : `/${path}`;
 }
 
-/** As joinedPath(), for the matches of `regexp` in the decoded path. What it copies keeps `%2F` and `%3B`. */
+/** Like joinedPath(), for the matches of `regexp` in the decoded path. Copied text keeps `%2F` and `%3B`. */
 export function replacedPath(path: string, regexp: Regexp, replacement: string): string | null {
   const text = decodedPathOf(path);
   const source = text === path ? text : withMarkedEscapes(path);
@@ -26,15 +27,18 @@ export function replacedPath(path: string, regexp: Regexp, replacement: string):
   return pieces.join('') === source ? path : joinedPath(pieces.map(escapeInPath));
 }
 
-/** Decoded, with the surrogates that escapeInPath() turns into `%2F` and `%3B` again. Positions are those of the decoded path. */
+/**
+ * Decodes the path, using surrogates that escapeInPath() turns back into `%2F` and `%3B`. Positions match the decoded
+ * path.
+ */
 export function withMarkedEscapes(path: string): string {
   const parts = path.split(/%(2f|3b)/i);
   return parts.map((part, at) => (at % 2 === 0 ? decodedPathOf(part) : part[0] === '2' ? '\udc2f' : '\udc3b')).join('');
 }
 
 /**
- * For `rewritten`, which was made of `path`. Without its prefix, `/api//a/admin` would begin with `//`, and Node's URL would
- * read it as `/admin` on the host `a`.
+ * Collapses leading slashes that rewriting `path` exposed. Without its prefix, `/api//a/admin` would begin with `//`,
+ * and Node's URL would read it as `/admin` on the host `a`.
  */
 export function withoutHost(rewritten: string, path: string): string {
   const second = rewritten.charCodeAt(1);
@@ -49,7 +53,7 @@ export function hasParentSegment(path: string): boolean {
   return parentSegment.test(path);
 }
 
-/** Counts the least depth that any server can arrive at, from the start of each piece of the request. */
+/** Tracks the lowest depth that any server could reach, counted from the start of each piece from the request. */
 function ascends(path: string, pieces: readonly string[]): boolean {
   const starts: number[] = [];
   let length = 0;

@@ -1,14 +1,14 @@
-// What was found out about texts lately, such as tokens that were checked. Holds a limited number of characters; the texts that
-// were not asked for longest go first. The only door to `lru-cache`.
+// An LRU cache of results by text, such as verified tokens. Its size is limited in characters, and the least recently
+// used texts are evicted first.
 
 import { LRUCache } from 'lru-cache';
 
-/** What an entry takes beside its text, in characters. */
+/** The overhead of an entry, in characters. */
 const entrySize = 200;
 
 export class RecentTexts<V extends object> {
   private readonly characters: number;
-  /** Made with the first text: there may be ten thousand of us that never see one. */
+  /** Created on first use, because there may be ten thousand instances that stay empty. */
   private cache: LRUCache<string, V> | null = null;
 
   constructor(characters: number) {
@@ -22,7 +22,7 @@ export class RecentTexts<V extends object> {
   /** `valueSize`: characters in a value that may be large. */
   set(text: string, value: V, valueSize = 0): void {
     this.cache ??= new LRUCache<string, V>({ maxSize: this.characters });
-    // Part of a longer text, such as the head of a request, would keep all of that alive.
+    // Copy the text: a slice of a longer string, such as a request head, would keep that whole string alive.
     this.cache.set(Buffer.from(text).toString(), value, { size: text.length + valueSize + entrySize });
   }
 

@@ -35,7 +35,7 @@ describe('redact', () => {
     ['the rest of an object', z.object({}).catchall(secret), { unknown: canary }],
   ];
   for (const [name, schema, value] of cases) {
-    it(`takes out ${name}`, () => {
+    it(`removes ${name}`, () => {
       const text = JSON.stringify(redact(schema, value));
       expect(text).not.toContain(canary);
       expect(text).toContain(redactedText);
@@ -43,7 +43,7 @@ describe('redact', () => {
   }
 
   it.each([0, 1, 2])(
-    'takes out a private key that stands in a field for something else (%i bytes before it)',
+    'removes a private key from a field that is meant for something else (%i bytes before it)',
     (size) => {
       const pem = `${'x'.repeat(size)}-----BEGIN EC PRIVATE KEY-----\n${canary.repeat(20)}\n-----END EC PRIVATE KEY-----\n`;
       const coded = Buffer.from(pem).toString('base64');
@@ -54,7 +54,7 @@ describe('redact', () => {
     },
   );
 
-  it('leaves the value itself and what is not secret alone', () => {
+  it('does not change its input or fields that are not secret', () => {
     const value = { key: canary, other: 'x' };
     expect(redact(nested, value)).toEqual({ key: redactedText, other: 'x' });
     expect(value.key).toBe(canary);
@@ -64,7 +64,7 @@ describe('redact', () => {
     expect(redact(nested, { key: '', other: 'x' })).toEqual({ key: '', other: 'x' });
   });
 
-  it('bears values that do not fit the schema', () => {
+  it('tolerates values that do not fit the schema', () => {
     expect(redact(nested, 'text')).toBe('text');
     expect(redact(z.array(nested), { a: 1 })).toEqual({ a: 1 });
   });
@@ -77,7 +77,7 @@ describe('withoutValue', () => {
     ['a short one', 'ab\n', 'is ab', 'is <redacted>'],
     ['nothing', 'user:top-secret-word', 'line 1 has no colon', 'line 1 has no colon'],
     ['nothing of an empty one', '', 'is empty', 'is empty'],
-  ])('takes %s out of a message', (_, secret, message, shown) => {
+  ])('removes %s from a message', (_, secret, message, shown) => {
     expect(withoutValue(message, secret)).toBe(shown);
   });
 });

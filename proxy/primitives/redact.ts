@@ -1,6 +1,6 @@
-// Takes secrets out of a value before a person sees it: debug pages, compile's output, diagnostics. What is secret is
-// said by the schema (`.meta({ secret: true })`), never by the name of a field; a union's field is secret when any of
-// its options says so. It copies what it changes and leaves the value itself alone. Not for the hot path.
+// Removes secrets from a value before a user sees it: debug pages, compile's output, diagnostics. The schema (`.meta({
+// secret: true })`) decides what is secret, never the name of a field. A union's field is secret if any of its options
+// marks it. Changed parts are copied, so the input is not modified. Not for the hot path.
 
 import { z } from 'zod';
 import { canonicalJson } from './canonical.ts';
@@ -19,16 +19,19 @@ export function withoutSecrets(text: string): string {
   return text.replace(loginInUrl, `//${redactedText}@`).replace(loginBeforeHost, `${redactedText}@`);
 }
 
-/** People paste passwords with `/`, `?` or `#` unencoded. What follows the colon is then no port. */
+/**
+ * Users paste passwords with `/`, `?` or `#` unencoded. They are recognised because the text after the colon is not a
+ * port.
+ */
 const loginInUrl = /\/\/(?:[^/?#\s:[]{0,256}:(?!\d+[/?])\S{1,512}|[^/?#\s]*)@/g;
 /** `user:password@host:port`, without a scheme. */
 const loginBeforeHost = /^[\w.-]+:(?!\/\/)\S{1,512}@(?=[\w.-]+:\d{1,5}(?:\/|$))/;
 
-/** Long enough to tell nothing, and that few words of a message stand in a secret by chance. */
+/** Long enough that words of a message rarely occur in a secret by chance; anything shorter reveals nothing. */
 const fragment = 6;
 const longestMessage = 1000;
 
-/** A message without `secret`, and without parts of it. */
+/** Removes `secret` and fragments of it from a message. */
 export function withoutValue(message: string, secret: string): string {
   const size = Math.min(fragment, secret.trim().length);
   if (size === 0) return message;
@@ -43,15 +46,15 @@ export function withoutValue(message: string, secret: string): string {
   return shown + text.slice(shownTo);
 }
 
-/** `PRIVATE KEY` as it is or in base64, where it may begin in each of three places. */
+/** Looks for `PRIVATE KEY` in plain text or in base64, where it has three possible alignments. */
 function holdsKey(text: string): boolean {
   if (text.includes('PRIVATE KEY')) return true;
   return /UFJJVkFURSBLRV|BSSVZBVEUgS0VZ|QUklWQVRFIEtFW/.test(text.replace(/\s+/g, ''));
 }
 
 /**
- * The hash of a unit whose content is shown as `shown`. With everything else in sight, the hash of a short password would
- * tell whether a guess is right; private keys are too long for that.
+ * The hash to display for a unit whose content is displayed as `shown`. With the rest of the content visible, the hash
+ * would let a reader verify guesses of a short password. Private keys are too long to guess.
  */
 export function shownHash(
   unit: { readonly kind: string; readonly hash: string; readonly content?: unknown },

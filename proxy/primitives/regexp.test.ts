@@ -21,7 +21,7 @@ describe('compile', () => {
     ['', 'anything', true],
     ['^', '', true],
     ['$', 'x', true],
-    // Go says no; a decoded `%0a` would then hide a path from the rule that protects it.
+    // Go does not match here, so a decoded `%0a` would hide a path from the rule that protects it.
     ['a.c', 'a\nc', true],
     ['^/admin/.*$', '/admin/x\ny', true],
     ['(?-s)a.c', 'a\nc', false],
@@ -39,7 +39,7 @@ describe('compile', () => {
     ['a', 'a', true],
     ['a', 'ab', false],
     ['^a$', 'a', true],
-  ])('%j takes the whole of %j: %j', (pattern, text, expected) => {
+  ])('%j matches the whole of %j: %j', (pattern, text, expected) => {
     expect(compile(pattern).testWhole(text)).toBe(expected);
   });
 
@@ -66,7 +66,7 @@ describe('compile', () => {
     `(${long}[]()]){1000}`,
     `(${long}\\(){1000}`,
     `(${long}[[:alpha:](]){1000}`,
-  ])('refuses one that becomes very large when written out', (pattern) => {
+  ])('refuses a pattern that becomes very large when expanded', (pattern) => {
     expect(() => compile(pattern)).toThrow('it is too large after expanding its repetitions');
   });
 
@@ -77,7 +77,7 @@ describe('compile', () => {
     },
   );
 
-  it('ends in linear time where backtracking would not end at all', () => {
+  it('finishes in linear time where backtracking would never finish', () => {
     expect(compile('^(a+)+$').test(`${'a'.repeat(20_000)}!`)).toBe(false);
   });
 
@@ -87,7 +87,7 @@ describe('compile', () => {
 });
 
 describe('effort', () => {
-  // Every text leads such an expression into a state of its own.
+  // Every input leads such an expression into a different state.
   const ambiguous = 'a.{300}[^ab]$';
   const bits = createHash('shake256', { outputLength: 2000 }).digest();
   const text = Array.from(bits, (byte) => byte.toString(2).padStart(8, '0'))
@@ -95,7 +95,7 @@ describe('effort', () => {
     .replaceAll('0', 'a')
     .replaceAll('1', 'b');
 
-  it('ends where an account has spent it, and begins anew with the next', () => {
+  it('stops matching once an account is spent, and resets with the next account', () => {
     const regexp = compile(ambiguous);
     beginEffort();
     expect([regexp.test(text), regexp.test(text)]).toEqual([false, false]);
@@ -105,20 +105,20 @@ describe('effort', () => {
     expect(regexp.test(text)).toBe(false);
   });
 
-  it('counts each look of a replacement, which would take time that grows with the square', () => {
+  it('counts each search of a replacement, which would otherwise take quadratic time', () => {
     beginEffort();
     expect(() => compile('a(.*z)?').replaceAll(text, 'x')).toThrow(EffortError);
     beginEffort();
     expect(compile('a(.*z)?').replaceAll(text.slice(0, 500), 'x')).not.toContain('a');
   });
 
-  it('is as good as none for usual expressions and paths', () => {
+  it('is negligible for typical expressions and paths', () => {
     const path = `/shop/${'section/'.repeat(20)}item`;
     beginEffort();
     for (let i = 0; i < 1000; i++) expect(compile(`^/shop/(.*)/item-${i}$`).test(path)).toBe(false);
   });
 
-  it.runIf(judgesFigures)('keeps few states of an expression that has one for every text', () => {
+  it.runIf(judgesFigures)('caches few states of an expression that has a state for every input', () => {
     setFlagsFromString('--expose-gc');
     const collect = runInNewContext('gc') as () => void;
     const memory = (): number => {
@@ -136,7 +136,7 @@ describe('effort', () => {
 });
 
 describe('replaceAll', () => {
-  // What Go's Regexp.ReplaceAllString gives.
+  // The results of Go's Regexp.ReplaceAllString.
   it.each([
     ['^/api/(.*)$', '/api/x/y', '/v2/$1', '/v2/x/y'],
     ['a', 'banana', 'o', 'bonono'],
@@ -158,7 +158,7 @@ describe('replaceAll', () => {
     ['\\bcat', 'cat concat cat', 'dog', 'dog concat dog'],
     ['a', 'aa', '$&', '$&$&'],
     ['a', 'aa', '', ''],
-  ])('%j in %j by %j gives %j', (pattern, text, replacement, expected) => {
+  ])('replacing %j in %j with %j gives %j', (pattern, text, replacement, expected) => {
     expect(compile(pattern).replaceAll(text, replacement)).toBe(expected);
   });
 });

@@ -2,9 +2,9 @@
 // guarantees that and has the syntax and semantics of Go's regexp, which Easegress objects were written for: no
 // lookaround or backreferences. Patterns without special characters never reach the engine.
 //
-// One thing differs from Go: `.` also takes a line break. What is matched are decoded paths and query values, which
-// are never lines, and `/admin/x%0a` must not slip past `^/admin/.*$` into a rule that is more open. `(?-s)` asks for
-// Go's meaning.
+// There is one difference from Go: `.` also matches a line break. The inputs are decoded paths and query values, not
+// lines, and `/admin/x%0a` must not slip past `^/admin/.*$` into a more permissive rule. `(?-s)` restores Go's
+// behaviour.
 
 import { RE2JS } from 're2js';
 import { isSimpleText, simpleRegexp } from './simple-regexp.ts';
@@ -13,8 +13,8 @@ import { isSimpleText, simpleRegexp } from './simple-regexp.ts';
 export const maxPatternLength = 4096;
 
 /**
- * The engine writes counted repetitions out (`(abc){1000}` is a thousand copies), so 4 KB of them would make an
- * automaton of hundreds of megabytes. In characters and classes.
+ * In characters and classes. The engine expands counted repetitions (`(abc){1000}` is a thousand copies), so 4 KB of
+ * them would produce an automaton of hundreds of megabytes.
  */
 const maxWrittenOut = 20_000;
 
@@ -27,13 +27,13 @@ const maxCached = 2048;
 const maxStateBytes = 64 * 1024;
 
 /**
- * What all matches of one account may take, in characters of text times size of the expression: a third of a second at
- * the very worst. A hundred expressions of usual size stay within it on a path of 2,000 characters.
+ * The budget for a series of matches, in characters of text times expression size: a third of a second in the worst
+ * case. A hundred typical expressions stay within it on a path of 2,000 characters.
  */
 export const maxEffort = 10_000_000;
 let effort = 0;
 let allowed = maxEffort;
-/** Milliseconds, counted from when more than `maxEffort` was first asked for. */
+/** Grace period in milliseconds, counted from when `maxEffort` is first exceeded. */
 let patience = 0;
 let patientUntil = 0;
 let isAccountShared = false;
@@ -50,9 +50,9 @@ function spend(steps: number): void {
 }
 
 /**
- * Begins an account: what is matched from here on belongs to another request, or to another question. Each match counts
- * as if it looked at all that follows, which few do. Who searches long texts states for how many milliseconds that may
- * be overlooked.
+ * Starts a new matching budget, for another request or another decision. Each match is charged as if it scanned all the
+ * remaining text, which few do. Callers that search long texts pass the number of milliseconds for which the budget may
+ * be exceeded.
  */
 export function beginEffort(milliseconds = 0): void {
   if (isAccountShared) return;
@@ -62,7 +62,10 @@ export function beginEffort(milliseconds = 0): void {
   patientUntil = 0;
 }
 
-/** For a question that is asked several times: within `ask`, beginEffort() begins no further account. */
+/**
+ * Runs `ask` under a single budget, for a decision that is evaluated several times. Calls to beginEffort() inside it
+ * have no effect.
+ */
 export function inOneAccount<T>(ask: () => T): T {
   beginEffort();
   isAccountShared = true;
@@ -91,11 +94,14 @@ export interface Regexp {
   testWhole(text: string): boolean;
   /** Replaces every match, with Go's template syntax: `$1`, `$name`, `${name}`, `$$`. Unknown groups are empty. */
   replaceAll(text: string, replacement: string): string;
-  /** The same in pieces: in turn text of `replacement`, and text from `source`, which is as long as `text`. */
+  /**
+   * Like replaceAll(), but returns pieces that alternate between text from `replacement` and text from `source`, which
+   * is as long as `text`.
+   */
   replacedPieces(text: string, replacement: string, source: string): string[];
-  /** Where `text` matches, from left to right, as Go's FindAll finds it; at most `most`, < 0 = all. */
+  /** The match positions from left to right, as in Go's FindAll. `most` limits their number; < 0 = all. */
   matches(text: string, most: number): [start: number, end: number][];
-  /** What the first group of the first match holds; null without a match or a group. */
+  /** The first group of the first match; null if there is no match or no group. */
   firstGroup(text: string): string | null;
   /** The first match, followed by its groups; null without a match. */
   groups(text: string): readonly (string | undefined)[] | null;
@@ -135,9 +141,9 @@ export function compile(pattern: string): Regexp {
 }
 
 /**
- * The literal text that every match of `pattern` begins with when it can only match at the start of the text
- * (`^/api/v1/.*` gives `/api/v1/`), else ``. Lets a table of many patterns be searched by prefix. Never longer than
- * what is certain: alternatives, flags and unknown escapes give up.
+ * The literal prefix of every match of a pattern that is anchored at the start (`^/api/v1/.*` gives `/api/v1/`),
+ * otherwise ``. It lets a table of many patterns be searched by prefix. The result is conservative: the scan gives up
+ * on alternatives, flags and unknown escapes.
  */
 export function anchoredLiteral(pattern: string): string {
   if (pattern.charCodeAt(0) !== caret || pattern.includes('|')) return '';
@@ -146,7 +152,7 @@ export function anchoredLiteral(pattern: string): string {
     const c = pattern[i] as string;
     if (c === '\\') {
       const next = pattern[i + 1];
-      // An empty `\Q\E`, like flags, lets a star behind it count for the character before it.
+      // After an empty `\Q\E`, as after flags, a star applies to the preceding character.
       if (next === 'Q') return withoutLast(literal);
       if (next === undefined || !punctuation.includes(next)) return literal;
       literal += next;
@@ -174,7 +180,10 @@ const optional = '?*{';
 
 class LinearRegexp implements Regexp {
   readonly pattern: string;
-  /** In characters, its counts written out. A match takes at most time in proportion to it and to the text. */
+  /**
+   * In characters, with counted repetitions expanded. The time of a match is at most proportional to this times the
+   * text length.
+   */
   private readonly size: number;
   private readonly re2: RE2JS;
   private readonly simple: RegExp | null;
@@ -234,7 +243,7 @@ class LinearRegexp implements Regexp {
     return pieces;
   }
 
-  /** `add` gets the result bit by bit: text of the replacement, and then a range of `text`. */
+  /** Passes the result to `add` in steps: text from the replacement, then a range of `text`. */
   private replace(text: string, replacement: string, add: (written: string, start: number, end: number) => void): void {
     if (replacement !== this.template) {
       // A path has one replacement, so remembering the last one parses each once.
@@ -245,9 +254,10 @@ class LinearRegexp implements Regexp {
     const matcher = this.engine(0).matcher(text);
     let copied = 0;
     let from = 0;
-    // Go's loop: an empty match right behind another match is not replaced, and every turn moves on by one character.
+    // As in Go: an empty match directly after another match is not replaced, and each iteration advances by at least
+    // one character.
     while (from <= text.length) {
-      // Each may look at all that follows, and find only the next character.
+      // Each search may scan all the remaining text and still match only the next character.
       spend((text.length - from) * this.size);
       if (!matcher.find(from)) break;
       const start = matcher.start(0);
@@ -276,7 +286,7 @@ class LinearRegexp implements Regexp {
       if (!matcher.find(from)) break;
       const start = matcher.start(0);
       const end = matcher.end(0);
-      // An empty match right behind another one is none.
+      // An empty match directly after another match is ignored.
       if (end > from || start !== formerEnd) found.push([start, end]);
       from = end > from ? end : from + ((text.codePointAt(from) ?? 0) > 0xffff ? 2 : 1);
       formerEnd = end;
@@ -362,11 +372,11 @@ function parseTemplate(template: string, named: Readonly<Record<string, number>>
 
 /** The size of a pattern with its counted repetitions expanded; arbitrary for an invalid pattern. */
 export function writtenOut(pattern: string): number {
-  // Refused for that alone, and there may be a megabyte of it.
+  // The length alone rules it out, and it may be a megabyte long.
   if (pattern.length > maxPatternLength) return pattern.length;
-  /** Sizes of the groups that are open, the whole first. */
+  /** Sizes of the open groups, starting with the whole pattern. */
   const open = [0];
-  /** Size of what a count behind it would repeat. */
+  /** Size of the item that a following count would repeat. */
   let last = 0;
   let classes = 0;
   let groups = 0;
@@ -390,12 +400,12 @@ export function writtenOut(pattern: string): number {
   return open.reduce((sum, size) => sum + size, Math.round(classes) + groups);
 }
 
-/** `\pL` is hundreds of ranges, and takes as long to read as so many characters. */
+/** `\pL` has hundreds of ranges and takes as long to parse as this many characters. */
 const unicodeClass = 32;
 /** Case folding visits every code point of a range. This many cost as much as one character. */
 const foldedAtOnce = 32;
 
-/** What it takes to read a class, in characters; counts behind it do not repeat that. */
+/** The cost of parsing a class, in characters. A following count does not multiply it. */
 function classCost(piece: string, folds: boolean): number {
   if (piece.length < 2) return 0;
   let cost = unicodeClass * (piece.match(/\\p/gi)?.length ?? 0);
@@ -413,7 +423,7 @@ function compileRe2(pattern: string): RE2JS {
     return RE2JS.compile(pattern, RE2JS.DOTALL);
   } catch (error) {
     const reason = error instanceof Error ? error.message.replace('error parsing regexp: ', '') : 'unknown';
-    // The flag is written in front of what the person wrote.
+    // Hide the flag that was prepended to the user's pattern.
     throw new RegexpError(pattern, reason.replace('`(?s)', '`'));
   }
 }

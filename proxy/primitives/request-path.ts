@@ -1,4 +1,4 @@
-// The parts of a request target, and how text is escaped for them. path-readings.ts says how paths are compared.
+// Splits request targets and escapes text for their parts. See path-readings.ts for how paths are compared.
 
 import { decodeEscapes, decodeStrict, escapeAt } from '#proxy/primitives/decoded-path.ts';
 
@@ -14,7 +14,7 @@ export function rawQueryOf(target: string): string {
   return question === -1 ? '' : target.slice(question);
 }
 
-/** Path and query of a URL with a host, as they are spelt. `URL` would resolve dot segments and backslashes. */
+/** Path and query of an absolute URL, exactly as written. `URL` would resolve dot segments and backslashes. */
 export function targetOfUrl(url: string): string {
   const [, rest = ''] = /^[^:]*:[/\\]*[^/\\?#]*([^#]*)/.exec(url.trim()) ?? [];
   const target = escapeAllBut(rest, (c) => c > 0x20 && c < 0x7f);
@@ -31,24 +31,26 @@ export function escapePath(path: string): string {
   return escaped.startsWith('/') ? escaped : `/${escaped}`;
 }
 
-/** The same for a part of a path. */
+/** Like escapePath(), for part of a path. */
 export function escapeInPath(text: string): string {
   return escapeAllBut(text, isPathChar);
 }
 
-/** Percent-encodes what no URL has, and leaves alone what has a meaning in one. The result is printable ASCII. */
+/**
+ * Percent-encodes characters that are invalid in a URL and keeps reserved characters. The result is printable ASCII.
+ */
 export function escapeUrl(url: string): string {
   return escapeAllBut(url, isUrlChar);
 }
 
-/** What of `rawPath` lies behind its first `bytes` decoded bytes; itself untouched. */
+/** The rest of `rawPath` after its first `bytes` decoded bytes, still raw. */
 export function rawRest(rawPath: string, bytes: number): string {
   let i = 0;
   for (let n = 0; n < bytes && i < rawPath.length; n++) i += escapeAt(rawPath, i) >= 0 ? 3 : 1;
   return rawPath.slice(i);
 }
 
-/** First value of a query parameter as Go's url.Query().Get gives it: decoded, `` when missing or malformed. */
+/** First value of a query parameter, like Go's url.Query().Get: decoded, `` if missing or malformed. */
 export function queryValue(target: string, key: string): string {
   return findQuery(target, key) ?? '';
 }
@@ -74,7 +76,7 @@ function findQuery(target: string, key: string): string | null {
   return null;
 }
 
-/** Header bytes (one character per byte) as text; the bytes as they are when they are no UTF-8. */
+/** Decodes header bytes (one character per byte) as UTF-8. Returns them unchanged if they are not valid UTF-8. */
 export function headerText(value: string): string {
   for (let i = 0; i < value.length; i++) {
     if (value.charCodeAt(i) > 0x7f) return utf8OrBytes(value);
@@ -136,7 +138,7 @@ function isPathChar(c: number): boolean {
   return c === 0x21 || c === 0x24 || c === 0x3d || c === 0x5f || c === 0x7e; // ! $ = _ ~
 }
 
-/** A path's, and `%`, `?`, `#`, `[` and `]`. */
+/** Path characters, plus `%`, `?`, `#`, `[` and `]`. */
 function isUrlChar(c: number): boolean {
   return isPathChar(c) || c === 0x25 || c === 0x3f || c === 0x23 || c === 0x5b || c === 0x5d;
 }

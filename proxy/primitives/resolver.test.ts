@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { type Addresses, createResolver } from './resolver.ts';
 
-/** A DNS that answers when the test says so. */
+/** A fake DNS that answers when the test tells it to. */
 class FakeDns {
   readonly asked: string[] = [];
   private open: { name: string; resolve: (found: readonly string[]) => void; reject: (error: Error) => void }[] = [];
@@ -16,7 +16,7 @@ class FakeDns {
     return this.open.length;
   }
 
-  /** Answers all open questions by the table; a name that is not in it does not resolve. */
+  /** Answers all pending queries from the table. A name that is not in the table does not resolve. */
   async answer(table: Record<string, readonly string[]>): Promise<void> {
     for (const question of this.open.splice(0)) {
       const found = table[question.name];
@@ -47,7 +47,7 @@ function setUp(concurrency = 8) {
 }
 
 describe('the resolver', () => {
-  it('tells all names once they have been looked up, those that do not resolve included', async () => {
+  it('reports all names once they have been looked up, including those that do not resolve', async () => {
     const { dns, resolver, changes } = setUp();
     const used = resolver.use(['a.test', 'b.test']);
     await settle();
@@ -57,7 +57,7 @@ describe('the resolver', () => {
     resolver.dispose();
   });
 
-  it('asks again every ten seconds and tells only what changed', async () => {
+  it('queries again every ten seconds and reports only changes', async () => {
     const { clock, dns, resolver, changes } = setUp();
     void resolver.use(['a.test']);
     await dns.answer({ 'a.test': ['10.0.0.1', '10.0.0.2'] });
@@ -72,7 +72,7 @@ describe('the resolver', () => {
     resolver.dispose();
   });
 
-  it('keeps the last good addresses while DNS fails or answers with nothing', async () => {
+  it('keeps the last good addresses while DNS fails or returns no addresses', async () => {
     const { clock, dns, resolver, changes } = setUp();
     void resolver.use(['a.test']);
     await dns.answer({ 'a.test': ['10.0.0.1'] });
@@ -86,7 +86,7 @@ describe('the resolver', () => {
     resolver.dispose();
   });
 
-  it('tells once that a name does not resolve, and once that it does again', async () => {
+  it('reports once that a name does not resolve, and once that it resolves again', async () => {
     const { clock, dns, resolver, failures } = setUp();
     void resolver.use(['a.test']);
     for (const table of [{}, { 'a.test': [] }, { 'a.test': ['10.0.0.1'] }, { 'a.test': ['10.0.0.1'] }, {}]) {
@@ -97,7 +97,7 @@ describe('the resolver', () => {
     resolver.dispose();
   });
 
-  it('never asks more questions at once than it may, and none twice', async () => {
+  it('never exceeds its limit of concurrent queries, and sends no duplicates', async () => {
     const { clock, dns, resolver } = setUp(2);
     const names = ['a.test', 'b.test', 'c.test', 'd.test', 'e.test'];
     const used = resolver.use(names);
@@ -113,7 +113,7 @@ describe('the resolver', () => {
     resolver.dispose();
   });
 
-  it('forgets names that are no longer used, also when their answer is on its way', async () => {
+  it('forgets names that are no longer used, even while their query is pending', async () => {
     const { clock, dns, resolver, changes } = setUp();
     void resolver.use(['a.test']);
     await resolver.use([]);

@@ -19,7 +19,7 @@ export interface ResolverOptions {
 export interface Resolver {
   /** Exactly these names are in use from now on. Resolves when each has been looked up at least once. */
   use(names: Iterable<string>): Promise<Addresses>;
-  /** What is known of the names in use; an empty list = does not resolve. */
+  /** The known addresses of the names in use; an empty list = does not resolve. */
   current(): Addresses;
   dispose(): void;
 }
@@ -35,7 +35,7 @@ class NameResolver implements Resolver {
   /** Null = not looked up yet. */
   private readonly names = new Map<string, readonly string[] | null>();
   private readonly queue = new Set<string>();
-  /** Names in use that did not resolve when they were looked up last. */
+  /** Names in use whose last lookup failed. */
   private readonly failed = new Set<string>();
   private running = 0;
   private waiting: (() => void)[] = [];
@@ -85,7 +85,7 @@ class NameResolver implements Resolver {
     if (this.cancelTimer !== null || this.disposed || this.names.size === 0) return;
     this.cancelTimer = this.options.timer(this.interval, () => {
       this.cancelTimer = null;
-      // Whatever is still queued from the round before simply stays queued once.
+      // A name that is still queued from the previous round is not queued twice.
       for (const name of this.names.keys()) this.queue.add(name);
       this.pump();
       this.arm();
@@ -142,7 +142,7 @@ class NameResolver implements Resolver {
   }
 }
 
-/** DNS servers rotate their answers; another order is no change. */
+/** DNS servers rotate their answers, so a different order is not a change. */
 function sameSet(a: readonly string[], b: readonly string[]): boolean {
   return a.length === b.length && a.every((address) => b.includes(address));
 }

@@ -11,7 +11,7 @@ describe('same value', () => {
       { a: 1, b: [1, { c: null }] },
       { b: [1, { c: null }], a: 1 },
     ],
-  ])('takes %j and %j as equal', (a, b) => expect(sameValue(a, b)).toBe(true));
+  ])('treats %j and %j as equal', (a, b) => expect(sameValue(a, b)).toBe(true));
 
   it.each<[unknown, unknown]>([
     [1, '1'],
@@ -31,12 +31,12 @@ describe('same value', () => {
 });
 
 describe('shared value', () => {
-  it('is the former value when nothing changed', () => {
+  it('is the previous value when nothing changed', () => {
     const before = { a: [1, { b: 'x' }], c: null };
     expect(sharedValue(before, structuredClone(before))).toBe(before);
   });
 
-  it('takes what did not change from the former value, and nothing else', () => {
+  it('reuses the unchanged parts of the previous value, and nothing else', () => {
     const before = { rules: [{ host: 'a' }, { host: 'b' }], port: 1 };
     const after = sharedValue(before, { rules: [{ host: 'a' }, { host: 'c' }], port: 1 });
     expect(after).toEqual({ rules: [{ host: 'a' }, { host: 'c' }], port: 1 });
@@ -48,7 +48,7 @@ describe('shared value', () => {
     ['inserted', [1, 2, 3], [1, 9, 2, 3]],
     ['taken away', [1, 2, 3], [1, 3]],
     ['added at the end', [1, 2], [1, 2, 3]],
-  ])('finds the items of a list again when one is %s', (_, from, to) => {
+  ])('reuses the items of a list when an item is %s', (_, from, to) => {
     const before = from.map((id) => ({ id }));
     const after = sharedValue(
       before,
@@ -58,12 +58,12 @@ describe('shared value', () => {
     for (const item of after) if (from.includes(item.id)) expect(before).toContain(item);
   });
 
-  it('takes members in another order as a change', () => {
+  it('treats a different member order as a change', () => {
     const after = { b: 2, a: 1 };
     expect(sharedValue({ a: 1, b: 2 }, after)).toBe(after);
   });
 
-  it('has the content of the new value, member order included, whatever was before, and changes neither', () => {
+  it('equals the new value, including member order, whatever the previous value was, and mutates neither', () => {
     fc.assert(
       fc.property(fc.jsonValue(), fc.jsonValue(), (before, after) => {
         const texts = [JSON.stringify(before), JSON.stringify(after)];

@@ -1,5 +1,5 @@
-// Equality of plain data (what JSON can hold), whatever the order of members. Cheaper than comparing texts or hashes,
-// because it stops at the first difference and makes nothing.
+// Compares plain data (what JSON can hold), ignoring the order of members. Cheaper than comparing strings or hashes,
+// because it stops at the first difference and allocates nothing.
 
 export function sameValue(a: unknown, b: unknown): boolean {
   if (a === b) return true;

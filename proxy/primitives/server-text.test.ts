@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { list, map, text } from './fields.ts';
 import { serversIn } from './server-text.ts';
 
-it('finds the servers that a value names, wherever they stand', () => {
+it('finds the servers that a value names, wherever they appear', () => {
   const server = text('A server.').meta({ server: true });
   const schema = z.strictObject({
     url: server.optional(),

@@ -1,4 +1,4 @@
-// Fields of filters that name a server which the filter asks by itself, as a URL or as a host: marked with
+// Finds filter fields that name a server which the filter contacts directly, as a URL or a host. They are marked with
 // `.meta({ server: true })`. Servers in pools need no mark.
 
 import type { z } from 'zod';

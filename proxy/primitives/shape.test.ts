@@ -15,8 +15,8 @@ const schema = z.strictObject({
     .optional(),
 });
 
-describe('a schema from outside', () => {
-  it('is walked through lists, maps and choices', () => {
+describe('schema introspection', () => {
+  it('walks through lists, maps and choices', () => {
     expect([...walkFields(schema)].map((field) => field.path)).toEqual([
       'a',
       'b',
@@ -31,13 +31,13 @@ describe('a schema from outside', () => {
     ]);
   });
 
-  it('says what it is whatever is wrapped around it', () => {
+  it('reports the type of a schema, however it is wrapped', () => {
     expect(metaOf(leaf.default('x').optional())).toMatchObject({ description: 'Leaf.', secret: true, protects: false });
     expect(metaOf(leaf.optional().meta({ description: 'Outer.' })).description).toBe('Outer.');
     expect(metaOf(leaf.max(5)).secret).toBe(true);
   });
 
-  it('says what becomes of unknown fields', () => {
+  it('reports how unknown fields are handled', () => {
     const unknown = (object: z.ZodType) => {
       const shape = shapeOf(object);
       return shape.type === 'object' ? shape.unknown : shape.type;
@@ -45,7 +45,7 @@ describe('a schema from outside', () => {
     expect([z.strictObject({}), z.object({}), z.looseObject({})].map(unknown)).toEqual(['refuse', 'drop', 'keep']);
   });
 
-  it('says what absence means', () => {
+  it('reports what an absent field means', () => {
     expect(absenceOf(leaf)).toEqual({ optional: false, fallback: undefined });
     expect(absenceOf(leaf.optional())).toEqual({ optional: true, fallback: undefined });
     expect(absenceOf(leaf.default('x').meta({ description: 'y' }))).toEqual({ optional: true, fallback: 'x' });

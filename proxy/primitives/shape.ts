@@ -1,6 +1,6 @@
-// What a schema looks like from outside, with wrappers (optional, default, nullable) taken off: enough to walk a value
-// beside its schema and to generate documents. The only place that looks into zod's own types. A schema does not change,
-// so what was derived from one is kept as long as it lives.
+// Describes a schema's shape with its wrappers (optional, default, nullable) removed: enough to walk a value alongside
+// its schema and to generate documents. This is the only module that inspects zod's own types. Schemas are immutable,
+// so results are cached for a schema's lifetime.
 
 import { z } from 'zod';
 
@@ -13,7 +13,7 @@ export type Shape =
     }
   | { readonly type: 'list'; readonly item: z.ZodType }
   | { readonly type: 'map'; readonly value: z.ZodType }
-  /** One of several objects, told apart by the text in `key`. */
+  /** One of several objects, discriminated by the string in `key`. */
   | { readonly type: 'choice'; readonly key: string; readonly options: ReadonlyMap<string, z.ZodType> }
   | { readonly type: 'leaf'; readonly schema: z.ZodType };
 
@@ -21,7 +21,7 @@ export interface FieldMeta {
   readonly description: string;
   readonly secret: boolean;
   readonly protects: boolean;
-  /** Undefined = as the field that contains it. */
+  /** Undefined = inherited from the containing field. */
   readonly restricts: boolean | undefined;
   /** Returns the warning for a mapping without this field, or null. */
   readonly whenAbsent: ((stated: Readonly<Record<string, unknown>>) => string | null) | undefined;
@@ -30,7 +30,7 @@ export interface FieldMeta {
   /** For an inactive field: the alternative, as an imperative sentence. `` = none. */
   readonly instead: string;
   readonly format: string;
-  /** It names a server that the filter asks by itself (server-text.ts). */
+  /** It names a server that the filter contacts directly (server-text.ts). */
   readonly server: boolean;
   /** For a unit field: the minor push protocol version that added it. 0 = present from the start. */
   readonly since: number;
@@ -71,7 +71,7 @@ export function metaOf(schema: z.ZodType): FieldMeta {
 function deriveMeta(schema: z.ZodType): FieldMeta {
   let found: Record<string, unknown> = {};
   let current: z.ZodType | null = schema;
-  // An outer wrapper may restate what an inner one says, so the outer wins.
+  // An outer wrapper's metadata overrides an inner wrapper's.
   while (current !== null) {
     found = { ...current.meta(), ...found };
     current = inner(current);
@@ -133,7 +133,7 @@ function choiceOf(union: z.ZodDiscriminatedUnion): Shape {
 }
 
 export interface WalkedField {
-  /** Dotted, `[]` for an item of a list, `.*` for one of a map: `pools[].servers[].url`. */
+  /** Dotted, with `[]` for a list item and `.*` for a map entry: `pools[].servers[].url`. */
   readonly path: string;
   readonly name: string;
   readonly schema: z.ZodType;
@@ -167,7 +167,7 @@ export function* walkFields(schema: z.ZodType, at = ''): Generator<WalkedField> 
   }
 }
 
-/** Fields that carry `inactive`, without those below one of them. */
+/** Fields marked `inactive`, excluding fields nested in them. */
 export function inactiveFields(schema: z.ZodType): { path: string; protects: boolean }[] {
   const found: { path: string; protects: boolean }[] = [];
   for (const { path, meta } of walkFields(schema)) {

@@ -14,7 +14,7 @@ function re2(pattern: string): RE2JS | null {
 
 describe('simple regular expressions', () => {
   it.each(['(?i)^/api(/|$)(.*)', '(?i)/a/?(.*)', '^/v[0-9]+/(.+)$', '^/a(/.*)?$', String.raw`\.(js|css)$`])(
-    'takes %s',
+    'accepts %s',
     (pattern) => {
       expect(simpleRegexp(pattern)).not.toBeNull();
     },

@@ -1,7 +1,7 @@
-// Recognises regular expressions that JavaScript's backtracking engine matches in linear time, such as `^/api(/|$)(.*)`. It
-// finds their groups many times faster than re2js. Everything doubtful is left to re2js.
+// Recognises regular expressions that JavaScript's backtracking engine matches in linear time, such as
+// `^/api(/|$)(.*)`. It finds their groups many times faster than re2js. Any doubtful case is left to re2js.
 
-/** Each `?` and `|` at most doubles the number of ways to try. */
+/** Each `?` and `|` at most doubles the number of alternatives to try. */
 const mostChoices = 4;
 
 // The syntax on which both engines agree: an atom (character, escape or class) with its operator, or punctuation.

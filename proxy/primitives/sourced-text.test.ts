@@ -13,7 +13,7 @@ const schema = z.strictObject({
   byName: map(sourced(text('A key.'), { secrets: true }), 8, 'Keys.').default({}),
 });
 
-describe('a text that may stand elsewhere', () => {
+describe('a text that may come from an external source', () => {
   it.each([
     ['a text', { secret: 'abc' }, true],
     ['a text that is too long', { secret: 'abcdefghi' }, false],
@@ -22,11 +22,11 @@ describe('a text that may stand elsewhere', () => {
     ['a file', { secret: fromFile, pages: [{ body: fromFile }] }, true],
     ['two sources', { secret: { valueFrom: { ...fromSecret.valueFrom, ...fromFile.valueFrom } } }, false],
     ['no source', { secret: { valueFrom: {} } }, false],
-  ])('takes %s as it should', (_, fields, valid) => {
+  ])('validates %s correctly', (_, fields, valid) => {
     expect(schema.safeParse({ title: '', ...fields }).success).toBe(valid);
   });
 
-  it('is found wherever it stands, also in a value that is wrong elsewhere', () => {
+  it('is found wherever it appears, even in a value that is otherwise invalid', () => {
     const value = {
       title: 1,
       secret: fromSecret,
@@ -41,7 +41,7 @@ describe('a text that may stand elsewhere', () => {
     expect(sourcesIn(z.strictObject({ title: text('') }), value)).toEqual([]);
   });
 
-  it('shows where it comes from, but no text in its place', () => {
+  it('shows its source, but never an inline value', () => {
     expect(redact(schema, { secret: fromSecret })).toEqual({ secret: fromSecret });
     for (const secret of ['abc', { valueFrom: 'abc' }, { valueFrom: { secretKeyRef: { name: 'a', kye: 'abc' } } }]) {
       expect(isElsewhere(secret)).toBe(false);
@@ -53,5 +53,5 @@ describe('a text that may stand elsewhere', () => {
     [{ secretKeyRef: { name: 'a', key: 'b' } }, 'Secret//a/b'],
     [{ configMapKeyRef: { name: 'a', key: 'b', namespace: 'c' } }, 'ConfigMap/c/a/b'],
     [{ file: 'a/b.txt' }, 'File/a/b.txt'],
-  ])('has a name for %j', (source, id) => expect(sourceId(source)).toBe(id));
+  ])('has an id for the source %j', (source, id) => expect(sourceId(source)).toBe(id));
 });

@@ -1,10 +1,10 @@
-// A text that a filter takes from its own field, or from elsewhere: a key of a Secret, a key of a ConfigMap, or a file.
+// Text that a filter takes from its own field or from an external source: a Secret key, a ConfigMap key, or a file.
 //
-//   secret: 616263                                                       as before
+//   secret: 616263                                                       inline text
 //   secret: {valueFrom: {secretKeyRef: {name: keys, key: jwt}}}          looked up by compile, which sends it along
 //
-// A schema declares such a reference by having the field; nothing else has to be said about it. Who may create pipelines
-// may often not read Secrets, so a text that clients or servers get to see cannot come from one.
+// Having such a field is all that a schema needs to declare the reference. Users who may create pipelines often may not
+// read Secrets, so text that is visible to clients or servers cannot come from a Secret.
 
 import { z } from 'zod';
 import { requiredText, text } from './fields.ts';
@@ -36,13 +36,13 @@ const openElsewhere = oneOf(openSources);
 export type ValueSource = z.infer<typeof elsewhere>['valueFrom'];
 export type SourcedText = string | { readonly valueFrom: ValueSource };
 
-/** What a field of either kind may be, as `format` in its meta. */
+/** The `format` in the meta of a sourced field, with and without Secrets. */
 export const sourcedFormat = 'text or `valueFrom`';
 export const openFormat = 'text or `valueFrom` without Secrets';
 
 /**
- * Such a field. `inline` says what holds for a text in the object itself, and describes the field. It may come from a
- * Secret when it is marked `secret`, or `secrets` says that nobody outside gets to see it.
+ * Creates a sourced field. `inline` validates inline text and describes the field. The text may come from a Secret if
+ * the field is marked `secret`, or if `secrets` declares that it is never exposed.
  */
 export function sourced(inline: z.ZodString, { secrets = metaOf(inline).secret } = {}): z.ZodType<SourcedText> {
   const format = secrets ? sourcedFormat : openFormat;
@@ -52,20 +52,20 @@ export function sourced(inline: z.ZodString, { secrets = metaOf(inline).secret }
 const naming = new WeakMap<z.ZodType, (text: string) => ValueSource | null>();
 
 /**
- * A text that names a source in a form of its own, as fields of Easegress do: `userFile: users.txt`. The filter asks its
- * scope for the same source. Apply it last, because each further method makes another schema.
+ * Marks a string field that names a source in its own syntax, as Easegress fields do: `userFile: users.txt`. The filter
+ * requests the same source from its scope. Apply it last, because each further method call creates a new schema.
  */
 export function namesSource<T extends z.ZodType>(field: T, source: (text: string) => ValueSource | null): T {
   naming.set(field, source);
   return field;
 }
 
-/** Whether it names a place and holds no text of its own, so that it may be shown even where the text may not. */
+/** Whether the value is a reference without inline text, so that it can be shown even where the text is secret. */
 export function isElsewhere(value: unknown): value is { readonly valueFrom: ValueSource } {
   return typeof value === 'object' && value !== null && 'valueFrom' in value && elsewhere.safeParse(value).success;
 }
 
-/** What a unit calls the value. */
+/** The key of the value in a unit. */
 export function sourceId({ secretKeyRef, configMapKeyRef, file }: ValueSource): string {
   if (file !== undefined) return `File/${file}`;
   const kind = secretKeyRef === undefined ? 'ConfigMap' : 'Secret';
@@ -73,7 +73,7 @@ export function sourceId({ secretKeyRef, configMapKeyRef, file }: ValueSource): 
   return `${kind}/${namespace}/${name}/${key}`;
 }
 
-/** What a unit calls the absolute path of a file that holds a module, which may import others from there. */
+/** The key in a unit for the absolute path of a module file, relative to which the module may import others. */
 export function pathId(source: ValueSource): string {
   return `Path/${sourceId(source)}`;
 }
@@ -81,11 +81,11 @@ export function pathId(source: ValueSource): string {
 export interface SourceUse {
   readonly path: readonly (string | number)[];
   readonly source: ValueSource;
-  /** The field names it by a text of its own (`namesSource`). */
+  /** The field names the source in its own syntax (`namesSource`). */
   readonly byText?: true;
 }
 
-/** All places in `value` that name one. The value need not be valid. */
+/** Finds all references to sources in `value`, which need not be valid. */
 export function sourcesIn(schema: z.ZodType, value: unknown): readonly SourceUse[] {
   if (!hasSources(schema)) return none;
   const found: SourceUse[] = [];
@@ -96,7 +96,7 @@ export function sourcesIn(schema: z.ZodType, value: unknown): readonly SourceUse
 const none: readonly SourceUse[] = [];
 const withSources = new WeakMap<z.ZodType, boolean>();
 
-/** Most schemas have none, and of those that do most branches. */
+/** Most schemas have no sources, and in the others most branches have none. */
 function hasSources(schema: z.ZodType): boolean {
   let known = withSources.get(schema);
   if (known === undefined) {

@@ -10,7 +10,7 @@ import { createMetrics, type Collector } from './metrics.ts';
 let admin: Admin | null = null;
 let reason: string | null = null;
 
-/** `level page` of each line that the pages had logged. */
+/** `level page` of each line that the pages have logged. */
 let told: string[] = [];
 
 async function start(debugPort: number | null = 0, traffic: Collector = () => []): Promise<Admin> {
@@ -49,7 +49,7 @@ afterEach(async () => {
 });
 
 describe('the admin pages', () => {
-  it('are healthy always and ready when asked-for says so', async () => {
+  it('are always healthy, and ready when the readiness check passes', async () => {
     const { port } = await start();
     expect((await get(port, '/healthz')).status).toBe(200);
     expect((await get(port, '/readyz')).status).toBe(200);
@@ -107,7 +107,7 @@ describe('the admin pages', () => {
     expect(told).toEqual([]);
   });
 
-  it('outlive a machine that has no descriptor or memory left for a connection', async () => {
+  it('survive when the machine has no descriptor or memory left for a connection', async () => {
     const listen = vi.spyOn(Server.prototype, 'listen');
     const { port } = await start();
     const servers = listen.mock.contexts as Server[];
@@ -117,7 +117,7 @@ describe('the admin pages', () => {
     expect((await get(port, '/healthz')).status).toBe(200);
   });
 
-  it('take a bounded number of connections, so that traffic always has descriptors left', async () => {
+  it('accept a limited number of connections, so that traffic always has descriptors left', async () => {
     const { port, debugPort } = await start();
     for (const to of [port, debugPort]) {
       const idle: Socket[] = [];
@@ -126,7 +126,7 @@ describe('the admin pages', () => {
         idle.push(socket);
         await once(socket, 'connect');
       }
-      // The oldest makes room, so that a probe is answered however many connections are held open.
+      // The oldest connection is evicted, so that a probe is answered however many connections are held open.
       const turnedOut = once((idle.shift() as Socket).resume(), 'close');
       expect((await get(to, '/nothing')).status).toBe(404);
       await turnedOut;
@@ -149,7 +149,7 @@ describe('the admin pages', () => {
     expect((await get(debugPort, '/debug/units', { host: 'evil.example' })).status).toBe(403);
   });
 
-  it('do something only when it is posted, and not for a page in a browser', async () => {
+  it('perform an action only on POST, and never for a page in a browser', async () => {
     const { debugPort } = await start();
     let done = 0;
     admin?.action('do', () => Promise.resolve(++done));
@@ -164,12 +164,12 @@ describe('the admin pages', () => {
     ['same-site', 403],
     ['same-origin', 200],
     ['none', 200],
-  ])('answer a browser that says the request is %s with %d', async (site, status) => {
+  ])('answer a browser request that is marked %s with %d', async (site, status) => {
     const { debugPort } = await start();
     expect((await get(debugPort, '/debug', { 'sec-fetch-site': site })).status).toBe(status);
   });
 
-  it('survive one that cannot be made: 500, and one line in the log until it can', async () => {
+  it('answer 500 for a page that cannot be rendered, and log once until it recovers', async () => {
     let broken = true;
     const make = (): void => {
       if (broken) throw new Error('broken');
@@ -201,7 +201,7 @@ describe('the log', () => {
   const destination = { write: (line: string) => void lines.push(line) };
 
   for (const format of ['json', 'text'] as const) {
-    it(`takes credentials out of ${format} lines`, () => {
+    it(`removes credentials from ${format} lines`, () => {
       lines.length = 0;
       const log = createLogger({ level: 'info', format, destination });
       log.info({ token: 'canary-1', headers: { authorization: 'canary-2' }, listener: 'a b' }, 'hello');

@@ -23,14 +23,14 @@ export interface AdminOptions {
 
 export type DebugPage = (query: Readonly<Record<string, string>>) => unknown;
 
-/** Null = there is nothing of that name. */
+/** Resolves to null if nothing has that name. */
 export type NamedPage = (name: string, query: Readonly<Record<string, string>>) => Promise<unknown>;
 
 export interface Admin extends AsyncDisposable {
   readonly port: number;
-  /** 0 = there are none. */
+  /** 0 = no debug pages. */
   readonly debugPort: number;
-  /** Shows `page()`, or what it promises, as JSON under /debug/<name>. */
+  /** Serves the result of `page()`, awaited if necessary, as JSON under /debug/<name>. */
   debug(name: string, page: DebugPage): void;
   /** Like debug(), but for a POST, which may have side effects. */
   action(name: string, page: DebugPage): void;
@@ -79,7 +79,7 @@ class PageFaults {
     this.failing.delete(page);
   }
 
-  /** Returns what is answered with 500. */
+  /** Returns the body of the 500 response. */
   failed(page: string, error: unknown): string {
     if (!this.failing.has(page)) this.log.error({ err: error, page }, 'cannot render a page');
     this.failing.add(page);

@@ -1,4 +1,4 @@
-// Time and chance as publish and the loop see them, so that tests decide when ten seconds have passed.
+// Time and randomness for publish and the loop, injected so that tests can control them.
 
 export interface Clock {
   /** Monotonic milliseconds. */

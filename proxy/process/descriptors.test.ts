@@ -2,20 +2,20 @@ import { describe, expect, it } from 'vitest';
 import { clientsFor, watchDescriptors, type DescriptorUse } from './descriptors.ts';
 import { logTo } from './log.ts';
 
-describe('descriptors that run out', () => {
-  it('are told once, and once when there are some again, at every shortage', async () => {
+describe('a shortage of descriptors', () => {
+  it('is logged once each time it starts, and once when it ends', async () => {
     const told = await toldOf([10, 95, 100, 85, 92, 10, 10, 99, 90, 0]);
     expect(told).toEqual(['error 95', 'info 10', 'error 99', 'info 0']);
   });
 
-  it('are told too when clients have all that are theirs', async () => {
+  it('is also logged when clients have used up their share', async () => {
     const clients = [0, 50, 46, 49, 50, 40, 50];
     const told = await toldOf([20, 20, 20, 20, 20, 20, 20], clients);
     expect(told).toEqual(['error 20', 'info 20', 'error 20']);
   });
 });
 
-describe('connections of clients', () => {
+describe('client connections', () => {
   it.each([
     [1_048_576, 4, 1_044_376, 0],
     [20_000, 2, 15_812, 0],
@@ -24,7 +24,7 @@ describe('connections of clients', () => {
     [64, 16, 16, 1],
     [Number.POSITIVE_INFINITY, 4, 0, 0],
   ])(
-    'of %i descriptors and %i threads are half of what is left or all but 4,096, and few are told',
+    'get half of what remains of %i descriptors with %i threads, or all but 4,096, and a low limit is logged',
     (limit, threads, clients, lines) => {
       const told: string[] = [];
       expect(
@@ -39,7 +39,7 @@ describe('connections of clients', () => {
   );
 });
 
-/** Lines of the log for so many descriptors of 100 and connections of 50, look by look. */
+/** The log lines for successive samples of open descriptors (out of 100) and client connections (out of 50). */
 async function toldOf(open: readonly number[], clients: readonly number[] = []): Promise<string[]> {
   const lines: string[] = [];
   const use = { open: 0, max: 50 };

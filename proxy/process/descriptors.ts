@@ -58,7 +58,7 @@ export function watchDescriptors({ log, use = ownUse, ...options }: DescriptorWa
 const ownDescriptors = 80;
 const perThread = 6;
 const fewestClients = 16;
-/** Keep-alive clients share origin connections, so this many serve far more clients. */
+/** Keep-alive clients share origin connections, so this number serves far more clients. */
 const mostForOrigins = 4096;
 const fewDescriptors = 4096;
 

@@ -30,7 +30,7 @@ export class ExemplarTable {
   private parsedId = '';
   private readonly parsed = new Uint32Array(4);
 
-  /** The table is the rest of `memory` from `offset` on. It stores nothing if there is no rest. */
+  /** The table occupies `memory` from `offset` to the end. If that is empty, it stores nothing. */
   constructor(memory: SharedArrayBuffer, offset: number) {
     this.words = new Uint32Array(memory, offset);
     this.doubles = new Float64Array(memory, offset);
@@ -68,7 +68,7 @@ export class ExemplarTable {
     return isOfSlot && isWhole ? { traceId, seconds, time } : null;
   }
 
-  /** For a slot that is given to another name. */
+  /** Called when a slot is reassigned to another name. */
   forget(slot: number): void {
     for (let bucket = 0; bucket < this.buckets; bucket++) {
       const at = entryOf(slot, bucket) * word.perEntry + word.slot;
@@ -79,7 +79,7 @@ export class ExemplarTable {
   private wordsOf(traceId: string): Uint32Array {
     if (traceId === this.parsedId) return this.parsed;
     this.parsedId = traceId;
-    // B3 also has ids of 64 bits.
+    // B3 also allows 64-bit ids.
     const digits = traceId.padStart(32, '0');
     for (let i = 0; i < 4; i++) this.parsed[i] = Number.parseInt(digits.slice(i * 8, i * 8 + 8), 16);
     return this.parsed;

@@ -5,7 +5,7 @@ export type Format = 'prometheus' | 'openmetrics';
 export type MetricType = 'gauge' | 'counter' | 'histogram';
 
 export interface MetricHelp {
-  /** Whole name, with unit and, for a counter, `_total`. */
+  /** The full name, including the unit and, for a counter, `_total`. */
   readonly name: string;
   readonly help: string;
 }
@@ -26,7 +26,7 @@ export function toOpenMetrics(text: string): string {
     .replaceAll(/^\n/gm, '')
     .replaceAll(/^# HELP (\S+) (.*)\n# TYPE \S+ (\S+)$/gm, (_, name: string, help: string, type: string) => {
       const family = type === 'counter' ? name.replace(/_total$/, '') : name;
-      // The samples of a counter must end in `_total`, which those of Easegress do not.
+      // A counter's samples must end in `_total`, and Easegress's counters do not.
       const stated = type === 'counter' && family === name ? 'unknown' : type;
       return `# HELP ${family} ${help.replaceAll('"', '\\"')}\n# TYPE ${family} ${stated}`;
     });

@@ -60,12 +60,15 @@ export function takeSettings<S extends z.ZodObject>(
   return { settings: readSettings(schema, own, env), rest };
 }
 
-/** A setting of a closed set of words. */
+/** A setting whose value is one of a fixed set of words. */
 export function oneOf<const W extends readonly [string, ...string[]]>(...words: W) {
   return z.enum(words, `one of ${words.join(', ')}`);
 }
 
-/** One line per flag, for `--help`. `without` names settings that a command has no use for; `first` are further flags. */
+/**
+ * One line per flag, for `--help`. `without` names settings that the command does not use; `first` lists additional
+ * flags.
+ */
 export function describeFlags(
   schema: z.ZodObject,
   { without = [], first = [] }: { without?: readonly string[]; first?: readonly (readonly [string, string])[] } = {},
@@ -78,7 +81,7 @@ export function describeFlags(
   return entries.map(([flag, text]) => `  ${flag.padEnd(width)}${text}\n`).join('');
 }
 
-/** The flag or variable, what was typed, and what would be right. */
+/** Names the flag or variable, the value given, and what is expected. */
 function faultOf(
   { path: [key], message }: z.core.$ZodIssue,
   values: Readonly<Record<string, string>>,

@@ -3,7 +3,7 @@ import { closeSync, openSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { createLogger } from './logger.ts';
 
-/** What a process says on standard output that has no room for what it logs. */
+/** The standard output of a process that has no room for its log. */
 function run(script: string): string {
   const full = openSync('/dev/full', 'w');
   const code = `
@@ -21,7 +21,7 @@ function run(script: string): string {
 }
 
 describe.runIf(process.platform === 'linux')('a process whose log is on a full disk', () => {
-  it.each(['json', 'text'])('goes on, with lines of %s', (format) => {
+  it.each(['json', 'text'])('keeps running, with %s lines', (format) => {
     const script = `
       const log = createLogger({ level: 'info', format: '${format}' });
       logFaults(log, () => process.exit(1));
@@ -29,12 +29,12 @@ describe.runIf(process.platform === 'linux')('a process whose log is on a full d
     expect(run(script)).toBe('goes on\n');
   });
 
-  it('goes on when it tells people of their objects', () => {
+  it('keeps running when it writes messages about objects for users', () => {
     expect(run(`for (const line of ['one', 'two']) lineOutlet(2).write(line);`)).toBe('goes on\n');
   });
 });
 
-describe('text of a client in the log', () => {
+describe('client text in the log', () => {
   const controls = '\0\x1b\x7f\x85\x9b\u061c\u200e\u200f\u2028\u2029\u202e\u2066\r\n';
 
   function logged(format: 'json' | 'text', text: string): string {
@@ -44,7 +44,7 @@ describe('text of a client in the log', () => {
     return line;
   }
 
-  it.each(['json', 'text'] as const)('has no raw control character in a line of %s', (format) => {
+  it.each(['json', 'text'] as const)('has no raw control character in a %s line', (format) => {
     for (const control of controls) expect(logged(format, `a${control}b`)).toMatch(/^[ -~]+\n$/);
   });
 

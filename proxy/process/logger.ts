@@ -1,6 +1,6 @@
 // The process log: one line per event on standard error, a constant message with fields. The format is JSON (pino), or
 // plain text for a terminal. Fields that may hold credentials are redacted by name as a safety net; code should not log
-// them at all. Fields hold text of clients, so control characters are escaped in both formats.
+// them at all. Fields may contain client input, so control characters are escaped in both formats.
 
 import { pino, stdTimeFunctions, type DestinationStream } from 'pino';
 import { escapeControls, escapeControlsInLines, hasControls } from '#proxy/primitives/control-characters.ts';

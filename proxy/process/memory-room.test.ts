@@ -6,16 +6,16 @@ const mebibyte = 1024 * 1024;
 const lines: string[] = [];
 const log = logTo((_level, _fields, message) => lines.push(message));
 
-describe('the memory that a data thread keeps for clients', () => {
+describe('the memory that a data thread reserves for clients', () => {
   it.each([
     [Number.POSITIVE_INFINITY, 1, 256],
     [4096 * mebibyte, 1, 256],
     [1024 * mebibyte, 1, 128],
     [1024 * mebibyte, 4, 32],
-    // The data path in the main thread.
+    // The data path runs in the main thread.
     [256 * mebibyte, 0, 32],
     [1, 8, 4],
-  ])('is, under a limit of %d bytes and with %d threads, %d MiB', (limit, threads, mebibytes) => {
+  ])('is derived from a limit of %d bytes and %d threads as %d MiB', (limit, threads, mebibytes) => {
     expect(memoryFor(0, limit, threads, log)).toBe(mebibytes * mebibyte);
   });
 
@@ -23,7 +23,7 @@ describe('the memory that a data thread keeps for clients', () => {
     expect(memoryFor(300 * mebibyte, 200 * mebibyte, 1, log)).toBe(300 * mebibyte);
   });
 
-  it('is told when it is less than usual', () => {
+  it('is logged when it is less than usual', () => {
     lines.length = 0;
     memoryFor(0, Number.POSITIVE_INFINITY, 4, log);
     expect(lines).toEqual([]);

@@ -9,7 +9,7 @@ import { contentTypes, type Format } from './exposition.ts';
 import type { Metrics } from './metrics.ts';
 import { TextBytes } from './text-bytes.ts';
 
-/** For this long a scrape rests after each slice, so that it takes only a part of a core from the data threads. */
+/** For this long, a scrape pauses after each slice, so that it takes only part of a core from the data threads. */
 const pacedMs = 500;
 
 /** Rejects if the page cannot be made. If a part was already sent, the response is aborted, so that the scrape fails. */
@@ -45,7 +45,7 @@ export function acceptsGzip({ headers }: IncomingMessage): boolean {
   return qualityOf(headers['accept-encoding'] ?? '', /^gzip$/) > 0;
 }
 
-/** All slices use one buffer. With a new one for each, a large page would start a major collection. */
+/** All slices share one buffer. With a new buffer for each, a large page would trigger a major collection. */
 async function sendCompressed(page: AsyncIterable<string>, response: ServerResponse): Promise<void> {
   const gzip = createGzip({ level: constants.Z_BEST_SPEED });
   const sent = pipeline(gzip, response);
@@ -65,7 +65,7 @@ async function sendCompressed(page: AsyncIterable<string>, response: ServerRespo
   }
 }
 
-/** OpenMetrics only for a scraper that names it and likes it at least as much as plain text. */
+/** Chooses OpenMetrics only if the scraper names it and weights it at least as high as plain text. */
 function formatOf(accept: string): Format {
   const open = qualityOf(accept, /^application\/openmetrics-text(?!.*;version="?[2-9])/);
   return open > 0 && open >= qualityOf(accept, /^text\/plain/) ? 'openmetrics' : 'prometheus';

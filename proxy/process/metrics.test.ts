@@ -27,7 +27,7 @@ function createTable(cap = 1000, threads = 2): { table: SeriesTable; clock: { no
   return { table, clock, pages };
 }
 
-/** What main and a thread do for a new unit. */
+/** Does what the main thread and a data thread do for a new unit. */
 function add(world: ReturnType<typeof createTable>, name: string, family = route): void {
   const slot = world.table.assign(name, family, name);
   if (slot === null) return;
@@ -62,14 +62,14 @@ describe('request counters', () => {
     expect(lines).toContain('easegress_route_sent_bytes_total{route="a"} 2002');
   });
 
-  it('counts a request without an answer as none', () => {
+  it('counts a request without a response in the class none', () => {
     const world = createTable();
     add(world, 'a');
     count((world.pages[0] as SeriesPages).handle('a'), { ...ok, status: 0 });
     expect(text(world.table)).toContain('easegress_route_requests_total{route="a",code_class="none"} 1');
   });
 
-  it('counts the events of filters, which have a bound of their own', () => {
+  it('counts the events of filters, which have their own limit', () => {
     const world = createTable(1);
     const family = { events: ['refused', 'cached'] };
     for (const name of ['f', 'g']) {
@@ -101,7 +101,7 @@ describe('request counters', () => {
     expect(page).not.toContain('route="');
   });
 
-  it('shows of the reasons of failure those that occurred, and forgets them with the name', () => {
+  it('shows only the failure reasons that occurred, and forgets them with the name', () => {
     const world = createTable();
     add(world, 'a', upstream);
     for (const pages of world.pages) {
@@ -121,7 +121,7 @@ describe('request counters', () => {
     expect(failures()).toEqual([]);
   });
 
-  it('takes as many pages as there are names', () => {
+  it('allocates as many pages as the names need', () => {
     const world = createTable(3 * slotsPerPage);
     for (let i = 0; i < 2.5 * slotsPerPage; i++) add(world, `r${i}`);
     const last = `r${2.5 * slotsPerPage - 1}`;
@@ -130,7 +130,7 @@ describe('request counters', () => {
     expect(text(world.table)).toContain(`easegress_route_requests_total{route="${last}",code_class="2xx"} 1`);
   });
 
-  it('shows as many names as there may be, all of them busy', async () => {
+  it('shows the maximum number of names, all of them busy', async () => {
     const cap = 20_000;
     const world = createTable(cap, 1);
     for (let i = 0; i < cap; i++) {
@@ -144,7 +144,7 @@ describe('request counters', () => {
     expect(page.match(/^easegress_route_request_duration_seconds_count\{.*\} 1$/gm)).toHaveLength(cap);
   });
 
-  it('refuses names over the cap, counts them in the sink and says how many there are', () => {
+  it('refuses names over the cap, counts them in the sink and reports how many there are', () => {
     const world = createTable(2);
     for (const name of ['a', 'b', 'c', 'd', 'c']) add(world, name);
     expect(world.table.refused).toBe(2);
@@ -154,7 +154,7 @@ describe('request counters', () => {
     expect(world.table.refused).toBe(1);
   });
 
-  it('shows a removed name for five minutes, then gives its slot away', () => {
+  it('shows a removed name for five minutes, then reuses its slot', () => {
     const world = createTable(1);
     add(world, 'a');
     const held = (world.pages[0] as SeriesPages).handle('a');
@@ -175,7 +175,7 @@ describe('request counters', () => {
     expect(text(world.table)).toContain('easegress_route_requests_total{route="b",code_class="2xx"} 1');
   });
 
-  it('goes on counting when a removed name comes back in time', () => {
+  it('continues counting when a removed name comes back in time', () => {
     const world = createTable();
     add(world, 'a');
     count((world.pages[0] as SeriesPages).handle('a'), ok);
@@ -280,7 +280,7 @@ describe('the metrics page', () => {
     expect(text(world.table)).toContain('{filter="f",event="a\\"} 1\\nup 0"} 1\n');
   });
 
-  it('leaves out what cannot be read, whole, tells it once and counts it, until it can', async () => {
+  it('omits a metric entirely while it cannot be read, logs that once and counts it', async () => {
     const told: unknown[] = [];
     const metrics = createMetrics(logTo((level, { metric }) => void told.push([level, metric])));
     let broken = true;
@@ -305,7 +305,7 @@ describe('the metrics page', () => {
     expect(told).toHaveLength(2);
   });
 
-  it('shows what was registered, escaped, with help and type, and the figures of the process', async () => {
+  it('shows the registered metrics, escaped and with help and type, and the stats of the process', async () => {
     const metrics = createMetrics(silent);
     metrics.gauge({ name: 'easegress_a', help: 'A.' }, () => 1);
     metrics.counter({ name: 'easegress_b_total', help: 'B.' }, () => [[{ name: 'x"y\\z\n' }, 2]]);
@@ -315,7 +315,7 @@ describe('the metrics page', () => {
     expect(page).toContain('process_resident_memory_bytes');
   });
 
-  it('calls nothing but counters a total', async () => {
+  it('uses the suffix _total only for counters', async () => {
     const page = await createMetrics(silent).render();
     const types = [...page.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map(([, name, type]) => `${name} ${type}`);
     expect(types).toContain('nodejs_active_resources gauge');

@@ -1,9 +1,9 @@
-// Renders /metrics, in slices between which the thread does its other work. Each metric's owner registers a reader; no
-// values are stored here.
+// Renders /metrics in slices, so that the thread can do other work in between. Each metric's owner registers a reader;
+// no values are stored here.
 //
 // Process metrics come from prom-client, loaded on the first scrape. An unreadable metric is omitted, logged once and
-// counted, so that the others are still served. Unreadable traffic metrics fail the whole scrape, because a page without
-// them would look healthy.
+// counted, so that the others are still served. Unreadable traffic metrics fail the whole scrape, because a page
+// without them would look healthy.
 
 import { setImmediate } from 'node:timers/promises';
 import { familyHead, labelText, numberText, toOpenMetrics, type Format, type MetricHelp } from './exposition.ts';
@@ -18,7 +18,7 @@ export type Collector = (format: Format) => Iterable<string> | Promise<Iterable<
 export interface Metrics {
   gauge(metric: MetricHelp, read: () => number | Iterable<Sample>): void;
   counter(metric: MetricHelp, read: () => number | Iterable<Sample>): void;
-  /** For the families that a page is asked for: when the collector throws, the page fails. */
+  /** Registers essential families: if the collector throws, the scrape fails. */
   collect(collector: Collector): void;
   /** The page, piece by piece. */
   slices(format: Format): AsyncGenerator<string>;
@@ -26,7 +26,7 @@ export interface Metrics {
   render(format?: Format): Promise<string>;
 }
 
-/** A slice ends at either bound. It takes well under a millisecond to make. */
+/** A slice ends at either limit, and takes well under a millisecond to render. */
 const slice = { characters: 64 * 1024, pieces: 1024 } as const;
 
 const failedMetric = {
@@ -63,7 +63,7 @@ export function createMetrics(log: Pick<Log, 'error'>): Metrics {
     (format) => [familyHead(failedMetric, 'counter', format), samplesText(failedMetric, failed)],
     (format) => (format === 'openmetrics' ? ['# EOF\n'] : []),
   ];
-  // Scrapes take turns, so that any number of them delays other work by one slice.
+  // Scrapes take turns, so that however many there are, they delay other work by only one slice.
   let turn = Promise.resolve();
   const pause = (): Promise<void> => (turn = turn.then(() => setImmediate()));
   const slices = (format: Format): AsyncGenerator<string> => sliced([...collectors, ...last], format, pause);
@@ -110,7 +110,7 @@ function samplesText({ name }: MetricHelp, value: number | Iterable<Sample>): st
   return lines;
 }
 
-/** Gauges that end in `_total`, which only counters may; the gauges by type, without it, say the same. */
+/** Gauges that end in `_total`, a suffix reserved for counters. The per-type gauges without it carry the same data. */
 const misnamed = ['nodejs_active_handles_total', 'nodejs_active_requests_total', 'nodejs_active_resources_total'];
 
 let figures: Promise<{ metrics(): Promise<string> }> | null = null;

@@ -34,8 +34,8 @@ function world(most: number) {
 
 const openOf = (all: readonly Connection[]) => all.map(({ open }) => open);
 
-describe('newcomers', () => {
-  it('lose their place to later ones of their own address, however many these are', () => {
+describe('unverified connections', () => {
+  it('are evicted by later connections from their own address, however many those are', () => {
     const { newcomers, connect } = world(4);
     const honest = connect('10.0.0.1');
     const flood = Array.from({ length: 1000 }, () => connect('10.0.0.66'));
@@ -45,7 +45,7 @@ describe('newcomers', () => {
     expect(newcomers.turnedOut).toBe(997);
   });
 
-  it('that are vouched for, or gone, take nobody a place', () => {
+  it('no longer occupy a slot once they are verified or closed', () => {
     const { newcomers, connect } = world(2);
     const known = connect('10.0.0.1');
     newcomers.vouch(known);

@@ -1,6 +1,6 @@
-// Limits a server's unverified connections. At the limit, a new connection evicts the oldest one of the address that
-// has most. A flood therefore cannot lock out a peer that finishes quickly, and descriptors remain for traffic. Used by
-// the admin pages, the operator's push port and the admission webhook.
+// Limits a server's unverified connections. At the limit, a new connection evicts the oldest connection of the address
+// that has the most. A flood therefore cannot lock out a peer that finishes quickly, and descriptors remain for
+// traffic. Used by the admin pages, the operator's push port and the admission webhook.
 
 import type { Server, Socket } from 'node:net';
 
@@ -13,7 +13,7 @@ export class Newcomers {
   /** By address of the peer, then by its port, oldest first. */
   private readonly sockets = new Map<string, Map<number, Socket>>();
 
-  /** Call it before anybody connects. */
+  /** Must be created before the server accepts connections. */
   constructor(server: Server, most: number) {
     this.most = most;
     server.on('connection', (socket) => this.admit(socket));
@@ -27,7 +27,7 @@ export class Newcomers {
   }
 
   private admit(socket: Socket): void {
-    // Both are unknown to the socket once it is closed.
+    // A closed socket no longer reports its address and port.
     const { remoteAddress = '', remotePort = 0 } = socket;
     const ofAddress = this.sockets.get(remoteAddress) ?? new Map<number, Socket>();
     this.sockets.set(remoteAddress, ofAddress);

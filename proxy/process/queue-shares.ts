@@ -1,5 +1,5 @@
-// Keeps one owner of routes from filling a queue that all of them share. The first half of the queue is free for all, so
-// nothing is counted while its reader keeps up. Of the second half, an owner takes no more than it leaves free.
+// Keeps one route owner from filling a queue that all owners share. The first half of the queue is unrestricted, so
+// nothing is counted while its reader keeps up. In the second half, an owner may take no more than it leaves free.
 
 export class QueueShares {
   private readonly capacity: number;

@@ -22,7 +22,7 @@ class Slot implements Row {
   readonly index: number;
   /** When it was removed, null while it is in use. */
   removedAt: number | null = null;
-  /** null once the slot is free. A scrape may still hold it, and must not show the numbers of the next name. */
+  /** null once the slot is free. A scrape may still hold the slot, and must not show the counts of its next name. */
   memory: SlotMemory | null;
 
   constructor(of: Pick<Slot, 'name' | 'family' | 'labelValue' | 'index'>, memory: SlotMemory) {
@@ -44,9 +44,9 @@ class Slot implements Row {
 
 export interface SeriesTableOptions {
   readonly families: readonly SeriesFamily[];
-  /** Slots at most. */
+  /** Maximum number of slots. */
   readonly cap: number;
-  /** The same for those of filters, which take none from others. Default: 10,000. */
+  /** A separate maximum for the slots of filters, which do not count against `cap`. Default: 10,000. */
   readonly eventCap?: number;
   /** How long a removed name is still shown. */
   readonly keepMs: number;
@@ -62,7 +62,7 @@ export class SeriesTable {
   private readonly removed = new Set<Slot>();
   private readonly refusedNames = new Set<string>();
   private readonly refusedFilters = new Set<string>();
-  /** Slots that filters have. */
+  /** Number of slots assigned to filters. */
   private filters = 0;
   private readonly free: number[] = [];
   private next = firstSlot;
@@ -77,12 +77,15 @@ export class SeriesTable {
     return this.memory.pages.length;
   }
 
-  /** Pages of one thread, in order. A thread that is started again gets the same ones, so that counters never fall. */
+  /** A thread's pages, in order. A restarted thread gets the same pages, so that counters never decrease. */
   pages(thread: number): readonly SharedArrayBuffer[] {
     return this.memory.pages[thread] ?? [];
   }
 
-  /** The slot of a name, null when the cap is reached. A name that comes back in time keeps its numbers. */
+  /**
+   * Returns the name's slot, or null if the cap is reached. A name that returns before its slot expires keeps its
+   * counts.
+   */
   assign(name: string, family: Family, labelValue: string): number | null {
     const known = this.slots.get(name);
     if (known !== undefined) {
@@ -106,7 +109,7 @@ export class SeriesTable {
     return index;
   }
 
-  /** Names one more event of a filter. */
+  /** Registers the name of an additional event of a filter. */
   nameEvent(name: string, event: number, text: string): void {
     const slot = this.slots.get(name);
     if (slot === undefined || !('events' in slot.family) || slot.family.events[event] === text) return;
@@ -124,7 +127,10 @@ export class SeriesTable {
     this.removed.add(slot);
   }
 
-  /** Frees the slots of names that were removed long enough ago and says which; threads must be told before reuse. */
+  /**
+   * Frees the slots of names that were removed long enough ago and returns the names. Threads must be notified before a
+   * slot is reused.
+   */
   expire(): string[] {
     const before = this.options.now() - this.options.keepMs;
     const names: string[] = [];
@@ -145,7 +151,7 @@ export class SeriesTable {
     return this.refusedNames.size;
   }
 
-  /** Filters that are not counted, because others are. */
+  /** Number of filters that are not counted because the cap was reached. */
   get filtersRefused(): number {
     return this.refusedFilters.size;
   }
@@ -154,7 +160,7 @@ export class SeriesTable {
     return this.slots.size - this.filters;
   }
 
-  /** Every name that has a slot, for a thread that starts. */
+  /** All slot assignments, for a starting thread. */
   assignments(): Record<string, number> {
     return Object.fromEntries([...this.slots.values()].map((slot) => [slot.name, slot.index]));
   }
@@ -177,12 +183,12 @@ export class SeriesTable {
     return [...this.slots.values()].filter((slot) => slot.family === family);
   }
 
-  /** Requests that ended with one error, in all threads. */
+  /** Requests that ended with the given error, across all threads. */
   errorTotal(index: number): number {
     return this.memory.sum(errorSlot, index);
   }
 
-  /** One of a thread's own cells, also when the thread has ended. */
+  /** Reads one of a thread's own cells, even after the thread has ended. */
   threadValue(thread: number, index: number): number {
     const page = this.pages(thread)[0];
     return page === undefined ? 0 : (new Float64Array(page)[threadSlot * cell.perSlot + index] ?? 0);

@@ -14,9 +14,12 @@ export interface SeriesFamily {
   readonly what: string;
   /** Whether bytes are counted for it. */
   readonly bytes: boolean;
-  /** Reasons of failure that are counted for it, in the order of their cells; 11 at most. */
+  /** The failure reasons that are counted, in cell order; at most 11. */
   readonly failures?: readonly string[];
-  /** Further counters, in the cells after the failures; 19 at most together with them. `labels` is text. */
+  /**
+   * Additional counters, in the cells after the failures; at most 19 including the failures. `labels` is preformatted
+   * text.
+   */
   readonly counters?: readonly { readonly name: string; readonly help: string; readonly labels?: string }[];
 }
 
@@ -27,9 +30,9 @@ export interface EventFamily {
   readonly of?: keyof typeof eventMetrics;
 }
 
-/** The counters of one name, read when they are asked for. */
+/** The counters of one name, read on demand. */
 export interface Row {
-  /** The value of the family's label. For other families than a SeriesFamily: all labels as text. */
+  /** The value of the family's label. For a family other than a SeriesFamily: all labels as text. */
   readonly labelValue: string;
   /** One cell, summed over all threads. */
   value(index: number): number;

@@ -1,9 +1,9 @@
-// Counters of requests in shared memory. One slot holds what is counted for one listener, route, pipeline or upstream;
-// main hands out slots and sums over threads, a data thread only adds. Each thread has pages of its own, so that no
-// two threads write the same word and no atomic is needed; main may read a sum that is a few requests old.
+// Request counters in shared memory. A slot holds the counters of one listener, route, pipeline or upstream. The main
+// thread assigns slots and sums over threads; a data thread only adds. Each thread has its own pages, so no two threads
+// write the same word and no atomics are needed. The main thread may read a sum that is a few requests old.
 //
-// Slot 0 is the sink: what got no slot of its own (the cap was reached) is counted there and shown nowhere else.
-// Slot 1 holds the thread's own counters, slot 2 how many requests ended with which error.
+// Slot 0 is the sink: names that got no slot because the cap was reached are counted there and shown nowhere else. Slot
+// 1 holds the thread's own counters, and slot 2 the number of requests per error.
 
 import { exemplarBytes, ExemplarTable, type Exemplar } from './exemplars.ts';
 
@@ -67,7 +67,7 @@ export const pageBytes = slotsPerPage * cell.perSlot * Float64Array.BYTES_PER_EL
 /** The exemplars of a thread follow the slots of its first page. They take no physical memory until there are traces. */
 export const firstPageBytes = pageBytes + exemplarBytes(durationBuckets.length + 1);
 
-/** Where one name is counted. Kept by what is built for a unit; `cells` and `base` move when the slot is taken away. */
+/** Points to the counters of one name. Built units keep it; `cells` and `base` change when the slot is released. */
 export interface SeriesHandle {
   cells: Float64Array;
   base: number;
@@ -105,7 +105,7 @@ export function addOne({ cells, base }: SeriesHandle, index: number): void {
   cells[base + index] = (cells[base + index] as number) + 1;
 }
 
-/** For a filter with a family of its own. `add` takes the index among the family's failures and counters. */
+/** For a filter with its own family. `add` takes an index into the family's failures and counters. */
 export function meterOf(handle: SeriesHandle) {
   return {
     request: (status: number, durationMs: number): void =>
@@ -123,7 +123,7 @@ function bucketOf(seconds: number): number {
   return index;
 }
 
-/** A data thread's side: handles by name of the unit, on pages that main hands out. */
+/** A data thread's side: handles by unit name, on pages that the main thread provides. */
 export class SeriesPages {
   private readonly pages: Float64Array[] = [];
   private readonly handles = new Map<string, SlotHandle>();
@@ -147,12 +147,12 @@ export class SeriesPages {
     this.pages[index] ??= new Float64Array(page);
   }
 
-  /** Several builds of one unit share the handle, so that a request that ends late is counted all the same. */
+  /** All builds of a unit share the handle, so that a request that ends late is still counted. */
   handle(name: string): SeriesHandle {
     return this.handles.get(name) ?? this.sink;
   }
 
-  /** Keeps a traced request as the example of its bucket in the histogram of a name. */
+  /** Stores a traced request as the exemplar of its bucket in the name's histogram. */
   exemplar(name: string, exemplar: Exemplar): void {
     const handle = this.handles.get(name);
     if (handle !== undefined) this.exemplars.write(handle.slot, bucketOf(exemplar.seconds), exemplar);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { onShutdown } from './shutdown.ts';
 
-describe('a process that is told to end', () => {
-  it('takes a signal that arrives twice at once for one, and a later one for impatience', () => {
+describe('a process that is asked to shut down', () => {
+  it('treats two signals in quick succession as one, and a later signal as a demand to exit at once', () => {
     let now = 0;
     let impatient = 0;
     using shutdown = onShutdown(

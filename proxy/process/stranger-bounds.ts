@@ -10,5 +10,5 @@ export const strangerBounds = {
 /** Milliseconds between renewals of server certificates. */
 export const certificateMs = 86_400_000;
 
-/** Neither the product's own components nor an API server need an older version. */
+/** The product's own components and API servers never need an older version. */
 export const oldestTls = 'TLSv1.3';

@@ -1,5 +1,5 @@
-// Builds text directly as UTF-8, in memory that is used again. It is for output with many short pieces, such as lines of
-// the access log. Joined as strings, each piece is an object that must be allocated, flattened, encoded and collected.
+// Builds text directly as UTF-8 in a reusable buffer. It is meant for output with many short pieces, such as access log
+// lines. If they were joined as strings, each piece would be an object to allocate, flatten, encode and collect.
 
 /** Text that is known in advance, in a form that is copied eight bytes at a time. */
 export interface FixedText {
@@ -10,7 +10,7 @@ export interface FixedText {
 }
 
 const wordBytes = 8;
-/** UTF-8 of one unit of a string. */
+/** Maximum UTF-8 bytes per UTF-16 code unit. */
 const maxBytesPerUnit = 3;
 const zero = 0x30;
 const largestInt = 0x7fff_ffff;
@@ -26,7 +26,7 @@ export function fixed(text: string): FixedText {
 export class TextBytes {
   /** Only the first `length` bytes are text. It is replaced when it has to grow. */
   bytes: Buffer;
-  /** Lowering it takes back what was added since. */
+  /** Decrease it to discard the most recently added text. */
   length = 0;
   private view: DataView;
   private capacity: number;
@@ -44,13 +44,13 @@ export class TextBytes {
     this.length = at + length;
   }
 
-  /** Any text, as it is. */
+  /** Appends any text, unescaped. */
   utf8(text: string): void {
     const at = this.reserve(text.length * maxBytesPerUnit);
     this.length = at + this.bytes.write(text, at);
   }
 
-  /** As String() writes it. */
+  /** Uses the same format as String(). */
   number(value: number): void {
     if (!(value >= 0 && value <= largestInt && Number.isInteger(value))) return this.utf8(String(value));
     let count = 1;
@@ -75,7 +75,7 @@ export class TextBytes {
     return this.bytes.toString('utf8', 0, this.length);
   }
 
-  /** Makes room for so many more bytes, and returns where they go. */
+  /** Makes room for `count` more bytes and returns the offset to write at. */
   protected reserve(count: number): number {
     if (this.length + count > this.capacity) this.grow(count);
     return this.length;

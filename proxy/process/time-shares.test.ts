@@ -7,8 +7,8 @@ function shares(most?: number): { clock: FakeClock; shares: TimeShares } {
   return { clock, shares: new TimeShares(() => clock.now(), { burstMs: 100, share: 0.1, leastMs: 1 }, most) };
 }
 
-describe('a share of the time', () => {
-  it('is used up by what was taken, and comes back in proportion', () => {
+describe('a time share', () => {
+  it('is consumed by the time taken, and refills proportionally', () => {
     const { clock, shares: all } = shares();
     all.take('a', 250);
     expect(all.mayAsk('a')).toBe(false);
@@ -18,7 +18,7 @@ describe('a share of the time', () => {
     expect(all.mayAsk('a')).toBe(true);
   });
 
-  it('says how long it is used up', () => {
+  it('reports how long it stays exhausted', () => {
     const { clock, shares: all } = shares();
     expect(all.waitMs('a')).toBe(0);
     all.take('a', 150);
@@ -28,19 +28,19 @@ describe('a share of the time', () => {
     expect(all.mayAsk('a')).toBe(true);
   });
 
-  it('is of one asker: others have theirs whole', () => {
+  it('belongs to one requester and does not affect the others', () => {
     const { shares: all } = shares();
     all.take('a', 10_000);
     expect([all.mayAsk('a'), all.mayAsk('b')]).toEqual([false, true]);
   });
 
-  it('counts something for the least question', () => {
+  it('charges a minimum for even the smallest request', () => {
     const { shares: all } = shares();
     for (let i = 0; i < 100; i++) all.take('a', 0);
     expect(all.mayAsk('a')).toBe(false);
   });
 
-  it('is never more than what may be taken at once', () => {
+  it('never exceeds the allowed burst', () => {
     const { clock, shares: all } = shares();
     all.take('a', 1);
     clock.advance(1_000_000);
@@ -48,7 +48,7 @@ describe('a share of the time', () => {
     expect(all.mayAsk('a')).toBe(false);
   });
 
-  it('keeps a bounded number of askers, the last ones', () => {
+  it('tracks a limited number of requesters, keeping the most recent', () => {
     const { shares: all } = shares(3);
     for (const asker of ['a', 'b', 'c', 'a', 'd']) all.take(asker, 1000);
     expect(all.size).toBe(3);

@@ -38,7 +38,7 @@ export class TimeShares {
     return this.leftOf(asker) > 0;
   }
 
-  /** Milliseconds until it may ask, 0 = now. */
+  /** Milliseconds until the caller may send a request; 0 = now. */
   waitMs(asker: string): number {
     const left = this.leftOf(asker);
     return left > 0 ? 0 : Math.ceil((1 - left) / this.bound.share);

@@ -16,7 +16,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-test('after a large change the heap is trimmed once, when the process is at rest', () => {
+test('trims the heap once after a large change, when the process is idle', () => {
   const trim = vi.fn();
   busy = 0.9;
   trimAfter(1000, trim);
@@ -27,7 +27,7 @@ test('after a large change the heap is trimmed once, when the process is at rest
   expect(trim).toHaveBeenCalledOnce();
 });
 
-test('a process that is never at rest is trimmed after a minute', () => {
+test('trims after a minute if the process is never idle', () => {
   const trim = vi.fn();
   busy = 1.5;
   trimAfter(5000, trim);
@@ -37,7 +37,7 @@ test('a process that is never at rest is trimmed after a minute', () => {
   expect(trim).toHaveBeenCalledOnce();
 });
 
-test('a small change is not worth the stop', () => {
+test('does not pause to trim after a small change', () => {
   const trim = vi.fn();
   busy = 0;
   trimAfter(999, trim);
@@ -45,7 +45,7 @@ test('a small change is not worth the stop', () => {
   expect(trim).not.toHaveBeenCalled();
 });
 
-test('a heap that traffic has grown is trimmed once, when the process is idle again', () => {
+test('trims a heap that traffic has grown once, when the process is idle again', () => {
   let megabytes = 20;
   const trim = vi.fn(() => void (megabytes = 40));
   using _trimming = trimAtRest(trim, () => megabytes * 2 ** 20);

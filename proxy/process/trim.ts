@@ -58,8 +58,8 @@ const idleShare = 0.02;
 const worthwhileBytes = 8 * 1024 * 1024;
 
 /**
- * Trims the heap when it has grown and the process has become idle again. Traffic grows the young generation, and V8 only
- * shrinks it in a collection, which an idle process does not have for hours.
+ * Trims the heap when it has grown and the process has become idle again. Traffic grows the young generation, and V8
+ * only shrinks it during a collection, which may not happen for hours in an idle process.
  */
 export function trimAtRest(
   trim: () => void = trimHeap,

@@ -1,5 +1,5 @@
-// Fields that users add to JSON lines. Those of objects have a prefix, so that a tenant cannot replace a field of the
-// gateway or of the log pipeline behind it.
+// Fields that users add to JSON lines. Fields from objects get a prefix, so that a tenant cannot overwrite a field of
+// the gateway or of the downstream log pipeline.
 
 import { type AccessLogContent, accessLogLimits } from '#proxy/contract/access-log.ts';
 import { fixed } from '#proxy/process/text-bytes.ts';

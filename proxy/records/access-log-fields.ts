@@ -35,7 +35,7 @@ export function userAgent(record: RequestRecord): string {
 let secondOfText = Number.NaN;
 let textOfSecond = fixed('');
 
-/** RFC 3339 in UTC with milliseconds. The text of a second is made once. */
+/** RFC 3339 in UTC with milliseconds. Each second is formatted only once. */
 export function writeTime(line: LogLine, ms: number): void {
   const whole = Math.floor(ms);
   const second = Math.floor(whole / 1000);

@@ -1,5 +1,6 @@
-// Access-log lines as JSON in ASCII, with OpenTelemetry's names for what it has names for and `easegress.*` for the rest.
-// The cost grows with the number of pieces, so quotes belong to the fixed ones, and those of a route are joined once.
+// Writes access log lines as ASCII JSON, with OpenTelemetry's field names where they exist and `easegress.*` for the
+// rest. The cost grows with the number of pieces, so quotes are part of the fixed pieces, and a route's pieces are
+// joined once.
 
 import { fixed, type FixedText } from '#proxy/process/text-bytes.ts';
 import { type ExtraFields, writeRouteFields } from './access-log-extra-fields.ts';
@@ -46,7 +47,7 @@ const before = {
 };
 const after = { text: fixed('"'), texts: fixed('"]'), calls: fixed('}]'), line: fixed('}') };
 
-/** One line without its end. `fields` are those of the proxy. */
+/** Writes one line, without the line break. `fields` are the proxy's extra fields. */
 export function writeJson(line: LogLine, record: RequestRecord, sampleRate: number, fields: ExtraFields | null): void {
   line.begin('json');
   writeRequest(line, record);
@@ -95,7 +96,7 @@ function writeMethodAndScheme(line: LogLine, { method, scheme }: RequestRecord):
   line.fixed(before.path);
 }
 
-/** Path and query are cut as a whole. */
+/** The length limit applies to path and query together. */
 function writeTarget(line: LogLine, target: string): void {
   const query = target.indexOf('?');
   if (query === -1 || query >= longestValue) return line.short(target);
@@ -177,7 +178,7 @@ function writeCalls(line: LogLine, { upstreams }: RequestRecord): void {
 }
 
 interface RouteText extends Pick<RequestRecord, 'listener' | 'owner' | 'pipelineTitle'> {
-  /** The members before the request's ID, and those after it. */
+  /** The members before and after the request ID. */
   readonly start: FixedText;
   readonly end: FixedText;
 }

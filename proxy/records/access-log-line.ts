@@ -1,17 +1,17 @@
-// A line of the access log while it is written, and the escapes for text of clients and upstreams. A line stays one line,
-// a terminal that shows it stays sane, and a quoted field ends where we end it: control characters, quotes, backslashes
-// and all that is not ASCII are escaped.
+// An access log line under construction, with escaping for text from clients and upstreams. Control characters, quotes,
+// backslashes and non-ASCII characters are escaped, so that such text cannot split the line, control a terminal or end
+// a quoted field.
 
 import { fixed, TextBytes } from '#proxy/process/text-bytes.ts';
 
 /** `text` writes `\xHH` as nginx does, and `\u{H…}` above Latin-1. `json` writes the inside of a JSON string. */
 export type Escapes = 'text' | 'json';
 
-/** Easegress cuts the URI at this length. */
+/** Easegress truncates the URI at this length. */
 export const longestValue = 512;
 /** Longer texts are checked and copied faster by native code than by a loop. */
 const longestLoop = 32;
-/** Anything but printable ASCII without quote and backslash. */
+/** Matches a quote, a backslash, or anything that is not printable ASCII. */
 const special = /[^ !#-[\]-~]/;
 const everySpecial = new RegExp(special, 'g');
 const ellipsis = fixed('...');
@@ -43,7 +43,7 @@ export class LogLine extends TextBytes {
     this.length = at + length;
   }
 
-  /** The same for a value whose length a client chose. */
+  /** Like value(), but truncates. For values whose length the client controls. */
   short(text: string, most = longestValue): void {
     if (text.length <= most) return this.value(text);
     this.value(text.slice(0, most));

@@ -26,7 +26,7 @@ export function encodeLogs(batch: readonly QueuedLine[], target: LogExport): Uin
   const resource = resourceFromAttributes(target.resource);
   const hrTimeObserved = hrTimeOf(Date.now());
   const records = batch.map(({ json, isSampled }): LogRecord => {
-    // writeJson has written it.
+    // The line comes from writeJson.
     const line = JSON.parse(json, json.includes('\\u') ? readable : undefined) as Line;
     const { timestamp, trace_id: traceId, span_id: spanId = '', ...attributes } = line;
     const status = attributes['http.response.status_code'];
@@ -48,7 +48,10 @@ export function encodeLogs(batch: readonly QueuedLine[], target: LogExport): Uin
   return body;
 }
 
-/** Headers have one character for each byte. Those that are UTF-8 get their real characters. Collectors print values as they are. */
+/**
+ * Header values have one character per byte. Values that are valid UTF-8 are decoded. Collectors print values as they
+ * are.
+ */
 function readable(_: string, value: unknown): unknown {
   if (typeof value !== 'string') return value;
   const bytes = Buffer.from(value, 'latin1');

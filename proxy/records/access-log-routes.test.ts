@@ -24,7 +24,7 @@ function record(facts: Partial<RequestRecord> = {}): RequestRecord {
   };
 }
 
-/** The lines of these requests, if the random number is 0.5. */
+/** The log lines for these requests, with the random number fixed at 0.5. */
 function logged(options: Partial<AccessLogOptions>, ...requests: Partial<RequestRecord>[]) {
   const lines: string[] = [];
   const cells = new SeriesPages(new SharedArrayBuffer(pageBytes)).thread;
@@ -66,16 +66,16 @@ describe('which requests are logged', () => {
   });
 });
 
-describe('the form of a line', () => {
+describe('the format of a line', () => {
   const ofOwner = { accessLogFormat: 'owner' };
   const ofPath = { ...ofOwner, pathLog: { format: 'path' } };
 
-  it('is that of the path, else of the owner, else of the proxy', () => {
+  it('comes from the path, else from the owner, else from the proxy', () => {
     const { lines } = logged({ format: 'text', defaults: { format: 'proxy' } }, {}, ofOwner, ofPath);
     expect(lines).toEqual(['proxy', 'owner', 'path']);
   });
 
-  it('is JSON beside a log of JSON unless a route states a format, and always if the proxy insists', () => {
+  it('is JSON if the process logs JSON unless a route states a format, and always if the proxy requires JSON', () => {
     expect(logged({ format: 'logged' }, {}, ofOwner, ofPath).lines.map((line) => line[0])).toEqual(['{', 'o', 'p']);
     expect(logged({ format: 'json' }, ofOwner, ofPath).lines.map((line) => line[0])).toEqual(['{', '{']);
   });
@@ -115,7 +115,7 @@ describe('the form of a line', () => {
     expect(formatText(record({ upstreams, owner: 'owner/HTTPServer/default/web' }), format)).toBe(line);
   });
 
-  it('names the pipeline that a route has now', () => {
+  it('names the current pipeline of a route', () => {
     const { lines } = logged({}, { rule: 'r', pipelineTitle: 'old' }, { rule: 'r', pipelineTitle: 'new' });
     expect(JSON.parse(lines[1] ?? '')).toMatchObject({ 'easegress.pipeline': 'new' });
   });
@@ -174,7 +174,7 @@ describe('hostile values', () => {
 });
 
 describe('the export', () => {
-  it('has the real characters of UTF-8, but escapes for those that control a terminal', () => {
+  it('keeps UTF-8 characters as they are, but escapes terminal control characters', () => {
     const agent = Buffer.from('Zoë\u009b\u202e\x1b').toString('latin1');
     const json = formatJson(record({ requestHeaders: HeaderList.of(['User-Agent', agent]), tags: ['\u2028'] }));
     const collector = { url: 'http://collector', protocol: 'http/json', headers: {}, gzip: false } as const;

@@ -16,7 +16,7 @@ describe('the flags of the access log', () => {
     expect(read(...flags).accessLogFormat).toBe(format);
   });
 
-  it('are read in the forms that people write', () => {
+  it('are accepted in the forms that people commonly write', () => {
     const { defaults, otlp: target } = read(
       '--access-log-fields=a={{Host}},{{Path}}, b=x=y',
       '--access-log-keep-statuses=429, 5XX,400-404',

@@ -20,7 +20,7 @@ import { oneOf, SettingsError } from '#proxy/process/flags.ts';
 import type { AccessLogFormat } from './access-log.ts';
 import type { LogExport } from './access-log-export.ts';
 
-/** What a data thread needs beside the destination and the format. */
+/** What a data thread needs besides the destination and the format. */
 export interface AccessLogTuning {
   readonly defaults: AccessLogContent;
   readonly rotation: { readonly maxBytes: number; readonly maxFiles: number } | null;
@@ -98,7 +98,7 @@ type Flags = z.infer<z.ZodObject<typeof accessLogFlags>> & {
 /** Names of the gateway's own fields. */
 const ownField = /^(timestamp$|(trace|span)_id$|(easegress|http|url|server|client|network|user_agent|error)\.)/;
 
-/** Throws a SettingsError if a flag would have no effect or not the intended one. */
+/** Throws a SettingsError if a flag would have no effect or an unintended effect. */
 export function accessLogSettings(flags: Flags): {
   readonly accessLogFormat: AccessLogFormat;
   readonly accessLogTuning: AccessLogTuning;

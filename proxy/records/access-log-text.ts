@@ -11,7 +11,7 @@ import type { RequestRecord } from './record.ts';
 const maxFormats = 1024;
 const compiled = new Map<string, Piece>();
 
-/** One line without its end. `` as format means the default one. */
+/** Writes one line, without the line break. An empty `format` selects the default. */
 export function writeText(line: LogLine, record: RequestRecord, format: string): void {
   if (format === '') return writeDefault(line, record);
   let write = compiled.get(format);
@@ -37,7 +37,7 @@ const texts = {
   end: fixed(']'),
 };
 
-/** Written out, because a template makes an indirect call for each variable. A test compares it with its template. */
+/** Hand-written, because a template makes an indirect call for each variable. A test compares it with its template. */
 function writeDefault(line: LogLine, record: RequestRecord): void {
   line.begin('text');
   line.fixed(texts.start);
@@ -103,7 +103,10 @@ export function compileTemplate(template: string, literal: (text: string) => str
   };
 }
 
-/** A format may be written over several lines; the log has one per request. Tabs are the only controls that stay. */
+/**
+ * A format may span several lines, but the log has one line per request. Tabs are the only control characters that are
+ * kept.
+ */
 function oneLine(text: string, escapes: Escapes): string {
   return text
     .replace(/[\r\n]+/g, ' ')

@@ -51,7 +51,7 @@ const pieces: Readonly<Record<PlainVariable, Piece>> = {
   Tags: writeTags,
 };
 
-/** An unknown variable stands for nothing, as in Easegress's template with a missing field. */
+/** An unknown variable is empty, like a missing field in Easegress's template. */
 export function pieceOf({ name, header }: TemplateVariable): Piece {
   if (header !== '') {
     return name === 'ReqHeader'
@@ -69,7 +69,7 @@ function queryAt(target: string): number {
 let secondOfText = Number.NaN;
 let textOfSecond = '';
 
-/** `24/Nov/2026:07:05:09 +0000`, as the common log format has it. */
+/** `24/Nov/2026:07:05:09 +0000`, as in the common log format. */
 function commonTime(ms: number): string {
   const second = Math.floor(ms / 1000);
   if (second !== secondOfText) {

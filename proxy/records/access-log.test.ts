@@ -50,7 +50,7 @@ const trace = {
 };
 
 describe('the id of a request', () => {
-  it('stands in both forms when there is one', () => {
+  it('appears in both formats if there is one', () => {
     const named = record({ requestId: 'ab-1' });
     expect(formatText(named, '{{RequestID}} {{Method}}')).toBe('ab-1 GET');
     expect(JSON.parse(formatJson(named))).toMatchObject({ 'easegress.request_id': 'ab-1' });
@@ -59,7 +59,7 @@ describe('the id of a request', () => {
 });
 
 describe('a line of text', () => {
-  it("has Easegress's format, and the host and the program that asked", () => {
+  it("has Easegress's format, plus the host and the user agent", () => {
     expect(formatText(record({ traces: [trace] }), '')).toBe(
       '[2026-11-24T07:05:09.004Z] [10.0.0.7:4711 203.0.113.9 GET /a?b=1 HTTP/1.1 200] ' +
         '[12.3ms rx:100B tx:200B] [a.test "curl/8.9 \\x22x\\x22"] [pipeline(line): add(2us)->send(clientError,11.8ms)]',
@@ -96,7 +96,7 @@ describe('a line of text', () => {
     expect(formatText(record({ target: `/${'x'.repeat(511)}` }), '{{URI}}')).toHaveLength(512);
   });
 
-  it('is bounded, whatever a client sends', () => {
+  it('has a limited length, whatever a client sends', () => {
     const long = 'x'.repeat(60_000);
     const facts = record({
       method: long,
@@ -135,7 +135,7 @@ describe('a line of text', () => {
     expect(formatText(record({ peer }), '{{RemoteAddr}}')).toBe('[::1]:1');
   });
 
-  it('goes on working when thousands of formats have come and gone', () => {
+  it('keeps working after thousands of formats have been added and removed', () => {
     for (let i = 0; i < 3000; i++) expect(formatText(record(), `${i} {{Method}}`)).toBe(`${i} GET`);
   });
 });
@@ -180,7 +180,7 @@ describe('JSON', () => {
     });
   });
 
-  it('names the cause and its layer, and leaves out what there is not', () => {
+  it('names the cause and its layer, and omits absent fields', () => {
     const line = JSON.parse(
       formatJson(
         record({
@@ -205,7 +205,7 @@ describe('JSON', () => {
   });
 });
 
-describe('nobody can forge a line', () => {
+describe('a log line', () => {
   const evil = 'a\r\nb\x1b[2Jc"d\\e\u00e9\u{1f600}\x00\x7f\t\u2028';
   const facts: Partial<RequestRecord> = {
     method: evil,
@@ -223,28 +223,31 @@ describe('nobody can forge a line', () => {
   const everything =
     '{{Time}}{{RemoteAddr}}{{RealIP}}{{Method}}{{URI}}{{Proto}}{{StatusCode}}{{Duration}}{{Tags}}{{ReqHeaders}}';
 
-  it('as text', () => {
+  it('cannot be forged in text', () => {
     const line = formatText(record(facts), everything);
     expect(line).toMatch(/^[\x20-\x7e]*$/);
     expect(line).not.toContain('"');
     expect(line).toContain('a\\x0d\\x0ab\\x1b[2Jc\\x22d\\x5ce\\xe9\\u{d83d}\\u{de00}\\x00\\x7f\\x09\\u{2028}');
   });
 
-  it.each(['\n', '\u001B', '"', '\\', '\u007F', '\u010A'])('with %j alone, in a short value or a long one', (one) => {
-    for (const target of [`/${one}`, `/${'a'.repeat(100)}${one}`]) {
-      expect(formatText(record({ target }), '{{URI}}')).toMatch(/^\/a*\\(x..|u\{10a\})$/);
-      expect(JSON.parse(formatJson(record({ target })))).toMatchObject({ 'url.path': target });
-    }
-  });
+  it.each(['\n', '\u001B', '"', '\\', '\u007F', '\u010A'])(
+    'cannot be forged with %j alone, in a short or a long value',
+    (one) => {
+      for (const target of [`/${one}`, `/${'a'.repeat(100)}${one}`]) {
+        expect(formatText(record({ target }), '{{URI}}')).toMatch(/^\/a*\\(x..|u\{10a\})$/);
+        expect(JSON.parse(formatJson(record({ target })))).toMatchObject({ 'url.path': target });
+      }
+    },
+  );
 
-  it('as JSON, which reads back as it was', () => {
+  it('cannot be forged in JSON, which parses back to the original values', () => {
     const line = formatJson(record(facts));
     expect(line).toMatch(/^[\x20-\x7e]*$/);
     expect(JSON.parse(line)).toMatchObject({ 'http.request.method': evil, 'easegress.tags': [evil] });
   });
 });
 
-describe('credentials', () => {
+describe('credentials in headers', () => {
   const canary = 'canary-7f3a';
   const headers = new HeaderList();
   const names = [
@@ -258,7 +261,7 @@ describe('credentials', () => {
   ];
   for (const name of names) headers.append(name, canary);
 
-  it('of headers never reach a line in any form', () => {
+  it('never reach a line in any format', () => {
     const facts = record({ requestHeaders: headers, responseHeaders: headers });
     const text = formatText(facts, '{{ReqHeaders}} {{RespHeaders}} {{Tags}} {{URI}}');
     expect(text).not.toContain(canary);
@@ -267,7 +270,7 @@ describe('credentials', () => {
   });
 });
 
-describe('pieces', () => {
+describe('the parts of a line', () => {
   it.each([
     [0, '0us'],
     [0.0123, '12us'],

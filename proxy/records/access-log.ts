@@ -1,6 +1,6 @@
-// The access log of a data thread: decides whether a request gets a line, and which one, and hands it to the destinations.
-// Each setting is that of the request's path, else of its owner, else of the proxy. The decision comes first, so a
-// request without a line costs no formatting.
+// The access log of a data thread: decides whether a request is logged and in which format, and passes the line to the
+// destinations. Each setting comes from the request's path, then its owner, then the proxy. The decision comes first,
+// so a request that is not logged costs no formatting.
 
 import type { AccessLogContent, StatusRange } from '#proxy/contract/access-log.ts';
 import { addOne, type SeriesHandle, threadCell } from '#proxy/process/series.ts';
@@ -10,7 +10,7 @@ import { LogLine } from './access-log-line.ts';
 import { writeText } from './access-log-text.ts';
 import type { RequestRecord } from './record.ts';
 
-/** `logged` = JSON, because JSON logs share the stream, but text for routes that state a format of their own. */
+/** `logged` = JSON, because JSON logs share the stream, but text for routes that set their own format. */
 export type AccessLogFormat = 'text' | 'json' | 'logged';
 
 export interface AccessLogOptions {
@@ -51,13 +51,13 @@ export class AccessLog {
     else this.write(record, rate);
   }
 
-  /** Whether the request is logged whatever the sample rate. */
+  /** Whether the request is logged regardless of the sample rate. */
   private isKept(record: RequestRecord): boolean {
     const { pathLog: path, ownerLog: owner, status } = record;
     const { defaults } = this.options;
     const slow = path?.keepSlowerThan ?? owner?.keepSlowerThan ?? defaults?.keepSlowerThan ?? 0;
     if (slow > 0 && record.durationMs > slow) return true;
-    // A response that broke off has the status with which it began, or none.
+    // An interrupted response still has its original status, or none.
     const failure = status < 400 && record.error !== null && record.error !== 'ClientAbort' ? 502 : status;
     for (const { from, to } of path?.keepStatuses ?? owner?.keepStatuses ?? defaults?.keepStatuses ?? serverErrors) {
       if ((status >= from && status <= to) || (failure >= from && failure <= to)) return true;

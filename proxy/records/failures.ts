@@ -1,5 +1,6 @@
-// Which causes of failure are counted, and in which cells: all of them for requests, by code and layer; those of the
-// upstream layer once more for each upstream. Both sets are closed, so neither can grow with traffic.
+// Defines which causes of failure are counted, and in which cells. All causes are counted for requests, by code and
+// layer. Causes in the upstream layer are also counted per upstream. Both sets are fixed, so neither can grow with
+// traffic.
 
 import { proxyErrors, type ProxyErrorCode } from '#proxy/exchange/error.ts';
 import { addOne, cell, type SeriesHandle } from '#proxy/process/series.ts';
@@ -14,13 +15,13 @@ export const upstreamReasons: readonly ProxyErrorCode[] = errorCodes.filter(
 const errorCells = new Map(errorCodes.map((code, index) => [code, index]));
 const reasonCells = new Map(upstreamReasons.map((code, index) => [code, cell.failure + index]));
 
-/** A request that ended with an error. */
+/** Counts a request that ended with an error. */
 export function countError(errors: SeriesHandle, code: ProxyErrorCode): void {
   const index = errorCells.get(code);
   if (index !== undefined) addOne(errors, index);
 }
 
-/** A call of an upstream that failed; a client that left is none of its failures. */
+/** Counts a failed upstream call. A client disconnect is not an upstream failure. */
 export function countFailure(upstream: SeriesHandle, code: ProxyErrorCode): void {
   const index = reasonCells.get(code);
   if (index !== undefined) addOne(upstream, index);

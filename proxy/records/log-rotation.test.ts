@@ -51,7 +51,7 @@ describe('the rotation of the access log', () => {
   const files = (): Record<string, string> =>
     Object.fromEntries(readdirSync(dir).map((name) => [name, readFileSync(path.join(dir, name), 'utf8')]));
 
-  it('keeps the newest files, each within the size', async () => {
+  it('keeps the newest files, each within the size limit', async () => {
     const write = thread(2);
     for (const line of 'abcdefg') await write(line);
     expect(files()).toEqual({ 'access.log': 'g\n', 'access.log.1': 'e\nf\n', 'access.log.2': 'c\nd\n' });
@@ -80,7 +80,7 @@ describe('the rotation of the access log', () => {
     expect(files()).toEqual({ 'access.log': 'b\n', 'access.log.1': 'old\n' });
   });
 
-  it('takes over the lock of a thread that crashed', async () => {
+  it('takes over the lock of a crashed thread', async () => {
     const write = thread(1);
     lock[0] = 1;
     for (const line of 'abc') await write(line);

@@ -1,8 +1,8 @@
-// Rotates the file of the access log by size: access.log becomes access.log.1, that one access.log.2, and the oldest is
-// replaced. Names have no dates, so a clock that jumps neither deletes nor overwrites a file.
+// Rotates the access log file by size: access.log becomes access.log.1, access.log.1 becomes access.log.2, and the
+// oldest file is replaced. Names have no dates, so a clock jump neither deletes nor overwrites a file.
 //
-// Every thread appends through its own descriptor and asks before each batch. The thread that gets the lock renames;
-// the others go on writing meanwhile, and notice by the inode that there is a new file.
+// Each thread appends through its own descriptor and checks the size before each batch. The thread that gets the lock
+// renames the files. The others keep writing meanwhile, and detect the new file by its inode.
 
 import { rename, stat } from 'node:fs/promises';
 
@@ -38,7 +38,7 @@ export class LogRotation {
     if (held !== 0 && mine - held < lockSeconds) return found.inode;
     if (Atomics.compareExchange(lock, 0, held, mine) !== held) return found.inode;
     try {
-      // Another thread may have rotated since the first look.
+      // Another thread may have rotated since the first check.
       const again = await this.look(bytes);
       if (!again.isFull) return again.inode;
       await this.shift();

@@ -60,7 +60,7 @@ describe('the writer of the access log', () => {
     expect([written, dropped]).toEqual([500, 1]);
   });
 
-  it('drops and counts what the descriptor does not take in time', async () => {
+  it('drops and counts lines that the descriptor does not accept in time', async () => {
     const writer = new LogWriter({ place: file, counted, troubled, flushMs: 1e6, flushLength: 10, maxLength: 100 });
     for (let i = 0; i < 1000; i++) writer.line(lineOf('0123456789'));
     await writer.close();
@@ -69,7 +69,7 @@ describe('the writer of the access log', () => {
     expect(readFileSync(file, 'utf8').split('\n').length - 1).toBe(written);
   });
 
-  it('keeps room for other owners while one writes more than the descriptor takes', async () => {
+  it('keeps room for other owners while one owner writes more than the descriptor accepts', async () => {
     const writer = new LogWriter({ place: file, counted, troubled, flushLength: 10, maxLength: 1000 });
     for (let i = 0; i < 1000; i++) writer.line(lineOf('0123456789'), 'noisy');
     for (let i = 0; i < 10; i++) writer.line(lineOf('quiet'), 'quiet');
@@ -86,7 +86,7 @@ describe('the writer of the access log', () => {
     expect(readFileSync(file, 'utf8')).toBe('a\n');
   });
 
-  it('drops what cannot be written, tells it once, and writes again when it can', async () => {
+  it('drops lines that cannot be written, reports that once, and resumes when it can', async () => {
     symlinkSync('/dev/full', file);
     const writer = new LogWriter({ place: file, counted, troubled, flushMs: 1 });
     const over = (): Promise<void> => new Promise((resolve) => (notify = resolve));
@@ -107,7 +107,7 @@ describe('the writer of the access log', () => {
   });
 
   it('counts the lines that fitted on a full disk, and starts a new line after the torn one', () => {
-    // A limit on the size of files fills up like a disk. The script then makes room by removing the first line.
+    // A file size limit behaves like a full disk. The script then makes room by removing the first line.
     const script = `
       import { readFileSync, writeFileSync } from 'node:fs';
       import { LogWriter } from ${JSON.stringify(import.meta.resolve('./log-writer.ts'))};
@@ -148,7 +148,7 @@ describe('the writer of the access log', () => {
     expect([written, dropped]).toEqual([600, 0]);
   });
 
-  it('tries a file that cannot be opened again with every batch', async () => {
+  it('retries with every batch to open a file that cannot be opened', async () => {
     file = path.join(dir, 'later', 'access.log');
     const writer = new LogWriter({ place: file, counted, troubled, flushMs: 1 });
     const dropping = new Promise<void>((resolve) => (notify = resolve));
@@ -161,7 +161,7 @@ describe('the writer of the access log', () => {
     expect(readFileSync(file, 'utf8')).toBe('b\n');
   });
 
-  it('goes on in a new file when the former one was moved away', async () => {
+  it('continues in a new file when the previous file was moved away', async () => {
     const writer = new LogWriter({ place: file, counted, troubled, flushMs: 1 });
     const over = new Promise<void>((resolve) => (notify = resolve));
     writer.line(lineOf('a'));

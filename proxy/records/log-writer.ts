@@ -23,13 +23,16 @@ export interface LogWriterOptions {
   readonly flushMs?: number;
   /** Time between checks whether the file was moved or deleted. */
   readonly lookMs?: number;
-  /** Bytes that make a batch due at once. */
+  /** Batch size in bytes that triggers an immediate write. */
   readonly flushLength?: number;
   /** Bytes that may wait while a write is under way. */
   readonly maxLength?: number;
 }
 
-/** Memory of a batch to begin with. More is kept until batches are small again, because large allocations start major collections. */
+/**
+ * Initial size of a batch buffer. A grown buffer is kept until batches are small again, because large allocations
+ * trigger major collections.
+ */
 const batchBytes = 256 * 1024;
 /** A pipe holds 64 KiB. For a file, larger batches save trips to the thread pool. */
 const pipeBatchBytes = 32 * 1024;
@@ -43,7 +46,7 @@ export class LogWriter {
   private readonly options: LogWriterOptions;
   /** -1 = to be opened with the next batch. */
   private fd = -1;
-  /** Of the open file, if it is a regular one. */
+  /** The open file's inode, if it is a regular file. */
   private inode: bigint | null = null;
   /** When the name of the file was last looked up. */
   private lookedAt = Number.NEGATIVE_INFINITY;
@@ -58,11 +61,11 @@ export class LogWriter {
   private readonly flushMs: number;
   private readonly flushLength: number;
   private readonly shares: QueueShares;
-  /** Lines of the next batch, `length` bytes of it. */
+  /** The lines of the next batch, in the first `length` bytes. */
   private batch: Buffer = Buffer.allocUnsafeSlow(batchBytes);
   private length = 0;
   private lines = 0;
-  /** Memory of the batch before, when it is not being written. */
+  /** The previous batch's buffer, unless it is being written. */
   private spare: Buffer | null = null;
   private timer: NodeJS.Timeout | null = null;
   private writing = false;
@@ -75,19 +78,19 @@ export class LogWriter {
     this.flushLength = options.flushLength ?? (options.place === 'stdout' ? pipeBatchBytes : fileBatchBytes);
     this.shares = new QueueShares(options.maxLength ?? accessLogLimits.waiting);
     try {
-      // Now, because there may be no descriptor left when the first line comes.
+      // Open immediately, because there may be no descriptor left when the first line arrives.
       this.open();
     } catch (error) {
       this.fail(error);
     }
   }
 
-  /** The file was moved away: the next batch goes to a new one. */
+  /** Call it after the file was moved, so that the next batch goes to a new file. */
   reopen(): void {
     this.stale = true;
   }
 
-  /** Takes a line without its end. `owner` is charged for it while lines pile up. */
+  /** Queues a line, given without the line break. `owner` is charged for it while there is a backlog. */
   line({ bytes, length }: TextBytes, owner = ''): void {
     if (this.closed || !this.shares.take(owner, length + 1, this.length)) {
       this.options.counted(0, 1);
@@ -111,7 +114,7 @@ export class LogWriter {
     this.batch = larger;
   }
 
-  /** Writes what is there; later lines are dropped. Resolves after at most `limitMs`. */
+  /** Flushes pending lines; later lines are dropped. Resolves after at most `limitMs`. */
   async close(limitMs = 1000): Promise<void> {
     this.closed = true;
     this.flush();
@@ -146,7 +149,7 @@ export class LogWriter {
     void this.send(batch.subarray(0, length), lines);
   };
 
-  /** If the file cannot be rotated, lines are dropped: its size is a limit. */
+  /** If the file cannot be rotated, lines are dropped, because its size is a hard limit. */
   private async send(batch: Buffer, lines: number): Promise<void> {
     const { rotation } = this.options;
     try {
@@ -184,7 +187,7 @@ export class LogWriter {
     const file = place === 'stdout' ? null : fstatSync(this.fd, { bigint: true });
     this.inode = file?.isFile() === true ? file.ino : null;
     if (isShared === true) this.pipe = openWithoutBlocking(this.fd);
-    // The part of a line has stayed in the former file.
+    // The partial line is in the previous file.
     if (file?.size === 0n) this.torn = false;
   }
 
@@ -226,7 +229,7 @@ export class LogWriter {
       this.writeToPipe(batch, at, lines);
     };
     const timer = setTimeout(resume, againMs);
-    // A busy thread makes more lines between two timers than the pipe holds.
+    // A busy thread produces more lines between two timers than the pipe can hold.
     this.stalled = { length: this.length + this.flushLength / 2, resume };
   }
 

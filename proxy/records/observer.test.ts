@@ -50,21 +50,21 @@ function createSeries(): SeriesPages {
   return series;
 }
 
-/** Counts by class of code: none, 1xx … 5xx. */
+/** Counts by status class: none, 1xx … 5xx. */
 function codes(series: SeriesPages, name: string): number[] {
   const { cells, base } = series.handle(name);
   return [...cells.subarray(base + cell.code, base + cell.code + 6)];
 }
 
 describe('the observer of requests', () => {
-  it('counts for everything that took part, each call of an upstream by itself', () => {
+  it('counts for everything that took part, and each upstream call separately', () => {
     const series = createSeries();
     createObserver(series, null).done(record);
     for (const name of names.slice(0, 4)) expect(codes(series, name)).toEqual([0, 0, 0, 0, 0, 1]);
     expect(codes(series, 'upstream/a')).toEqual([1, 0, 0, 0, 0, 1]);
   });
 
-  it('counts the error of a request, and of a call what was the upstream’s failure', () => {
+  it('counts the error of a request, and the error of a call only if the upstream caused it', () => {
     const series = createSeries();
     const observer = createObserver(series, null);
     observer.done(record);
@@ -85,7 +85,7 @@ describe('the observer of requests', () => {
     expect(upstreamReasons.length).toBeLessThanOrEqual(cell.perSlot - cell.failure);
   });
 
-  it('counts nothing for what took no part', () => {
+  it('counts nothing for what did not take part', () => {
     const series = createSeries();
     createObserver(series, null).done({ ...record, owner: '', rule: '', pipeline: '', upstreams: [] });
     for (const name of names.slice(1)) expect(codes(series, name)).toEqual([0, 0, 0, 0, 0, 0]);

@@ -1,5 +1,5 @@
-// What happens when a request is over: it is counted for its listener, owner, route, pipeline, upstreams and error, and its
-// line goes to the access log. Called once per request by the request path; costs a few look-ups and additions.
+// Records a finished request: counts it for its listener, owner, route, pipeline, upstreams and error, and writes its
+// access log line. The request path calls it once per request. It costs a few lookups and additions.
 
 import { count, type SeriesPages } from '#proxy/process/series.ts';
 import type { AccessLog } from './access-log.ts';

@@ -1,5 +1,5 @@
-// All facts of one request, for access log and metrics. The request path fills it in as it learns them and hands it
-// to the observer once, when the exchange is over. The observer must not keep it or any list of it.
+// Everything known about one request, for the access log and metrics. The request path fills it in as it goes and
+// passes it to the observer once, when the exchange ends. The observer must not retain it or any of its lists.
 
 import type { AccessLogContent } from '#proxy/contract/access-log.ts';
 import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
@@ -16,12 +16,12 @@ export interface RequestRecord {
   /** Name of the rule's unit and index of its path; `` and -1 when no route was found. */
   rule: string;
   pathIndex: number;
-  /** Name of the pipeline's unit and what people call it; `` when none ran. */
+  /** The pipeline's unit name and display name; `` when none ran. */
   pipeline: string;
   pipelineTitle: string;
-  /** Format of the owner, `` = the default one. */
+  /** The owner's format; `` = the default. */
   accessLogFormat: string;
-  /** What the owner and the path state about the access log. */
+  /** The access log settings of the owner and the path. */
   ownerLog?: AccessLogContent | undefined;
   pathLog?: AccessLogContent | undefined;
 
@@ -33,14 +33,14 @@ export interface RequestRecord {
   version: string;
   peer: Peer;
   realIp: string;
-  /** `` = it has none. */
+  /** `` = none. */
   requestId: string;
   /** 32 hexadecimal digits, and 16 for the gateway's span of the request. `` if the request is not traced. */
   traceId: string;
   spanId: string;
   /** Its spans are exported, so that the trace can be looked up. */
   isSampled: boolean;
-  /** As they are at the end: filters may have changed them. */
+  /** The final headers, including changes by filters. */
   requestHeaders: HeaderList;
   /** null when no response was sent. */
   responseHeaders: HeaderList | null;
@@ -67,7 +67,7 @@ export interface RequestRecord {
   upstreams: readonly UpstreamNote[];
 }
 
-/** The call of an upstream whose response the client got, if any. The bytes of the request count for its pool. */
+/** The upstream call whose response the client got, if any. The request's bytes are attributed to its pool. */
 export function answeringCall({ upstreams, status }: RequestRecord): UpstreamNote | null {
   const last = upstreams.at(-1);
   return last !== undefined && last.error === null && last.status === status ? last : null;

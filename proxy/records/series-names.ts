@@ -1,4 +1,4 @@
-// Which units are counted, and under which names people find them in the metrics.
+// Decides which units are counted, and under which names they appear in the metrics.
 
 import type { SeriesFamily } from '#proxy/process/series-text.ts';
 import { upstreamReasons } from './failures.ts';
@@ -30,7 +30,7 @@ export function familyOf(unit: KindAndName): SeriesFamily | null {
   return Object.hasOwn(families, unit.kind) ? families[unit.kind as keyof typeof families] : null;
 }
 
-/** The unit's name without its kind, which the family states already. */
+/** The unit's name without its kind, which the family already implies. */
 export function labelOf(unit: KindAndName): string {
   const prefix = `${unit.kind}/`;
   return unit.name.startsWith(prefix) ? unit.name.slice(prefix.length) : unit.name;

@@ -1,6 +1,7 @@
-// A pipe that several threads write lines to, such as standard output in a container. When it is full, the kernel mixes
-// writes of more than PIPE_BUF bytes (pipe(7)), which tears lines. So a batch goes in pieces of whole lines below that
-// size. They are written synchronously without blocking, because a trip to the thread pool for each would cost too much.
+// A pipe that several threads write lines to, such as standard output in a container. When it is full, the kernel
+// interleaves writes of more than PIPE_BUF bytes (pipe(7)), which tears lines. A batch is therefore written in pieces
+// of whole lines below that size. The writes are synchronous and non-blocking, because a trip to the thread pool for
+// each would cost too much.
 
 import { constants, fstatSync, openSync, writeSync } from 'node:fs';
 
@@ -8,7 +9,10 @@ import { constants, fstatSync, openSync, writeSync } from 'node:fs';
 const atomicBytes = 4096;
 const lineEnd = 10;
 
-/** A second descriptor for the pipe, so that others keep the mode of `fd`. -1 if it is no pipe or cannot be opened. */
+/**
+ * Opens a second descriptor for the pipe, so that the mode of `fd` is unchanged for other users. Returns -1 if it is
+ * not a pipe or cannot be opened.
+ */
 export function openWithoutBlocking(fd: number): number {
   try {
     return fstatSync(fd).isFIFO() ? openSync(`/proc/self/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK) : -1;

@@ -16,7 +16,7 @@ function send(world: RequestWorld, type = 'application/grpc'): void {
   world.handler(Object.assign(exchange, { version: '2' }));
 }
 
-/** In the JSON line and in the span of the request. */
+/** The statuses in the JSON line and in the span of the request. */
 function statusesIn({ record }: RequestWorld): unknown[] {
   const trace = new TracedRequest(policyOf({}, { tracesAll: true, instance: 'p' }), null, new HeaderList());
   const line = JSON.parse(formatJson(record)) as Record<string, unknown>;
@@ -28,7 +28,7 @@ it.each([
   ['application/grpc+proto', '13', 13],
   ['application/grpc', 'broken', undefined],
   ['text/plain', '13', undefined],
-])('records for %s with the trailer %s the status %s', (type, text, code) => {
+])('records the status for %s with the trailer %s as %s', (type, text, code) => {
   const body = new PushBody();
   const world = new RequestWorld({ scripts: { main: answer(200, '', body) } });
   send(world, type);

@@ -1,4 +1,4 @@
-// Notes the status of a gRPC call for the access log and spans. It is in the trailers, or in the head of a response
+// Records the status of a gRPC call for the access log and spans. It is in the trailers, or in the head of a response
 // without a body.
 
 import { BodyRelay, noBody } from '#proxy/exchange/body-relay.ts';

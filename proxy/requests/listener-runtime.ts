@@ -1,4 +1,5 @@
-// What the request path needs of a listener: the current routes and pipelines, and the observers for metrics and logs.
+// What the request path needs from a listener: the current routes and pipelines, and the observers for metrics and
+// logs.
 
 import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { Body, Peer, ResponseHead } from '#proxy/exchange/exchange.ts';
@@ -11,7 +12,7 @@ import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import type { Tracing } from '#proxy/tracing/tracing.ts';
 import type { Tunnels } from './tunnels.ts';
 
-/** Reason for shedding load: memory of the thread, concurrent requests of the port, or memory share of the address. */
+/** Reason for shedding load: the thread's memory, the port's concurrent requests, or the address's memory share. */
 export type ShedRequest = 'request' | 'inFlight' | 'address';
 
 /** Why the proxy answers a request itself. */
@@ -29,7 +30,7 @@ export interface OwnFailure {
 /** May change the head of the response, and returns its body. */
 export type DescribeFailure = (head: ResponseHead, failure: OwnFailure) => Body | null;
 
-/** The listener that has received the request. */
+/** The listener that received the request. */
 export interface ListenerRuntime {
   /** Name of the listener unit. */
   readonly name: string;

@@ -1,5 +1,6 @@
-// Responses that the gateway makes after routing, but before a flow starts, such as 413 or the redirect to HTTPS. They get the
-// headers that the pipelines of the route add to all responses. No other filter runs, so nothing is counted or called.
+// Responses that the gateway generates after routing but before a flow starts, such as 413 or the redirect to HTTPS.
+// They get the headers that the route's pipelines add to all responses. No other filter runs, so nothing is counted or
+// called.
 
 import { ProxyError, type ProxyErrorCode } from '#proxy/exchange/error.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -21,7 +22,10 @@ export interface Refusal {
   readonly message?: string;
 }
 
-/** `ctx` is used for nothing else. `after` sees the response, as it would after a flow. If a filter fails, the response keeps its status and lacks the headers. */
+/**
+ * `ctx` must not be used for anything else. `after` sees the response, as it would after a flow. If a filter fails, the
+ * response keeps its status and goes out without the headers.
+ */
 export function decorate(response: PipelineResponse, ctx: Context, { pipelines, after }: Decorators): void {
   try {
     pipelines.reduce((isAdmitted, pipeline) => pipeline.decorate(ctx, isAdmitted), true);

@@ -17,7 +17,7 @@ describe('the limit of a request body', () => {
     ['none below zero', { ...limit, paths: [{ clientMaxBodySize: -1 }] }, 1e9, 200],
     ['4 MiB by default', { owner: { clientMaxBodySize: 0 } }, 4_194_305, 413],
     ['4 MiB by default, kept', { owner: { clientMaxBodySize: 0 } }, 4_194_304, 200],
-  ])('%s, declared', (_, text, length, status) => {
+  ])('%s, with a declared length', (_, text, length, status) => {
     const world = new RequestWorld({ scripts: ok, ...text });
     const body = new BodyProbe(length);
     expect(world.send({ method: 'POST' }, body).answer?.status).toBe(status);
@@ -27,7 +27,7 @@ describe('the limit of a request body', () => {
     expect(world.record.tags).toEqual(status === 413 ? ['bodyLimit'] : []);
   });
 
-  /** A filter that reads the body like an upstream: fails with 503 when the body breaks off. */
+  /** A filter that reads the body like an upstream, and fails with 503 when the body is aborted. */
   const upload =
     (sink: SinkProbe, early: boolean, answerBody: Body | null = null): Script =>
     (ctx) => {
@@ -55,7 +55,7 @@ describe('the limit of a request body', () => {
       return ctx.defer();
     };
 
-  it('crossed midway resets the upstream and answers 413', () => {
+  it('resets the upstream and answers 413 when it is crossed midway', () => {
     const body = new BodyProbe();
     const sink = new SinkProbe();
     const world = new RequestWorld({ ...limit, scripts: { main: upload(sink, false) } });
@@ -70,7 +70,7 @@ describe('the limit of a request body', () => {
     expect(world.record).toMatchObject({ status: 413, error: 'PayloadTooLarge', tags: ['bodyLimit'] });
   });
 
-  it('crossed midway ends the flow of a filter that takes no notice', () => {
+  it('ends the flow when it is crossed midway and the filter ignores that', () => {
     const body = new BodyProbe();
     const ignore: Script = (ctx) => {
       ctx.request?.body?.start({ chunk() {}, end() {}, error() {} });
@@ -82,7 +82,7 @@ describe('the limit of a request body', () => {
     expect([exchange.answer?.status, world.record.error]).toEqual([413, 'PayloadTooLarge']);
   });
 
-  it('crossed while the answer already flows breaks both off', () => {
+  it('aborts both request and response when it is crossed while the response is streaming', () => {
     const body = new BodyProbe();
     const answerBody = new BodyProbe();
     const sink = new SinkProbe();

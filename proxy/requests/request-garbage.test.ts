@@ -12,7 +12,7 @@ it('keeps the callbacks of a request out of the old generation, where they would
   expect(isYoung({})).toBe(true);
   setFlagsFromString('--no-allow-natives-syntax');
   const world = new RequestWorld({ scripts: { main: (ctx) => ctx.defer() } });
-  // A collection may promote those of a single request.
+  // A garbage collection may promote the callbacks of a single request.
   const young = Array.from({ length: 10 }, () => {
     const { onAbort, onDone } = world.send();
     return [onAbort, onDone].every((callback) => callback !== null && isYoung(callback));

@@ -6,16 +6,16 @@ import { type MemoryRequest, PushBody, requestInMemory } from '#proxy/exchange/m
 import type { MemoryClient } from '#proxy/exchange/memory.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 
-// The request path over an adapter that keeps the rules of an exchange, with streams on both sides.
+// The request path over an adapter that enforces the rules of an exchange, with streams on both sides.
 
 function send(world: RequestWorld, request: MemoryRequest = {}): MemoryClient {
   return requestInMemory(world.handler, { peer: testPeer, ...request });
 }
 
-/** Sends the body of the request back as the answer's, chunk by chunk. */
+/** Echoes the request body as the response body, chunk by chunk. */
 const echo: Script = (ctx) => answer(200, '', ctx.request?.body ?? null)(ctx);
 
-describe('over an exchange in memory', () => {
+describe('over an in-memory exchange', () => {
   it('bodies stream through with their trailers', () => {
     const world = new RequestWorld({ scripts: { main: echo } });
     const client = send(world, { method: 'POST', bodyLength: -1 });
@@ -27,7 +27,7 @@ describe('over an exchange in memory', () => {
     expect(world.record).toMatchObject({ status: 200, error: null });
   });
 
-  it('a client that stops reading holds the sender back', () => {
+  it('a client that stops reading applies backpressure to the sender', () => {
     const world = new RequestWorld({ scripts: { main: echo } });
     const client = send(world, { method: 'POST', bodyLength: -1 });
     client.pause();
@@ -37,7 +37,7 @@ describe('over an exchange in memory', () => {
     expect(client.text).toBe('kept');
   });
 
-  it('a body over the limit breaks the echo off and is told as such', () => {
+  it('a body over the limit aborts the echo and is recorded as too large', () => {
     const world = new RequestWorld({ scripts: { main: echo }, owner: { clientMaxBodySize: 4 } });
     const client = send(world, { method: 'POST', bodyLength: -1 });
     client.send(Buffer.from('abc'));
@@ -46,7 +46,7 @@ describe('over an exchange in memory', () => {
     expect(world.record).toMatchObject({ error: 'PayloadTooLarge', tags: ['bodyLimit'] });
   });
 
-  it('a parked request is answered whenever the filter says', () => {
+  it('a parked request is answered whenever the filter decides', () => {
     let wake = (): void => {};
     const world = new RequestWorld({
       scripts: {
@@ -63,7 +63,7 @@ describe('over an exchange in memory', () => {
     expect([client.status, client.text, client.ending]).toEqual([200, 'late', 'clean']);
   });
 
-  it('a client that leaves in the middle of the answer cancels its source', () => {
+  it('a client that leaves in the middle of the response cancels its source', () => {
     const source = new PushBody();
     let cancelled = false;
     source.onCancel = () => (cancelled = true);
@@ -90,7 +90,7 @@ describe('over an exchange in memory', () => {
     expect(world.record).toMatchObject({ status: 101, error: null });
   });
 
-  it('interim answers reach the client before the final one', () => {
+  it('interim responses reach the client before the final response', () => {
     const world = new RequestWorld({
       scripts: {
         main: (ctx) => {
@@ -104,7 +104,7 @@ describe('over an exchange in memory', () => {
     expect(client.status).toBe(200);
   });
 
-  it('HEAD gets the head and the body is given up', () => {
+  it('HEAD gets the head, and the body is cancelled', () => {
     const body = new PushBody();
     let cancelled = false;
     body.onCancel = () => (cancelled = true);

@@ -7,7 +7,7 @@ import { RequestWorld, type WorldText, answer } from '#test/support/request-worl
 
 const trusted = [testPeer.address];
 
-/** What the pipeline got, and what the log says. */
+/** The request that the pipeline received, and what was logged. */
 function seen(text: WorldText, ...fields: [string, string][]): { request: PipelineRequest | null; logged: string } {
   let request: PipelineRequest | null = null;
   const world = new RequestWorld({
@@ -24,18 +24,18 @@ function seen(text: WorldText, ...fields: [string, string][]): { request: Pipeli
 }
 
 describe('the id of a request', () => {
-  it('is the same for the upstream and in the log, and never what a stranger says', () => {
+  it('is the same for the upstream and in the log, and never taken from an untrusted client', () => {
     const { request, logged } = seen({ requestIds: true }, ['X-Request-Id', 'mine']);
     expect(logged).toMatch(/^[0-9a-f]{16}-/);
     expect(request?.headers.getAll('x-request-id')).toEqual([logged]);
   });
 
-  it('is what a trusted peer says', () => {
+  it('is taken from a trusted peer', () => {
     const { request, logged } = seen({ requestIds: true, trusted }, ['X-Request-Id', 'theirs']);
     expect([logged, request?.headers.get('x-request-id')]).toEqual(['theirs', 'theirs']);
   });
 
-  it("is nobody's business where it is switched off, and traces are not touched", () => {
+  it('is left alone where ids are disabled, and traces are unaffected', () => {
     const trace = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
     const { request, logged } = seen({ requestIds: false }, ['X-Request-Id', 'mine'], ['traceparent', trace]);
     expect([logged, request?.headers.get('x-request-id')]).toEqual(['', 'mine']);
@@ -59,8 +59,8 @@ describe('the scheme of the client', () => {
   });
 });
 
-describe('requests at a time', () => {
-  it('are bounded, and there is a place again when one has ended', () => {
+describe('concurrent requests', () => {
+  it('are limited, and a slot is released when a request ends', () => {
     const shed: string[] = [];
     const world = new RequestWorld({
       maxInFlight: 2,

@@ -5,7 +5,7 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 
 const ok = { main: answer(200) };
 
-describe('the gateway answers by itself, empty, and names the layer', () => {
+describe('the gateway responds by itself, with an empty body, and names the layer', () => {
   const blocked = { blockByDefault: true, allowIPs: [], blockIPs: [] };
   it.each<[string, WorldText, Parameters<RequestWorld['send']>[0], string]>([
     ['no route', { paths: [{ path: '/a' }] }, {}, '404 NoRoute router'],
@@ -84,7 +84,7 @@ describe('the gateway answers by itself, empty, and names the layer', () => {
     expect(JSON.stringify(exchange.answer?.headers)).not.toContain('secret');
   });
 
-  it('to a host that nobody claims', () => {
+  it('refuses a host that no owner claims', () => {
     const world = new RequestWorld({ rule: { hosts: [{ kind: 'exact', value: 'b.test' }] } });
     expect(world.send().answer?.status).toBe(404);
     expect(world.record).toMatchObject({ owner: '', rule: '', pathIndex: -1, pipeline: '', error: 'NoRoute' });
@@ -123,7 +123,7 @@ describe('OPTIONS and TRACE', () => {
     expect(exchange.answer?.headers.has('allow')).toBe(status === 204);
   });
 
-  it('TRACE is not echoed (row 55), and says what is allowed', () => {
+  it('TRACE is not echoed, and the response lists the allowed methods', () => {
     const exchange = world().send({ method: 'TRACE', headers: HeaderList.of(['Cookie', 'a=b']) });
     expect(exchange.answer?.status).toBe(405);
     expect(exchange.answer?.headers.get('allow')).toContain('GET');

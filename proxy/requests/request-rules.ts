@@ -13,7 +13,10 @@ export function isAcmeChallenge(path: string): boolean {
   return path.startsWith(acmePrefix);
 }
 
-/** Only such a target gets the exceptions for challenges. Another may lead elsewhere, as with `..`. */
+/**
+ * Only a plain challenge target gets the exceptions for challenges. Any other may resolve elsewhere, for example
+ * through `..`.
+ */
 export function isPlainChallenge(target: string): boolean {
   return isAcmeChallenge(target) && !isAmbiguous(rawPathOf(target));
 }

@@ -1,5 +1,5 @@
-// A request while it is served: runs the pipelines, sends the response and reports to the observer. It keeps the pipelines
-// that it has started with until the exchange is done, even if they are replaced meanwhile.
+// A request in progress: runs the pipelines, sends the response and reports to the observer. It keeps the pipelines
+// that it started with until the exchange ends, even if they are replaced meanwhile.
 //
 //   refuse, respondEmpty, respondEarly ──────────────────────┐
 //   start ─▶ before ─▶ through ─▶ main ─▶ after ─▶ answer ───┼─▶ exchange.onDone ─▶ record
@@ -29,7 +29,10 @@ import type { TracedRequest } from '#proxy/tracing/traced-request.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 
-/** What 0 means, as in Easegress. gRPC calls are unlimited by default, because they may stream messages forever. */
+/**
+ * The limit that 0 selects, as in Easegress. gRPC calls are unlimited by default, because they may stream messages
+ * forever.
+ */
 export const defaultMaxBody = 4 * 1024 * 1024;
 const noLimit = -1;
 
@@ -69,9 +72,9 @@ export class RequestRun {
   private pathLog: RequestRecord['pathLog'] = undefined;
   private before: PipelineInstance | null = null;
   private through = noPipelines;
-  /** How many of `through` have started. */
+  /** How many of the `through` pipelines have started. */
   private throughIndex = 0;
-  /** The response that existed when the last of them started. */
+  /** The response that existed when the latest `through` pipeline started. */
   private earlierAnswer: PipelineResponse | null = null;
   private main: PipelineInstance | null = null;
   private pipeline = '';
@@ -88,7 +91,7 @@ export class RequestRun {
   /** The protocol that the request asks to upgrade to. */
   private tunnel: RoutedTunnel | null = null;
   private responseHeaders: HeaderList | null = null;
-  /** Why the gateway itself has responded. */
+  /** Why the gateway responded itself. */
   private refusal: ProxyErrorCode | null = null;
   private refusalDetail = '';
   /** Why the gateway aborted the request: the body limit or the client's deadline. */
@@ -112,12 +115,12 @@ export class RequestRun {
     exchange.onDone = this.onDone;
   }
 
-  // Fields, because V8 allocates a function that is written as `a.b = () => …` in the old generation. It would keep the
-  // whole request alive until the next full collection.
+  // These are fields because V8 allocates a function written as `a.b = () => …` in the old generation, where it would
+  // keep the whole request alive until the next full collection.
   private readonly onAbort = (cause: ProxyError): void => this.ctx?.abort(cause);
   private readonly onDone = (outcome: Outcome): void => this.done(outcome);
 
-  /** Stores the result of the router for the record, also if the router refused the request. */
+  /** Stores the router's result for the record, even if the router refused the request. */
   noteRoute(match: RouteMatch<PipelineInstance>): void {
     const { owner, rule, path } = match;
     this.owner = owner?.name ?? '';
@@ -179,7 +182,7 @@ export class RequestRun {
     this.send(emptyResponse(status, headers));
   }
 
-  /** As refuse() or respondEmpty(), with the headers that `pipelines` add to all responses. */
+  /** Like refuse() or respondEmpty(), with the headers that `pipelines` add to all responses. */
   respondEarly(
     outcome: PipelineResponse | Refusal,
     pipelines: readonly (PipelineInstance | null | undefined)[],
@@ -253,7 +256,9 @@ export class RequestRun {
     return ctx;
   }
 
-  /** The timeout of a route also covers its logins and rate limits. The pool of the main pipeline keeps the rest of it. */
+  /**
+   * A route's timeout also covers its logins and rate limits. The main pipeline's pool enforces the time that remains.
+   */
   private limitEarlierPipelines(): void {
     const ms = this.main?.requestTimeout ?? 0;
     if (ms === 0) return;
@@ -350,11 +355,11 @@ export class RequestRun {
 
   private endEarly(error: ProxyError): void {
     this.ended ??= error;
-    // The head has been sent, so the failure of the upstream body ends the response.
+    // Once the head has been sent, the failure of the upstream body ends the response instead.
     if (!this.answered) this.ctx?.abort(error);
   }
 
-  /** Forwards the remaining time to the upstream server, and ends the request when it is over. */
+  /** Forwards the remaining time to the upstream server, and ends the request when the deadline passes. */
   private keepTime(request: PipelineRequest): void {
     const ms = readTimeout(request.headers.get('grpc-timeout'));
     if (ms < 0) return;
@@ -485,7 +490,7 @@ export class RequestRun {
     };
     const refusal = this.refusal === null ? null : { code: this.refusal, message: this.refusalDetail };
     const failure = ctx?.failure ?? null;
-    // What aborted the exchange goes before the gateway's refusal: a client that left is never the fault of a server.
+    // The cause of an abort takes precedence over the gateway's refusal: a client disconnect is never a server's fault.
     blame(
       record,
       this.ended ?? outcome.error ?? refusal ?? (this.translated || failure?.status === status ? failure : null),

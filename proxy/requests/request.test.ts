@@ -12,7 +12,7 @@ const gone = new ProxyError('ClientAbort', 'client left');
 
 const ok = { main: answer(200) };
 
-describe('the pipeline gets the request', () => {
+describe('the request that reaches the pipeline', () => {
   function seenBy(text: WorldText, head: Parameters<RequestWorld['send']>[0]): RequestContext['request'] {
     let request: RequestContext['request'] = null;
     new RequestWorld({
@@ -27,7 +27,7 @@ describe('the pipeline gets the request', () => {
     return request;
   }
 
-  it('rewritten and with its headers set, while the record keeps what was received', () => {
+  it('is rewritten and has its headers set, while the record keeps what was received', () => {
     const world = new RequestWorld({
       scripts: ok,
       paths: [{ pathPrefix: '/a', rewriteTarget: '/b', setHeaders: { Host: 'x.test' } }],
@@ -42,13 +42,13 @@ describe('the pipeline gets the request', () => {
     expect(request?.headers.get('x-u')).toBe('/a/1');
   });
 
-  it('with the headers that tell where it came from', () => {
+  it('has the headers that state where it came from', () => {
     const request = seenBy({}, { headers: HeaderList.of(['X-Forwarded-For', '1.1.1.1']) });
     expect(request?.headers.getAll('x-forwarded-for')).toEqual(['192.0.2.1']);
     expect(request?.headers.get('forwarded')).toBe('for=192.0.2.1;proto=http;host=a.test');
   });
 
-  it('with headers that the route states about the client, which sees corrected ones', () => {
+  it('has the headers that the route sets about the client, derived from the corrected headers', () => {
     const text: WorldText = {
       paths: [{ setHeaders: { 'X-Forwarded-Proto': 'https', 'X-Seen': '$http_x_forwarded_host' } }],
     };
@@ -59,14 +59,14 @@ describe('the pipeline gets the request', () => {
     expect(request?.headers.get('x-seen')).toBe('a.test');
   });
 
-  it('with what a trusted peer says about the addresses before it, and nobody else', () => {
+  it('has the earlier addresses only if a trusted peer reports them', () => {
     const text: WorldText = { paths: [{ setHeaders: { 'X-Seen': '${http_x_forwarded_for:none}' } }] };
     const head = () => ({ headers: HeaderList.of(['X-Forwarded-For', '1.1.1.1, 2.2.2.2']) });
     expect(seenBy(text, head())?.headers.get('x-seen')).toBe('none');
     expect(seenBy({ ...text, trusted: ['192.0.2.0/24'] }, head())?.headers.get('x-seen')).toBe('1.1.1.1, 2.2.2.2');
   });
 
-  it('with the scheme that a trusted peer states, and of nobody else', () => {
+  it('has the stated scheme only if a trusted peer states it', () => {
     const head = { headers: HeaderList.of(['X-Forwarded-Proto', 'https']) };
     expect(seenBy({ trusted: ['192.0.2.0/24'] }, head)?.scheme).toBe('https');
     expect(seenBy({}, { headers: HeaderList.of(['X-Forwarded-Proto', 'https']) })?.scheme).toBe('http');
@@ -168,7 +168,7 @@ describe('the response side', () => {
     expect(exchange.answer?.headers.getAll('x')).toEqual(['second', 'first']);
   });
 
-  it('runs them also for an answer that the gateway makes after a failure', () => {
+  it('also runs callbacks for a response that the gateway creates after a failure', () => {
     const world = new RequestWorld({
       pipelines: { main: { filters: [{ name: 'cors' }, { name: 'main' }] } },
       scripts: {
@@ -186,7 +186,7 @@ describe('the response side', () => {
     expect(exchange.answer?.headers.get('access-control-allow-origin')).toBe('*');
   });
 
-  it('answers 500 when a callback throws, and gives up the body', () => {
+  it('answers 500 when a callback throws, and cancels the body', () => {
     const body = new BodyProbe();
     const world = new RequestWorld({
       scripts: {
@@ -255,7 +255,7 @@ describe('the response side', () => {
 });
 
 describe('a client that leaves', () => {
-  it('is told to the filter and recorded as 499, whatever the filter then says of the upstream', () => {
+  it('is signalled to the filter and recorded as 499, whatever the filter then reports about the upstream', () => {
     const world = new RequestWorld({
       scripts: {
         main: (ctx) =>
@@ -281,13 +281,13 @@ describe('a client that leaves', () => {
     expect(world.record.traces[0]?.steps).toEqual([{ node: 'main', result: 'failed', durationMs: 25 }]);
   });
 
-  it('after the head keeps the status that was sent', () => {
+  it('keeps the status that was sent if it leaves after the head', () => {
     const world = new RequestWorld({ scripts: { main: answer(200, '', new BodyProbe()) } });
     world.send().leave(gone);
     expect(world.record).toMatchObject({ status: 200, error: 'ClientAbort' });
   });
 
-  it('gives up the response that waits for it', () => {
+  it('cancels its pending response', () => {
     const body = new BodyProbe();
     const world = new RequestWorld({
       pipelines: { main: { filters: [{ name: 'main' }, { name: 'wait' }] } },
@@ -299,7 +299,7 @@ describe('a client that leaves', () => {
 });
 
 describe('the record', () => {
-  it('blames what a filter names only when that is what the client got', () => {
+  it('blames the cause that a filter names only if the client got that response', () => {
     const failed: Script = (ctx) => {
       ctx.fail(new ProxyError('ConnectFailed', 'refused 10.0.0.1:80'));
       return answer(503, 'failed')(ctx);
@@ -355,7 +355,7 @@ describe('the record', () => {
 });
 
 describe('a swap', () => {
-  it('leaves the request on the pipeline that it began with, which lives until the answer is out', () => {
+  it('leaves a request on the pipeline that it started with, which lives until the response is sent', () => {
     const body = new BodyProbe();
     const world = new RequestWorld({ scripts: { main: answer(200, '', body) } });
     const slot = world.slotOf('pipeline/default/main');

@@ -115,7 +115,7 @@ function serve(
     return run.respondEarly({ code: 'RouteUnavailable' }, pipelinesOf(before, match));
   }
   if (method === 'OPTIONS') {
-    // RFC 9110 7.6.2: at 0 the gateway responds itself, otherwise the number is decremented.
+    // RFC 9110 7.6.2: at 0 the gateway responds itself; otherwise the number is decremented.
     const left = maxForwards(head.headers);
     if (left === 0) return run.respondEarly(emptyResponse(204, allowedMethods()), pipelinesOf(before, match));
     if (left > 0) head.headers.set('Max-Forwards', String(left - 1));
@@ -140,7 +140,7 @@ function routePreflight(
   });
 }
 
-/** Only forward proxies offer tunnels. Everywhere else the response says nothing about routes. */
+/** Only forward proxies offer tunnels. Everywhere else the response reveals nothing about routes. */
 function isForwarded({ hosts }: ListenerRuntime, { head }: Exchange, address: string): boolean {
   const match = new RouteMatch<PipelineInstance>();
   const owner = hosts.choose(head.authority);
@@ -174,14 +174,14 @@ function misdirected({ certificateOf, hosts, port }: ListenerRuntime, { head, pe
 }
 
 /**
- * The result of a handshake only counts for hosts with the same settings for client certificates, also for trusted peers. A
- * client without SNI would gain nothing from a new connection, so it goes on as one without a certificate.
+ * A handshake is only valid for hosts with the same client certificate settings, even for trusted peers. A client
+ * without SNI would gain nothing from a new connection, so it continues as a client without a certificate.
  */
 function isVerifiedForOthers(tls: PeerTls | undefined, policy: string | undefined): boolean {
   return tls !== undefined && tls.clientPolicy !== policy && (tls.servername !== '' || tls.certificate !== null);
 }
 
-/** Those of a route, up to the first that is not built: it may be the one that protects the others. */
+/** A route's pipelines, up to the first that is not built, because that pipeline may protect the later ones. */
 function pipelinesOf(before: PipelineInstance | null | undefined, { path, slot }: RouteMatch<PipelineInstance>) {
   const all = [before, ...[...(path?.through ?? []), slot].map((each) => each?.current ?? undefined)];
   return all.includes(undefined) ? all.slice(0, all.indexOf(undefined)) : all;

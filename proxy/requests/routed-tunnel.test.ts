@@ -20,7 +20,7 @@ function ask(world: RequestWorld, target: string): TunnelExchange {
 }
 
 describe('a tunnel', () => {
-  it('holds no pipeline once it is open, and is in the record as what it came through', () => {
+  it('holds no pipeline once it is open, and its record names the pipeline that it came through', () => {
     const body = new BodyProbe();
     const world = new RequestWorld({ scripts: { main: answer(101, '', body) } });
     const pipeline = world.slotOf('pipeline/default/main').current;
@@ -31,7 +31,7 @@ describe('a tunnel', () => {
     expect(world.record).toMatchObject({ status: 101, pipeline: 'pipeline/default/main', error: null });
   });
 
-  it('that is refused holds its pipeline like any request', () => {
+  it('holds its pipeline like any request if it is refused', () => {
     const body = new BodyProbe();
     const world = new RequestWorld({ scripts: { main: answer(403, '', body) } });
     const pipeline = world.slotOf('pipeline/default/main').current;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type OpenTunnel, Tunnels } from './tunnels.ts';
 
-/** Time that a test moves. */
+/** A clock that the test advances. */
 class Time {
   now = 1;
   private timers: { at: number; fn: () => void }[] = [];
@@ -59,7 +59,7 @@ function start(): { time: Time; tunnels: Tunnels } {
 }
 
 describe('tunnels', () => {
-  it('whose route is taken away are ended when the time for it is over, others stay', () => {
+  it('are closed after the grace period when their route is removed, while others stay open', () => {
     const { time, tunnels } = start();
     const [gone, kept] = [probe(tunnels), probe(tunnels)];
     gone.routed = false;
@@ -71,7 +71,7 @@ describe('tunnels', () => {
     expect(time.waiting).toBe(0);
   });
 
-  it('stay when the route comes back in time, and get all of it when it goes again', () => {
+  it('stay open when the route comes back in time, and get the full grace period when it is removed again', () => {
     const { time, tunnels } = start();
     const tunnel = probe(tunnels);
     tunnel.routed = false;
@@ -89,7 +89,7 @@ describe('tunnels', () => {
     expect(tunnel.ended).toBe(1);
   });
 
-  it('are asked once a second at most, however often routes change', () => {
+  it('are checked at most once a second, however often routes change', () => {
     const { time, tunnels } = start();
     const tunnel = probe(tunnels);
     for (let change = 0; change < 500; change++) {

@@ -1,5 +1,5 @@
-// The tunnels of a data thread. Tunnels survive configuration changes, because they only hold their two sockets. If a route
-// is removed, its tunnels are closed after a while. They are checked after changes of routes, at most once a second.
+// The tunnels of a data thread. Tunnels survive configuration changes, because they only hold their two sockets. If a
+// route is removed, its tunnels are closed after a while. They are checked after route changes, at most once a second.
 
 /** An open tunnel. Only Tunnels may use the field. */
 export interface OpenTunnel {
@@ -41,7 +41,7 @@ export class Tunnels {
     this.open.delete(tunnel);
   }
 
-  /** Must be called after a change of routes. */
+  /** Must be called after routes change. */
   routesChanged(): void {
     if (this.open.size > 0) this.lookIn(Math.min(lookMs, this.kit.drainMs));
   }

@@ -10,7 +10,7 @@ import { owner, path, request, rule } from '#test/support/routes.ts';
 import { applyRoute } from './apply.ts';
 import { RouteMatch } from './route-match.ts';
 
-/** The request as it goes on, after one path has taken it. */
+/** The request as it is forwarded after a path has matched it. */
 function applied(
   fields: Partial<PathContent>,
   head: RequestHead,
@@ -96,11 +96,11 @@ describe('rewriteTarget', () => {
     ['/u/{id}', '/x/{id}', '/u/a%20b%3f', '/x/a%20b%3F'],
     ['/u/{id}/of/*', '/x/{EG_WILDCARD}/{id}', '/u/%C3%A9%3B/of/a%2Fb', '/x/a%2Fb/%C3%A9%3B'],
     ['/u/{id}', '', '/u/a%20b', '/u/a%20b'],
-  ])('as a pattern %s to %s: %s becomes %s', (pattern, rewriteTarget, target, expected) => {
+  ])('rewrites the pattern %s to %s: %s becomes %s', (pattern, rewriteTarget, target, expected) => {
     expect(applied({ path: pattern, rewriteTarget }, request(target), { radix: true }).target).toBe(expected);
   });
 
-  it('never lets anything but a clean path get into the request line, and keeps what was decided on', () => {
+  it('puts only a clean path into the request line, and preserves the path that was matched', () => {
     const piece = fc.constantFrom(
       '/',
       'a',
@@ -164,7 +164,7 @@ describe('setHeaders', () => {
     ['$remote_addr', '192.0.2.1'],
     ['$remote_user', 'ann'],
     ['$proxy_add_x_forwarded_for', '10.0.0.1, 172.16.0.1, 192.0.2.1'],
-    // The last one is that of the peer: the gateway has written it.
+    // The last entry is the address of the peer, which the gateway wrote.
     ['$http_x_forwarded_for', '10.0.0.1'],
     ['$content_type $content_length $request_length', 'application/json 9 9'],
     ['$request_time', '0.000'],
@@ -200,13 +200,13 @@ describe('setHeaders', () => {
     expect(applied({ setHeaders: { 'X-A': template } }, head()).headers.get('x-a')).toMatch(shape);
   });
 
-  it('knows what a pattern captured, decoded, without letting a new line in', () => {
+  it('provides what a pattern captured, decoded, without letting a newline in', () => {
     const fields = { path: '/u/{id}/*', setHeaders: { 'X-Id': '$id', 'X-Rest': '${EG_WILDCARD}', 'X-No': '$nope' } };
     const { headers } = applied(fields, request('/u/a%20b/c%0d%0ad'), { radix: true });
     expect([headers.get('x-id'), headers.get('x-rest'), headers.get('x-no')]).toEqual(['a b', 'c  d', '']);
   });
 
-  it('replaces all fields of a name, deletes by the empty text, and sets an empty value by an empty variable', () => {
+  it('replaces all fields of a name, deletes them for an empty string, and sets an empty value for an empty variable', () => {
     const setHeaders = { 'X-Forwarded-For': 'one', 'User-Agent': '', 'X-Empty': '$nope' };
     const { headers } = applied({ setHeaders }, head());
     expect(headers.getAll('x-forwarded-for')).toEqual(['one']);
@@ -214,7 +214,7 @@ describe('setHeaders', () => {
     expect(headers.get('x-empty')).toBe('');
   });
 
-  it('takes values before any is set and before the path is rewritten', () => {
+  it('reads all values before any header is set and before the path is rewritten', () => {
     const setHeaders = { 'Content-Type': '$http_user_agent', 'User-Agent': '$content_type', 'X-Uri': '$uri' };
     const { headers, target } = applied({ path: '/te st/7', rewriteTarget: '/new', setHeaders }, head());
     expect([headers.get('content-type'), headers.get('user-agent')]).toEqual(['agent', 'application/json']);
@@ -226,7 +226,7 @@ describe('setHeaders', () => {
     expect([result.authority, result.headers.get('host')]).toEqual(['inner.test', 'inner.test']);
   });
 
-  describe('tells what TLS settled', () => {
+  describe('with variables for what TLS negotiated', () => {
     const certificate = {
       subject: 'CN=alice,O=\u00fc\rx',
       issuer: 'CN=clients',
@@ -254,7 +254,7 @@ describe('setHeaders', () => {
       expect(value(options)).toBe(expected);
     });
 
-    it('whatever the client says by itself', () => {
+    it('overrides what the client itself sends', () => {
       const spoofed = head();
       spoofed.headers.append('X-Client', 'CN=admin');
       const fields = { setHeaders: { 'X-Client': '$ssl_client_s_dn' } };
@@ -262,7 +262,7 @@ describe('setHeaders', () => {
     });
   });
 
-  it('tells the version of the client', () => {
+  it('provides the HTTP version of the client', () => {
     const fields = { setHeaders: { 'X-A': '$server_protocol' } };
     expect(applied(fields, head(), { version: '2' }).headers.get('x-a')).toBe('HTTP/2.0');
     expect(applied(fields, head(), { version: '1.0' }).headers.get('x-a')).toBe('HTTP/1.0');

@@ -48,7 +48,7 @@ function setHeaders<T>(match: RouteMatch<T>, path: CompiledPath<T>, scope: Param
   }
 }
 
-/** What the route makes of the raw path that it has matched. Null if that would leave its prefix. */
+/** Applies the route's rewrite to the raw path that it matched. Returns null if the result would leave its prefix. */
 export function rewrittenPath<T>(match: RouteMatch<T>, raw: string): string | null {
   const { path, text } = match;
   if (path === null || path.rewriteTarget === '') return raw;

@@ -17,7 +17,7 @@ export class Captures {
     return this.values[this.names.indexOf(name)];
   }
 
-  /** What stands at the place of a capture in `text`, which is as long as the path that matched. */
+  /** Returns the part of `text` at the capture's position. `text` must be as long as the path that matched. */
   within(text: string, name: string): string {
     let at = 0;
     let index = 0;

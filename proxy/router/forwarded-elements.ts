@@ -29,7 +29,7 @@ export function readForwarded(text: string): ForwardedElement[] | null {
     const sign = text[cursor.at++];
     if (sign === ';') continue;
     if (sign !== ',' && sign !== undefined) return null;
-    // Empty members of a list are to be ignored (RFC 9110 5.6.1).
+    // Empty list members must be ignored (RFC 9110 5.6.1).
     if (stated > 0) elements.push(element);
     if (sign === undefined) return elements;
     if (elements.length >= maxElements) return null;

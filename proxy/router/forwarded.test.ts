@@ -24,7 +24,7 @@ const ofClient = [
   'Forwarded: for=203.0.113.9;proto=http;host=a.test',
 ];
 
-describe('of an untrusted client', () => {
+describe('for an untrusted client', () => {
   it.each<[string, Fields]>([
     ['the fields are written', []],
     [
@@ -70,21 +70,21 @@ describe('of an untrusted client', () => {
 });
 
 describe('what the gateway writes about a client', () => {
-  it('need not be judged again behind fields that were', () => {
+  it('needs no validation after fields that were already validated', () => {
     const headers = HeaderList.of(['Accept', '*/*']);
     headers.checked = 1;
     writeForwarded(headers, { ...client, requestId: 'abc' }, noTrust);
     expect(headers.checked).toBe(headers.length);
   });
 
-  it('is judged when its address is none', () => {
+  it('is left to be validated if the address is malformed', () => {
     const headers = new HeaderList();
     writeForwarded(headers, { ...client, peer: '1.2.3.4\r\nX: y' }, noTrust);
     expect(headers.checked).toBe(0);
   });
 });
 
-describe('of a trusted proxy', () => {
+describe('for a trusted proxy', () => {
   it.each([
     [2, true],
     [1, false],
@@ -188,7 +188,7 @@ describe('of a trusted proxy', () => {
     expect(written(proxy, fields)).toEqual(expected);
   });
 
-  it('X-Real-Ip adds nothing when it is no address, or beside a chain', () => {
+  it('X-Real-Ip adds nothing if it is not an address, or if there is a chain', () => {
     const chains = [
       [['X-Real-Ip', 'evil']] as const,
       [
@@ -202,19 +202,19 @@ describe('of a trusted proxy', () => {
     }
   });
 
-  it('what a client wrote cannot end the quotes in Forwarded', () => {
+  it('client input cannot break out of the quotes in Forwarded', () => {
     const seen = written(proxy, [['X-Forwarded-For', '::1%";for=1.1.1.1;x=", [::1%"]:80, 8.8.8.8']]);
     expect(seen.at(-1)).toBe('Forwarded: for="[::1]", for=unknown, for=8.8.8.8, for=10.0.0.7;proto=http;host=a.test');
   });
 
-  it('Forwarded tells the nearest of a chain that is too long to be true', () => {
+  it('Forwarded lists the nearest hops of an implausibly long chain', () => {
     const seen = written(proxy, [['X-Forwarded-For', `${'1.1.1.1,'.repeat(1000)}8.8.8.8`]]);
     expect(seen.at(-1)?.match(/for=/g)).toHaveLength(65);
     expect(seen.at(-1)).toContain('for=1.1.1.1, for=8.8.8.8, for=10.0.0.7;');
   });
 });
 
-describe('the port is the one that the client asked for', () => {
+describe('the port is the one that the client requested', () => {
   it.each<[string, Partial<Hop>, string]>([
     ['in its Host', { host: 'a.test:8080' }, '8080'],
     ['the scheme has one', { scheme: 'https' }, '443'],
@@ -230,13 +230,13 @@ describe('the port is the one that the client asked for', () => {
 
 describe('the id of a request', () => {
   const named = { ...client, requestId: 'abc-1' };
-  it('takes the place of what a stranger calls it', () => {
+  it('replaces the id that an untrusted client sends', () => {
     expect(written(named, [['X-REQUEST-ID', 'evil']]).filter((line) => /request-id/i.test(line))).toEqual([
       'X-Request-Id: abc-1',
     ]);
   });
 
-  it('stands once towards the upstream, also when the peer is trusted', () => {
+  it('is sent to the upstream only once, even when the peer is trusted', () => {
     const fields: Fields = [
       ['x-request-id', 'abc-1'],
       ['x-request-id', 'second'],
@@ -246,12 +246,12 @@ describe('the id of a request', () => {
     ]);
   });
 
-  it('is passed on as it comes where ids are switched off', () => {
+  it('is passed on unchanged where ids are disabled', () => {
     expect(written(client, [['X-Request-Id', 'mine']])).toContain('X-Request-Id: mine');
   });
 });
 
-describe('Forwarded quotes what is no token', () => {
+describe('Forwarded quotes values that are not tokens', () => {
   it.each<[string, Partial<Hop>, string]>([
     ['an IPv6 address', { peer: '2001:db8::1' }, 'for="[2001:db8::1]";proto=http;host=a.test'],
     ['a host with a port', { host: 'a.test:8080' }, 'for=203.0.113.9;proto=http;host="a.test:8080"'],
@@ -267,8 +267,8 @@ describe('Forwarded quotes what is no token', () => {
   });
 });
 
-describe('fields that the parser has judged', () => {
-  it('are counted without those that were taken out, and what is written behind others is not among them', () => {
+describe('the count of fields that the parser has validated', () => {
+  it('excludes removed fields, and fields that are appended after unvalidated ones', () => {
     const headers = HeaderList.of(['A', '1'], ['X-Real-IP', '1.1.1.1'], ['B', '2'], ['C', '3']);
     headers.checked = 3;
     writeForwarded(headers, client, noTrust);

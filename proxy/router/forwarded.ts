@@ -39,7 +39,7 @@ function replace(headers: HeaderList, hop: Hop): void {
 
 /** Appends a trusted peer to the chain that it sent. */
 function addTo(headers: HeaderList, hop: Hop): void {
-  // All that is written here is made of the fields, the peer's address, and the validated host and ID.
+  // Everything written here comes from the existing fields, the peer's address, and the validated host and ID.
   const isValid = headers.checked === headers.length && ipVersion(hop.peer) !== 0;
   let stated = headers.joined('forwarded');
   const elements = stated === '' ? [] : readForwarded(stated);
@@ -155,7 +155,7 @@ function dropStated(headers: HeaderList, withId: boolean): void {
   values.length = to;
 }
 
-/** Forwarded, X-Real-Ip, and whatever begins with `X-Forwarded-`. */
+/** Forwarded, X-Real-Ip, and any name that begins with `X-Forwarded-`. */
 function statesOrigin(name: string): boolean {
   const { length } = name;
   if (length === 9) {

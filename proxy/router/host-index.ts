@@ -22,7 +22,7 @@ interface Pattern<V extends object> {
 
 type Lists<V extends object> = Map<string, Listed<V>>;
 
-/** Above the length of any wildcard. */
+/** Greater than the length of any wildcard. */
 const exactSpecificity = 1024;
 export const regexpSpecificity = 1;
 
@@ -37,14 +37,14 @@ export function specificityOf({ kind, value }: CompiledHost): number {
 export class HostIndex<V extends object> {
   private readonly compare: Compare<V>;
   private readonly exact: Lists<V> = new Map();
-  /** Wildcards whose literal part begins (ends) at a dot, which is nearly all. */
+  /** Wildcards whose literal part begins (or ends) at a dot, as nearly all do. */
   private readonly suffixes: Lists<V> = new Map();
   private readonly prefixes: Lists<V> = new Map();
   /** Single-label wildcards, keyed by their suffix. */
   private readonly labels: Lists<V> = new Map();
   private longestSuffix = 0;
   private longestPrefix = 0;
-  /** The others (`*foo.io`), longest first. */
+  /** All other wildcards (`*foo.io`), longest first. */
   private readonly odd: Pattern<V>[] = [];
   private readonly regexps = new Map<string, Pattern<V>>();
   /** Length of the pattern that bestWildcard() found last. */
@@ -124,7 +124,7 @@ export class HostIndex<V extends object> {
     return this.bestWildcard(host) ?? this.bestRegexp(host) ?? (this.any === null ? null : firstOf(this.any));
   }
 
-  /** specificityOf() the pattern that best() chooses; negative if there is none. */
+  /** The specificityOf() value of the pattern that best() chooses; negative if there is none. */
   specificity(host: string): number {
     if (this.exact.has(host)) return exactSpecificity;
     if (this.bestWildcard(host) !== null) return regexpSpecificity + this.wildcardLength;
@@ -144,7 +144,7 @@ export class HostIndex<V extends object> {
       }
     }
     if (this.labels.size > 0) {
-      // It ends at the first dot, so no suffix at a dot is longer.
+      // A single-label wildcard ends at the first dot, so no suffix that begins at a dot is longer.
       const values = this.labelsOf(host);
       const found = values === undefined ? null : firstOf(values);
       const rest = host.length - host.indexOf('.');

@@ -83,15 +83,15 @@ describe('the owner of a host', () => {
     expect(table.choose(authority)?.name).toBe(name);
   });
 
-  it.each(['[::1', 'a'.repeat(263)])('%j is no host and belongs to nobody', (authority) => {
+  it.each(['[::1', 'a'.repeat(263)])('%j is not a host and has no owner', (authority) => {
     expect(table.choose(authority)).toBeNull();
   });
 
-  it('belongs to nobody when nobody claims it', () => {
+  it('is absent when no owner claims the host', () => {
     expect(tableOf(claiming('a', [['a.io']])).choose('b.io')).toBeNull();
   });
 
-  it('a host of very many labels costs no more than the longest pattern', () => {
+  it('is found for a host with very many labels at no more cost than the longest pattern', () => {
     expect(table.choose(`${'x.'.repeat(120)}a.io`)?.name).toBe('long');
   });
 });
@@ -120,20 +120,20 @@ describe('among equal claims', () => {
     });
   }
 
-  it('a front and a back wildcard of the same length are equal', () => {
+  it('a leading and a trailing wildcard of the same length are equal', () => {
     const back = claiming('back', [['*.bio']], { key: 'b' });
     const front = claiming('front', [['x.a.*']], { key: 'a' });
     expect(tableOf(back, front).choose('x.a.bio')?.name).toBe('front');
     expect(tableOf(claiming('back', [['*.bio']], { key: '0' }), front).choose('x.a.bio')?.name).toBe('back');
   });
 
-  it('of two expressions that match the better owner wins, not the first that was stated', () => {
+  it('the better owner wins between two matching expressions, not the one stated first', () => {
     expect(tableOf(claiming('b', [['~a']]), claiming('a', [['~io']])).choose('a.io')?.name).toBe('a');
   });
 });
 
 describe('changes', () => {
-  it('the next in line takes over when an owner goes', () => {
+  it('the next in line takes over when an owner is removed', () => {
     const table = tableOf(claiming('a', [['a.io']]), claiming('b', [['a.io']]), claiming('c', [[]]));
     const names = ['a', 'b', 'c'].map((name) => {
       const chosen = table.choose('a.io')?.name;
@@ -143,14 +143,14 @@ describe('changes', () => {
     expect([...names, table.choose('a.io')]).toEqual(['a', 'b', 'c', null]);
   });
 
-  it('an owner of the same name takes the place of the former one', () => {
+  it('an owner with the same name replaces the previous one', () => {
     const table = tableOf(claiming('a', [['a.io', '*.x', '~^q']]));
     table.set(claiming('a', [['b.io']]));
     expect([table.choose('a.io'), table.choose('y.x'), table.choose('q')]).toEqual([null, null, null]);
     expect(table.choose('b.io')?.name).toBe('a');
   });
 
-  it('after random replacements of rules the table is as if it had been built anew', () => {
+  it('after random replacements of rules the table equals a freshly built one', () => {
     const stated = fc.array(fc.constantFrom('a.io', 'b.io', '*.io', 'a.*', '*a.io', '~a', '~b'), { maxLength: 3 });
     const authorities = ['a.io', 'b.io', 'x.a.io', 'a.com', 'xa.io', 'b.com', 'nobody'];
     const change = fc.tuple(fc.nat(2), fc.nat(), stated);

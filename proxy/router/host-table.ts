@@ -107,13 +107,13 @@ export class HostTable<T = unknown> {
   ): ProxyErrorCode | null {
     if (owner?.content.matchesAsSent === true) {
       const host = hostOf(head.authority) ?? '';
-      // The setting of an HTTPServer must not weaken the routes that compete with it.
+      // An HTTPServer's `matchesAsSent` must not weaken the routes that compete with it.
       if (this.merged.specificity(host) <= this.owners.specificity(host)) return owner.route(head, realIp, out);
     }
     return settledRoute(head.target, (into) => this.lookup(owner, head, realIp, into), out);
   }
 
-  /** For the reading of the path in `out.text`. */
+  /** Looks up the reading of the path that is in `out.text`. */
   private lookup(
     owner: OwnerRouter<T> | null,
     head: RequestHead,
@@ -126,7 +126,7 @@ export class HostTable<T = unknown> {
     return this.merged.route({ owner, specificity }, head, realIp, out);
   }
 
-  /** Whether the host belongs to another listener of a Gateway than the one that the server name selected. */
+  /** Whether the host belongs to a different Gateway listener than the server name selected. */
   isForOtherListener(servername: string, host: string): boolean {
     const listener = this.serverNames.of(host);
     if (listener === null || listener === this.serverNames.of(servername)) return false;
@@ -134,7 +134,10 @@ export class HostTable<T = unknown> {
     return this.owners.specificity(host) < specificityOf(listener.host);
   }
 
-  /** The owner whose certificates count for a server name. A Gateway goes before a less specific owner of the host. */
+  /**
+   * The owner whose certificates apply to a server name. A Gateway takes precedence over a less specific owner of the
+   * host.
+   */
   chooseCertifier(servername: string): OwnerRouter<T> | null {
     const host = hostOf(servername);
     if (host === null) return null;
@@ -156,7 +159,7 @@ export class HostTable<T = unknown> {
     return this.hasRoute(servername) ? this.merged.certificateNamespaces(hostOf(servername) ?? '') : null;
   }
 
-  /** Whether unmatched gRPC calls get NOT_FOUND. For a host without an owner, all owners must say so. */
+  /** Whether unmatched gRPC calls get NOT_FOUND. For a host without an owner, all owners must enable it. */
   statesNotFound(owner: RouteMatch['owner']): boolean {
     if (owner !== null) return owner.content.grpcNotFound === true;
     return this.withNotFound > 0 && this.withNotFound === this.entries.size;
@@ -169,7 +172,7 @@ export class HostTable<T = unknown> {
     if (host === null || best === null) return null;
     const all: OwnerRouter<T>[] = [];
     this.solvers.collect(host, all);
-    // Those of wider patterns may belong to other tenants.
+    // Solvers with wider patterns may belong to other tenants.
     const exact = all.filter((solver) => solver.hosts().some(({ kind, value }) => kind === 'exact' && value === host));
     return [best, ...exact].find((solver) => solver.route(head, realIp, out) !== 'NoRoute') ?? null;
   }

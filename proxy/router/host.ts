@@ -26,7 +26,7 @@ export interface CompiledHost {
   /** Literal part, lower case; the pattern for a regular expression. */
   readonly value: string;
   readonly regexp: Regexp | null;
-  /** Same for equal hosts. */
+  /** Identical for equal hosts. */
   readonly key: string;
 }
 

@@ -7,7 +7,7 @@ import { HostTable } from './host-table.ts';
 import type { OwnerRouter } from './owner.ts';
 import { RouteMatch } from './route-match.ts';
 
-/** `/a` as a prefix, `=/a` as an exact path, `` for what is left. */
+/** `/a` is a prefix, `=/a` an exact path, and `` the catch-all. */
 function pathOf(text: string): PathContent {
   if (text.startsWith('=')) return path({ path: text.slice(1), pipeline: text });
   return path({ pathPrefix: text, pipeline: text });
@@ -23,7 +23,7 @@ function taken(router: OwnerRouter<string>, target: string): string | null {
 }
 
 describe('the longest path', () => {
-  // The table of Kubernetes' documentation of Ingress, and what its conformance suite adds.
+  // The table from the Kubernetes documentation of Ingress, plus the cases of its conformance suite.
   it.each([
     [['/'], '/', '/'],
     [['/'], '/any/path', '/'],
@@ -51,7 +51,7 @@ describe('the longest path', () => {
     [['/aaa', ''], '/ccc', ''],
     [['/foo', '=/foo'], '/foo', '=/foo'],
     [['/aaa/bbb', '/aaa'], '/aaaccc', null],
-    // A slash at the end counts for the length and for nothing else.
+    // A trailing slash counts only towards the length.
     [['/foo', '/foo/'], '/foo', '/foo'],
     [['/foo', '/foo/'], '/foo/', '/foo/'],
     [['/foo', '/foo/'], '/foo/x', '/foo/'],
@@ -59,7 +59,7 @@ describe('the longest path', () => {
     [['/a%20b'], '/a%2520b/c', '/a%20b'],
     [['/ä'], '/%C3%A4/x', '/ä'],
     [['/foo'], '/foo?a=/bar', '/foo'],
-  ])('of %j takes %s by %j', (paths, target, expected) => {
+  ])('is chosen among %j for %s as %j', (paths, target, expected) => {
     expect(taken(longest(...paths), target)).toBe(expected);
     expect(taken(longest(...paths.toReversed()), target)).toBe(expected);
   });
@@ -72,7 +72,7 @@ describe('the longest path', () => {
     expect(router.route(request('/post'), '', new RouteMatch())).toBe('MethodNotAllowed');
   });
 
-  it('is found whichever rule has it, as a plain reading of the definition finds it, also after rules were replaced', () => {
+  it('is found in any rule, as a naive implementation finds it, even after rules were replaced', () => {
     const element = fc.constantFrom('a', 'b', 'ab');
     const text = fc
       .tuple(fc.array(element, { maxLength: 3 }), fc.boolean())
@@ -117,7 +117,10 @@ describe('the longest path', () => {
   });
 });
 
-/** Elements compared one by one; among those that match the longest text, then exact, then without a slash added. */
+/**
+ * Compares elements one by one. Among the matches the longest text wins, then an exact path, then one without an added
+ * slash.
+ */
 function plainly(paths: readonly string[], target: string): string | null {
   const matching = paths.filter((stated) => {
     if (stated.startsWith('=')) return stated.slice(1) === target;
@@ -134,7 +137,7 @@ function plainly(paths: readonly string[], target: string): string | null {
   return best ?? null;
 }
 
-describe('a wildcard of one label', () => {
+describe('a single-label wildcard', () => {
   const table = new HostTable<string>();
   const at = (kind: 'exact' | 'suffix' | 'label', value: string, rank: number): void =>
     table.set(
@@ -168,7 +171,7 @@ describe('a wildcard of one label', () => {
     expect(table.choose(host)?.name).toBe(expected);
   });
 
-  it('is no longer found when its owner has gone', () => {
+  it('is no longer found once its owner is removed', () => {
     table.remove('label .foo.com');
     expect(table.choose('bar.foo.com')).toBe(null);
   });

@@ -15,7 +15,7 @@ export interface PathPlace {
   readonly order: number;
 }
 
-/** No request has a longer path: its head would be too large. */
+/** No request can have a longer path, because its head would be too large. */
 const longest = 2 ** 16;
 
 const ranks = { exact: 0, prefix: 1, withoutSlash: 2, none: 3 } as const;
@@ -36,7 +36,7 @@ export function placesOf({ exact, prefix }: Placeable): readonly PathPlace[] {
   return places;
 }
 
-/** A regular expression ranks like a prefix of the length that it states. */
+/** A regular expression ranks like a prefix of its declared length. */
 export function regexpOrder(length: number): number {
   return length === 0 ? orderOf('', ranks.none) + 1 : orderOf({ length }, ranks.prefix);
 }

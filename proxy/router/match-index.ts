@@ -2,8 +2,8 @@
 //
 //   exact path ─▶ regular expression ─▶ longest prefix ─▶ method ─▶ most headers ─▶ most queries ─▶ older owner ─▶ position
 //
-// The specification leaves the place of expressions open. After prefixes, a rule for `/` would hide all of them.
-// A lookup costs one map access per segment of the path. Expressions are tried one by one.
+// The specification does not define where expressions rank. If they came after prefixes, a rule for `/` would hide all
+// of them. A lookup costs one map access per path segment. Expressions are tried one by one.
 
 import type { RequestHead } from '#proxy/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
@@ -28,7 +28,7 @@ export interface Asked {
   readonly text: string;
 }
 
-/** Above the length of any path. */
+/** Greater than the length of any path. */
 const regexpRank = 2 ** 17;
 const exactRank = regexpRank + 1;
 
@@ -42,9 +42,9 @@ export function pathRank<T>({ exact, prefix, regexp, regexpLength }: CompiledPat
 export class MatchIndex<T> {
   readonly host: CompiledHost;
   size = 0;
-  /** Entries whose owners keep their hosts. */
+  /** Number of entries whose owners have `keepsHosts`. */
   keepers = 0;
-  /** The `certificateNamespaces` of the owners, each with its number of entries. Null until an owner states any. */
+  /** The `certificateNamespaces` of the owners, each with its number of entries. Null until an owner sets any. */
   certificateNamespaces: Map<string, number> | null = null;
   private readonly exact = new Map<string, Entry<T>[]>();
   /** By prefix without a trailing slash. */
@@ -119,7 +119,7 @@ export class MatchIndex<T> {
   }
 }
 
-/** Negative if `a` has more conditions, in the order in which they count. */
+/** Negative if `a` has more conditions, compared in order of precedence. */
 export function compareConditions<T>(a: CompiledPath<T>, b: CompiledPath<T>): number {
   return (
     Math.sign(b.methods.length) - Math.sign(a.methods.length) ||
@@ -146,7 +146,7 @@ function firstAccepting<T>(entries: readonly Entry<T>[] | undefined, asked: Aske
 function accepts<T>({ rule, path }: Entry<T>, { head, host }: Asked): boolean {
   const { methods, headers, queries, chance } = path;
   if (methods.length > 0 && !methods.includes(head.method)) return false;
-  // Unlike in an HTTPServer, a missing value is not an empty one: `.*` asks whether there is any.
+  // Unlike in an HTTPServer, a missing value differs from an empty value: `.*` tests for presence.
   if (headers !== null) {
     for (const { key } of headers.entries) if (key !== 'host' && !head.headers.has(key)) return false;
     if (!headersHold(headers, withHost(head))) return false;

@@ -1,4 +1,5 @@
-// Precedence among routes against the plainest reading of the Gateway API: list all matches that fit, and sort them.
+// Compares route precedence with a naive implementation of the Gateway API, which lists all applicable matches and
+// sorts them.
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';

@@ -1,6 +1,6 @@
-// The owners of a listener that do not own hosts, but share them path by path: routes of the Gateway API. Each route is an
-// owner of its own, so that a change costs one route. A request goes to the most specific host pattern that has a matching
-// path (match-index.ts). The host's owner, if there is one, competes:
+// The owners on a listener that share hosts path by path instead of owning them: Gateway API routes. Each route is a
+// separate owner, so that a change rebuilds only that route. A request goes to the most specific host pattern that has
+// a matching path (match-index.ts). The host's owner, if there is one, competes:
 //
 //   Ingresses ('longest')   by the same rule: host, then path, then conditions. The compiler has settled ties by age.
 //   any other owner         keeps the whole host, unless a route has a more specific host and a matching path.
@@ -18,7 +18,7 @@ import type { CompiledPath } from './rule.ts';
 /** The owner of the request's host. */
 export interface Rival<T> {
   readonly owner: OwnerRouter<T>;
-  /** Of the pattern by which it has the host. */
+  /** The specificity of the pattern through which it owns the host. */
   readonly specificity: number;
 }
 
@@ -26,9 +26,9 @@ type Placed<T> = readonly [index: MatchIndex<T>, entry: Entry<T>];
 
 export class MergedRoutes<T> {
   private readonly byHost = new HostIndex<MatchIndex<T>>(() => 0);
-  /** By the key of the host. */
+  /** By host key. */
   private readonly indexes = new Map<string, MatchIndex<T>>();
-  /** By the name of the owner. */
+  /** By owner name. */
   private readonly placed = new Map<string, readonly Placed<T>[]>();
   /** Scratch space for one lookup. */
   private readonly found: MatchIndex<T>[] = [];
@@ -68,18 +68,18 @@ export class MergedRoutes<T> {
     this.placed.delete(name);
   }
 
-  /** Of the most specific pattern for the host; negative if there is none. */
+  /** The specificity of the best pattern for the host; negative if there is none. */
   specificity(host: string): number {
     return this.byHost.specificity(host);
   }
 
-  /** Of the routes with the most specific pattern for the host; null if they state none. */
+  /** Taken from the routes with the most specific pattern for the host; null if they set none. */
   certificateNamespaces(host: string): ReadonlyMap<string, unknown> | null {
     const namespaces = this.byHost.best(host)?.certificateNamespaces ?? null;
     return namespaces?.size === 0 ? null : namespaces;
   }
 
-  /** As OwnerRouter.route(), for the reading of the path in `out.text`. `out.owner` is the winner. */
+  /** Like OwnerRouter.route(), for the reading of the path in `out.text`. `out.owner` is the winner. */
   route(rival: Rival<T> | null, head: RequestHead, realIp: string, out: RouteMatch<T>): ProxyErrorCode | null {
     const { text } = out;
     if (rival === null) out.reset(null, text);

@@ -1,4 +1,5 @@
-// The compiled router against the plainest reading of the reference: loops over rules and paths, no index.
+// Compares the compiled router with a naive implementation of the reference: loops over rules and paths, without an
+// index.
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
@@ -71,7 +72,7 @@ function textMatches(entry: PathContent, text: string): boolean {
   return entry.pathRegexp !== '' && new RegExp(entry.pathRegexp).test(text);
 }
 
-/** Patterns of the test have whole segments only, so they can be read segment by segment. */
+/** The patterns in this test have only whole segments, so they can be read segment by segment. */
 function patternCaptures(pattern: string, text: string): Answer['captures'] | null {
   const captures: Answer['captures'] = {};
   const wanted = pattern.split('/');
@@ -89,7 +90,7 @@ function patternCaptures(pattern: string, text: string): Answer['captures'] | nu
       continue;
     }
     const [name, source] = segment.slice(1, -1).split(':') as [string, string | undefined];
-    // Nothing of the path is left when the last segment is empty, so no capture begins there; an empty one in the
+    // An empty last segment means that nothing of the path is left, so no capture begins there. An empty segment in the
     // middle is captured by a parameter, never by an expression.
     if (value === '' && (i === given.length - 1 || source !== undefined)) return null;
     if (source !== undefined && !new RegExp(`^(?:${source})$`).test(value)) return null;
@@ -133,7 +134,7 @@ function admits(filter: IpFilterContent | null, ip: string): boolean {
   return !filter.blockByDefault;
 }
 
-/** Entries of the test are addresses or /8. */
+/** The entries in this test are addresses or /8 networks. */
 function within(entry: string, ip: string): boolean {
   return entry.endsWith('/8') ? entry.split('.')[0] === ip.split('.')[0] : entry === ip;
 }
@@ -153,7 +154,7 @@ function queryOf(target: string, key: string): string | undefined {
   return new URLSearchParams(target.split('?')[1] ?? '').get(key) ?? undefined;
 }
 
-// ── what is generated: few words, so that rules meet each other ──
+// ── generators: few words, so that rules overlap ──
 
 const word = fc.constantFrom('a', 'b', 'ab', 'aa');
 const ip = fc.constantFrom('10.0.0.1', '10.0.0.2', '11.0.0.1');
@@ -257,7 +258,7 @@ describe.each([
   ['ordered', orderedPath],
   ['radix', radixPath],
 ] as const)('a compiled owner with %s semantics', (semantics, paths) => {
-  it('answers as the plain loops over rules and paths do, also after rules were replaced', () => {
+  it('routes as the naive loops over rules and paths do, even after rules were replaced', () => {
     const aRule = ruleOf(paths);
     const property = fc.property(
       fc.array(aRule, { maxLength: 6 }),
@@ -299,7 +300,7 @@ describe.each([
 });
 
 describe('many equal paths', () => {
-  it('are tried in order, whatever order they were put in', () => {
+  it('are tried in order, whatever order they were inserted in', () => {
     const places = Array.from({ length: 40 }, (_, i) => i);
     const rules = places.map((i) =>
       rule({

@@ -1,4 +1,4 @@
-// Each sentence of the reference about rules, paths, conditions, filters and codes, as a row.
+// Each statement of the reference about rules, paths, conditions, filters and status codes is a row here.
 
 import { describe, expect, it } from 'vitest';
 import type { OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
@@ -11,7 +11,7 @@ import { compileRule } from './rule.ts';
 const match = new RouteMatch<string>();
 const me = '192.0.2.1';
 
-/** `rule/path` that took the request, or the code. */
+/** The `rule/path` that matched the request, or the status code. */
 function ask(router: OwnerRouter<string>, head: ReturnType<typeof request>, ip = me): string {
   const code = router.route(head, ip, match);
   return code ?? `${match.rule?.name.split('/').at(-1)}/${match.path?.index}`;
@@ -89,7 +89,7 @@ describe('order', () => {
     expect(ask(router, request('/x'))).toBe('0/0');
   });
 
-  it('a rule whose paths do not match is passed over', () => {
+  it('a rule whose paths do not match is skipped', () => {
     const router = owner([
       rule({ hosts: hosts('a.test'), paths: [path({ path: '/x' })] }),
       rule({ paths: [path({ pathPrefix: '/' })] }),
@@ -99,7 +99,7 @@ describe('order', () => {
     expect(ask(router, request('/x', { authority: 'b.test' }))).toBe('1/0');
   });
 
-  it('a path whose condition fails is passed over, each time anew', () => {
+  it('a path whose condition fails is skipped, and checked again for each request', () => {
     const router = withPaths({ path: '/x', headers: [{ key: 'X-A', values: ['1'], regexp: '' }] }, { path: '/x' });
     const withHeader = request('/x', { headers: HeaderList.of(['x-a', '1']) });
     // Easegress's route cache remembered the second path and hid the first one afterwards.
@@ -281,7 +281,7 @@ describe('ipFilter', () => {
   });
 });
 
-describe('what a match says', () => {
+describe('the result of a match', () => {
   it('a path without a pipeline answers 503 and lets nothing fall through', () => {
     const router = withPaths({ path: '/x', pipeline: null }, { pathPrefix: '/' });
     expect(ask(router, request('/x'))).toBe('RouteUnavailable');
@@ -298,7 +298,7 @@ describe('what a match says', () => {
     expect(match.slot).toBe(slot);
   });
 
-  it("the limit of the body is the path's, else the owner's", () => {
+  it('the body limit comes from the path, else from the owner', () => {
     const router = owner([rule({ paths: [path({ path: '/a', clientMaxBodySize: -1 }), path()] })], {
       clientMaxBodySize: 7,
     });
@@ -308,7 +308,7 @@ describe('what a match says', () => {
     expect(match.clientMaxBodySize).toBe(7);
   });
 
-  it('nothing of the look-up before is left', () => {
+  it('nothing remains of the previous lookup', () => {
     const router = withPaths({ path: '/a' });
     router.route(request('/a'), me, match);
     expect(router.route(request('/b'), me, match)).toBe('NoRoute');
@@ -326,13 +326,13 @@ describe('replaceRule', () => {
     expect(ask(router, request('/b', { authority: 'b.test' }))).toBe('NoRoute');
   });
 
-  it('refuses a place that does not exist', () => {
+  it('refuses a position that does not exist', () => {
     expect(() => owner([]).replaceRule(0, compiled(rule()))).toThrow(RangeError);
   });
 });
 
-describe('shares of paths', () => {
-  it('divide the requests by weight, and the last one takes what is left', () => {
+describe('weighted paths', () => {
+  it('divide the requests by weight, and the last path takes the remainder', () => {
     const shares = [70, 20, 10].map((weight, at) => ({ share: { weight, rest: [30, 10, 0][at] ?? 0 } }));
     const router = withPaths(...shares, {});
     const taken = Object.groupBy(Array.from({ length: 10_000 }), () => ask(router, request('/')));

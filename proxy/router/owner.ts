@@ -41,14 +41,14 @@ export function compileOwner<T = unknown>(
 export class OwnerRouter<T = unknown> {
   readonly name: string;
   readonly precedence: OwnerContent['precedence'];
-  /** Names of the units of its rules, in their order. */
+  /** The unit names of its rules, in order. */
   readonly ruleNames: readonly string[];
   readonly content: OwnerPolicy;
   readonly rules: CompiledRule<T>[];
   private readonly ipFilter: IpFilter | null;
   private readonly clientMaxBodySize: number;
   private readonly groups: RuleGroups<T>;
-  /** Hosts of replaced rules since the host table last asked. */
+  /** Hosts of the rules replaced since the host table last fetched the changes. */
   private touched: Map<string, CompiledHost> | null = null;
 
   constructor(name: string, content: OwnerContent, rules: readonly CompiledRule<T>[]) {

@@ -1,4 +1,4 @@
-// RadixTree semantics: each sentence and the documented example.
+// RadixTree semantics: each documented statement and the documented example.
 
 import { describe, expect, it } from 'vitest';
 import type { PathContent } from '#proxy/contract/units.ts';
@@ -66,20 +66,20 @@ describe('priority', () => {
     expect(ask(documented, target)).toBe(expected);
   });
 
-  it('goes back when what lies below a more specific node has no route', () => {
+  it('backtracks when there is no route below a more specific node', () => {
     const router = radix('/a/*', '/a/b/{x}/c', '/a/{y}/d/e');
     expect(ask(router, '/a/b/d/e')).toBe('2 y=b');
     expect(ask(router, '/a/b/q/x')).toBe('0 EG_WILDCARD=b/q/x');
   });
 
-  it('a longer static beginning comes first, wherever it ends', () => {
+  it('a longer static prefix comes first, wherever it ends', () => {
     const router = radix('/us{x}', '/users{y}', '/{z}');
     expect(ask(router, '/users7')).toBe('1 y=7');
     expect(ask(router, '/us7')).toBe('0 x=7');
     expect(ask(router, '/u')).toBe('2 z=u');
   });
 
-  it('goes on when a condition fails, and remembers it', () => {
+  it('continues when a condition fails, and remembers the failure', () => {
     const headers = [{ key: 'K', values: ['v'], regexp: '' }];
     const router = radix({ path: '/a/b', headers }, { path: '/a/{x}', headers }, { path: '/a/{y}', methods: ['PUT'] });
     expect(ask(router, '/a/b', 'v')).toBe('0');

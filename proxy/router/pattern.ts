@@ -59,7 +59,7 @@ export function parsePattern(pattern: string): PathPattern {
 /** Text, or the name of a capture. */
 export type RewritePart = { readonly text: string } | { readonly capture: string };
 
-/** Throws Error when the target names a capture that the pattern does not have. */
+/** Throws an Error if the target names a capture that the pattern does not have. */
 export function parseRewriteTarget(target: string, names: readonly string[]): readonly RewritePart[] {
   if (target.includes('*')) throw new Error(`"*" is not possible in "${target}"; write {${wildcardName}}`);
   const parts: RewritePart[] = [];

@@ -51,7 +51,7 @@ describe('a prefix trie', () => {
     );
   });
 
-  it('joins nodes again, so that it does not grow with the keys that came and went', () => {
+  it('merges nodes again, so that it does not grow as keys are added and removed', () => {
     const root = createTrie<Entry>();
     addToTrie(root, '/api/v1/users', { order: 0 });
     for (const key of ['/api/v1/x', '/api/y', '/api']) {
@@ -61,7 +61,7 @@ describe('a prefix trie', () => {
     expect(root.onlyChild?.label).toBe('/api/v1/users');
   });
 
-  it('ignores what is not there', () => {
+  it('ignores keys that it does not contain', () => {
     const root = createTrie<Entry>();
     addToTrie(root, '/a', { order: 0 });
     removeFromTrie(root, '/a', 1);

@@ -28,7 +28,7 @@ export class TrieNode<E extends Ordered> {
     return child !== undefined && text.startsWith(child.label, at) ? child : null;
   }
 
-  /** The child that begins with that code unit. */
+  /** The child whose label begins with that code unit. */
   child(head: number): TrieNode<E> | null {
     if (this.sole !== null) return this.sole.label.charCodeAt(0) === head ? this.sole : null;
     return this.several?.get(head) ?? null;
@@ -91,7 +91,7 @@ export function addToTrie<E extends Ordered>(root: TrieNode<E>, key: string, ent
   node.entries = withValue(node.entries, entry, byOrder);
 }
 
-/** Removes the entry of that order from that key. */
+/** Removes the entry with that order number from the key. */
 export function removeFromTrie<E extends Ordered>(root: TrieNode<E>, key: string, order: number): void {
   const path: TrieNode<E>[] = [root];
   let node = root;
@@ -111,7 +111,7 @@ export function byOrder(a: Ordered, b: Ordered): number {
   return a.order - b.order;
 }
 
-/** The entry of that order in `list`. */
+/** The entry with that order number in `list`. */
 export function entryOf<E extends Ordered>(list: Listed<E>, order: number): E | undefined {
   if (list instanceof OrderedList) return list.values.find((entry) => entry.order === order);
   return list.order === order ? list : undefined;

@@ -1,5 +1,5 @@
-// A CORS preflight asks with OPTIONS whether another method may be used. A path that only matches that other method never
-// sees OPTIONS, so the preflight is routed like the request that it announces.
+// A CORS preflight uses OPTIONS to ask whether another method is allowed. A path that matches only that other method
+// never sees OPTIONS, so the preflight is routed like the request that it announces.
 
 import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { RequestHead } from '#proxy/exchange/exchange.ts';
@@ -7,12 +7,15 @@ import { RouteMatch } from './route-match.ts';
 
 interface Routing<T> {
   route(head: RequestHead, out: RouteMatch<T>): ProxyErrorCode | null;
-  /** A pipeline of the owner, by the name of its unit. */
+  /** Looks up one of the owner's pipelines by unit name. */
   pipeline(name: string): T | null;
   answersPreflights(pipeline: T): boolean;
 }
 
-/** Null if `ordinary`, the result for the request as it is, applies. Otherwise only CORS filters may handle the request. */
+/**
+ * Returns null if `ordinary`, the result of normal routing, applies. Otherwise only CORS filters may handle the
+ * request.
+ */
 export function preflightRoute<T>(
   head: RequestHead,
   ordinary: RouteMatch<T>,

@@ -10,17 +10,17 @@ describe('the id of a request', () => {
   });
 
   it.each(['7b3fe0e2-95d0-4b3f-8a3a-5a0f8f3f2f11', '01ARZ3NDEKTSV4RRFFQ69G5FAV', 'a/b+c=', 'x'.repeat(128)])(
-    'is that of a trusted peer: %s',
+    'is taken from a trusted peer: %s',
     (id) => {
       expect(requestIdOf(HeaderList.of(['X-Request-ID', id]))).toBe(id);
     },
   );
 
-  it.each(['', 'a b', 'a,b', 'a"b', 'a\\b', '<script>', 'ä', 'x'.repeat(129)])('is made anew in place of %j', (id) => {
+  it.each(['', 'a b', 'a,b', 'a"b', 'a\\b', '<script>', 'ä', 'x'.repeat(129)])('is generated to replace %j', (id) => {
     expect(requestIdOf(HeaderList.of(['X-Request-Id', id]))).toMatch(/^[0-9a-f]{16}-/);
   });
 
-  it('is made where there is none', () => {
+  it('is generated if there is none', () => {
     expect(requestIdOf(HeaderList.of())).toMatch(/^[0-9a-f]{16}-/);
   });
 });

@@ -18,19 +18,19 @@ export class RouteMatch<T = unknown> {
   /** Null if no rule matched. */
   rule: CompiledRule<T> | null = null;
   path: CompiledPath<T> | null = null;
-  /** The path's pipeline; null answers 503. */
+  /** The path's pipeline; null results in 503. */
   slot: PipelineSlot<T> | null = null;
   /** The decoded path that was compared. */
   text = '';
-  /** Replaces the request's target, whose readings did not agree. */
+  /** Replaces the request's target if its readings did not agree. */
   target: string | null = null;
-  /** Limit of the request body in bytes: the path's, else the owner's. Negative = none. */
+  /** The request body limit in bytes: the path's, otherwise the owner's. Negative = no limit. */
   clientMaxBodySize = 0;
   /** RadixTree semantics: what the pattern captured, and the parts of its rewrite target. */
   captures: Captures | null = null;
   rewrite: readonly RewritePart[] | null = null;
 
-  /** Forgets the previous result. */
+  /** Clears the previous result. */
   reset(owner: MatchedOwner | null, text: string): void {
     this.owner = owner;
     this.rule = null;

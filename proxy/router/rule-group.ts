@@ -23,7 +23,7 @@ interface Candidate<T> {
   readonly path: CompiledPath<T> | null;
   readonly pattern: PatternPath<T> | null;
   readonly tree: PatternTree<PatternPath<T>> | null;
-  /** Where in the path the tree begins. */
+  /** The offset in the path at which the tree begins. */
   readonly treeAt: number;
 }
 
@@ -36,17 +36,17 @@ const ruleSpan = 2 ** 17;
 export class RuleGroup<T> {
   readonly hosts: readonly CompiledHost[];
   readonly hostsKey: string;
-  /** Its host when it has one exact host only. */
+  /** Set if its only host is an exact host. */
   readonly soleHost: string | null;
   readonly takesAny: boolean;
   private readonly semantics: OwnerContent['semantics'];
   private exact: Map<string, Listed<Candidate<T>>> | null = null;
-  /** Prefixes, and under the empty one the paths that match everything. */
+  /** Prefixes. Paths that match everything are under the empty prefix. */
   private prefixes: TrieNode<Candidate<T>> | null = null;
   private expressions: TrieNode<Candidate<T>> | null = null;
   /** Rules that filter addresses, by index. */
   private filtering: Map<number, CompiledRule<T>> | null = null;
-  /** Regular expressions where the longest path wins, best first. Several can have the same order number. */
+  /** Regular expressions under longest-match routing, best first. Several can have the same order number. */
   private ranked: Candidate<T>[] | null = null;
   private count = 0;
 
@@ -237,7 +237,7 @@ function treeOrder(index: number, prefix: string): number {
   return (index + 1) * ruleSpan - 1 - prefix.length;
 }
 
-/** Without a path field: matches every path. */
+/** A path without any path field matches every request path. */
 function isOpen<T>(path: CompiledPath<T>): boolean {
   return path.exact === '' && path.prefix === '' && path.regexp === null;
 }

@@ -14,7 +14,7 @@ const found: RuleGroup<unknown>[] = [];
 export class RuleGroups<T> {
   private sole: RuleGroup<T> | null = null;
   private byHost: HostIndex<RuleGroup<T>> | null = null;
-  /** By the key of their hosts, when there are several or one needs the table. */
+  /** By hosts key. Only used if there are several groups, or the single group needs the table. */
   private byKey: Map<string, RuleGroup<T>> | null = null;
   private readonly semantics: OwnerContent['semantics'];
 

@@ -20,7 +20,7 @@ function failure(content: RuleContent, semantics: OwnerContent['semantics'] = 'o
 
 const filter = { blockByDefault: false, allowIPs: ['10.0.0.1'], blockIPs: ['10.0.0.0/40'] };
 
-describe('a rule that cannot be built says where and why', () => {
+describe('a rule that cannot be built reports where and why', () => {
   it.each<[string, RuleContent, string]>([
     ['hosts[1].value', rule({ hosts: hosts('a.test', '~(') }), '"(" is not a valid regular expression'],
     ['ipFilter.blockIPs', rule({ ipFilter: filter }), '"10.0.0.0/40" needs a prefix length from 0 to 32'],
@@ -48,7 +48,7 @@ describe('a rule that cannot be built says where and why', () => {
     expect(error.message).toContain(message);
   });
 
-  // Easegress panics at these, and then at every start because the object is stored.
+  // Easegress panics on these, and again at every start because the object is stored.
   it.each<[string, Partial<PathContent>, string]>([
     [
       'rewriteTarget',
@@ -73,7 +73,8 @@ describe('a rule that cannot be built says where and why', () => {
     expect(error.path).toBe(`paths[1].${field}`);
     expect(error.message).toContain(message);
 
-    // Compiled without knowing the semantics, it is refused where it would come into use, naming the rule.
+    // A rule compiled without knowing the semantics is refused when it is put to use, with an error that names the
+    // rule.
     const unaware = compileRule(name, content, readySlot);
     expect(() => compileOwner('o', ownerContent({ semantics: 'radix' }), [unaware])).toThrow(RouterBuildError);
     const good = compileOwner('o', ownerContent({ semantics: 'radix' }), [compileRule(name, rule(), readySlot)]);
@@ -86,7 +87,7 @@ describe('a rule that cannot be built says where and why', () => {
 });
 
 describe('a closed rule', () => {
-  it.each(['ordered', 'radix'] as const)('answers 503 for what it would have taken, %s', (semantics) => {
+  it.each(['ordered', 'radix'] as const)('answers 503 for requests that it would have matched, %s', (semantics) => {
     const slot = readySlot;
     const content = rule({ hosts: hosts('a.test', '~('), paths: [path({ path: '/a', pathRegexp: '(' })] });
     const router = compileOwner('o', ownerContent({ semantics }), [
@@ -102,7 +103,7 @@ describe('a closed rule', () => {
     expect(router.hosts().map(({ key }) => key)).toEqual(['any', 'exact:a.test']);
   });
 
-  it('claims nothing when none of its hosts can be read', () => {
+  it('claims nothing when none of its hosts can be parsed', () => {
     const router = compileOwner('o', ownerContent(), [closedRule(name, rule({ hosts: hosts('~(') }))]);
     expect(router.hosts()).toEqual([]);
     expect(router.route(request('/'), '', new RouteMatch())).toBe('NoRoute');

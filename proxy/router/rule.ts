@@ -23,9 +23,9 @@ export interface CompiledPath<T = unknown> {
   readonly regexp: Regexp | null;
   /** Literal prefix of every match of `regexp`; empty if there is none. */
   readonly regexpLiteral: string;
-  /** The length that `regexp` counts as where the longest path wins. */
+  /** The length at which `regexp` ranks under longest-match routing. */
   readonly regexpLength: number;
-  /** Null = anybody. */
+  /** Null = any caller. */
   readonly callers: ReadonlySet<string> | null;
   readonly methods: readonly string[];
   readonly headers: Conditions | null;
@@ -37,14 +37,14 @@ export interface CompiledPath<T = unknown> {
   readonly rewriteTarget: string;
   /** null = the path answers 503. */
   readonly slot: PipelineSlot<T> | null;
-  /** Pipelines that run before that of `slot`. */
+  /** Pipelines that run before the pipeline in `slot`. */
   readonly through: readonly PipelineSlot<T>[] | null;
   /** If set, the path redirects to HTTPS. */
   readonly redirect: PathContent['redirect'] | null;
   /** 0 = the owner's; negative = no limit. */
   readonly clientMaxBodySize: number;
   readonly setters: readonly HeaderSetter[];
-  /** Same for paths that set the same headers. */
+  /** Identical for paths that set the same headers. */
   readonly settersKey: string;
   readonly accessLog: PathContent['accessLog'];
   readonly tracing: PathContent['tracing'];
@@ -67,7 +67,7 @@ export interface RulePatterns<T = unknown> {
 /** Longest static text that a pattern with captures may begin with. */
 const longestPatternPrefix = 4095;
 
-/** Above the limit of any object. The order numbers used by lookups leave room for this many. */
+/** Greater than the limit of any object. The order numbers used by lookups leave room for this many. */
 const maxPaths = 100_000;
 
 const noHosts: readonly CompiledHost[] = [];
@@ -76,7 +76,7 @@ export class CompiledRule<T = unknown> {
   readonly name: string;
   /** Claimed hosts. A rule without hosts claims all of them; an unreadable rule may claim none. */
   readonly hosts: readonly CompiledHost[];
-  /** Same for rules with the same hosts. */
+  /** Identical for rules with the same hosts. */
   readonly hostsKey: string;
   readonly exceptHosts: readonly CompiledHost[];
   readonly ipFilter: IpFilter | null;
@@ -107,14 +107,14 @@ export class CompiledRule<T = unknown> {
     this.openPattern = openPattern;
   }
 
-  /** The paths read as patterns, parsed at the first call. Throws RouterBuildError. */
+  /** The paths as patterns, parsed on the first call. Throws RouterBuildError. */
   patterns(): RulePatterns<T> {
     this.parsed ??= compilePatterns(this.name, this.paths, this.openPattern);
     return this.parsed;
   }
 }
 
-/** Throws RouterBuildError. With `radix` the paths are checked as patterns at once. */
+/** Throws RouterBuildError. With `radix`, the paths are validated as patterns immediately. */
 export function compileRule<T = unknown>(
   name: string,
   content: RuleContent,

@@ -17,7 +17,7 @@ export class Search<T> {
   best = Infinity;
   rule: CompiledRule<T> | null = null;
   path: CompiledPath<T> | null = null;
-  /** Set beside `path` under the RadixTree semantics. */
+  /** Set together with `path` under the RadixTree semantics. */
   pattern: PatternPath<T> | null = null;
   /** What the pattern captured. */
   values: readonly string[] = [];

@@ -1,5 +1,5 @@
-// The listeners of Gateways that share a TLS port, by their hostnames. The server name of a connection selects one of them.
-// A request for a host of another one is misdirected, even if both have the same certificate.
+// The Gateway listeners that share a TLS port, by hostname. A connection's server name selects one of them. A request
+// for another listener's host is misdirected, even if both listeners have the same certificate.
 
 import { anyHost, type CompiledHost, compileHost } from './host.ts';
 import { HostIndex } from './host-index.ts';
@@ -28,7 +28,7 @@ export class ServerNames<T> {
     this.byOwner.delete(owner);
   }
 
-  /** The most specific one for the host. */
+  /** The most specific listener for the host. */
   of(host: string): ServerName<T> | null {
     return this.byOwner.size === 0 ? null : this.index.best(host);
   }

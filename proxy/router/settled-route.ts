@@ -15,7 +15,7 @@ type Lookup<T> = (out: RouteMatch<T>) => ProxyErrorCode | null;
 
 const dotDot = /\/\.\.(?:\/|$)/;
 
-/** As OwnerRouter.route(). */
+/** Like OwnerRouter.route(). */
 export function settledRoute<T>(target: string, route: Lookup<T>, out: RouteMatch<T>): ProxyErrorCode | null {
   const lookup = (text: string, into: RouteMatch<T>): ProxyErrorCode | null => {
     into.text = text;
@@ -27,7 +27,7 @@ export function settledRoute<T>(target: string, route: Lookup<T>, out: RouteMatc
   let agreed: string | null = null;
   const path = settledPath(sent, ([text = '', ...readings], form) => {
     refusal = lookup(text, out);
-    // The backends of the Gateway API never get `..`.
+    // Gateway API backends never receive `..`.
     if (out.owner?.content.merged === true && dotDot.test(text)) return false;
     for (const reading of isAsWritten(out, form) ? [] : readings) {
       const code = lookup(reading, other);
@@ -52,20 +52,20 @@ function refused<T>(out: RouteMatch<T>): ProxyErrorCode {
   return 'BadRequest';
 }
 
-/** The route itself has `//` or `;`, as in `/fetch/https://`, and the rest of the path has one reading. */
+/** True if the route itself contains `//` or `;`, as in `/fetch/https://`, and the rest of the path has one reading. */
 function isAsWritten<T>({ path }: RouteMatch<T>, form: string): boolean {
   const written = path?.exact === form ? form : (path?.prefix ?? '');
   if (!/;|\/\//.test(written) || !form.startsWith(written)) return false;
   return !hasParentSegment(form) && !isAmbiguous(form.slice(written.length).replace(/^\/?/, '/'));
 }
 
-/** Paths with the same text match the same readings. Only chance can choose differently among them. */
+/** Paths with the same text match the same readings, so only a random choice can differ between them. */
 function isSameRoute<T>(a: RouteMatch<T>, b: RouteMatch<T>): boolean {
   if (a.path === null || b.path === null) return a.path === b.path;
   const { exact, prefix, regexp, setters } = a.path;
   const isSameText = exact === b.path.exact && prefix === b.path.prefix && regexp?.pattern === b.path.regexp?.pattern;
   if (a.owner !== b.owner || !isSameText) return false;
-  // Headers may tell the server what was captured.
+  // Headers may pass the captures on to the server.
   const names = setters.length === 0 ? [] : (a.captures?.names ?? []);
   return names.every((name) => name === wildcardName || a.captures?.get(name) === b.captures?.get(name));
 }

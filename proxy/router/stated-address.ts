@@ -8,7 +8,7 @@ export function statedAddress(entry: string): string {
   return ipVersion(entry) === 0 ? nodeAddress(entry) : entry;
 }
 
-/** `192.0.2.7`, `192.0.2.7:80`, `[2001:db8::7]`, `[2001:db8::7]:80`; `` for `unknown`, `_hidden` and all else. */
+/** `192.0.2.7`, `192.0.2.7:80`, `[2001:db8::7]`, `[2001:db8::7]:80`; `` for `unknown`, `_hidden` and anything else. */
 export function nodeAddress(node: string): string {
   if (node.startsWith('[')) {
     const end = node.indexOf(']');

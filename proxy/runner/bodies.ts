@@ -34,7 +34,7 @@ export class WorkerBodies {
     this.outgoing.delete(id);
   }
 
-  /** Sends the first window at once: a short body then ends even if it is never read. */
+  /** Sends the first window immediately, so that a short body ends even if it is never read. */
   push(id: number, body: Body): void {
     this.offer(id, body);
     this.pull(id);
@@ -56,7 +56,7 @@ export class WorkerBodies {
     else this.incoming.get(id)?.end(message.error);
   }
 
-  /** Aborts both bodies of the id, unless they are complete. */
+  /** Aborts both bodies with this id, unless they are complete. */
   close(id: number, reason: string): void {
     this.incoming.get(id)?.end(reason);
     if (this.outgoing.has(id)) this.post({ type: 'end', id, error: reason });
@@ -93,7 +93,7 @@ export class WorkerBodies {
   }
 }
 
-/** It checks the stated length, because a body of another length would corrupt the next message on its connection. */
+/** Enforces the declared length, because a mismatch would corrupt the next message on the connection. */
 class WorkerBody implements Body {
   readonly length: number;
   private received = 0;

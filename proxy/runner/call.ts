@@ -1,5 +1,5 @@
-// One request to a function, from its arrival until it is answered or its time is up. A call waits in the queue of its
-// revision, then belongs to a worker; it can return to the queue as long as the worker has not started it.
+// One request to a function, from its arrival until it is answered or times out. A call waits in its revision's queue
+// and is then assigned to a worker. It can return to the queue as long as the worker has not started it.
 
 import {
   coldStartHeader,
@@ -19,9 +19,9 @@ const coldStartField = coldStartHeader.toLowerCase();
 
 export type CallOutcome = RunnerFailure | 'Answered';
 
-/** The queue or worker that has a call. */
+/** The queue or worker that holds a call. */
 export interface CallHolder {
-  /** The client is gone, or the time is up. */
+  /** Called when the client disconnects or the call times out. */
   giveUp(call: Call, timedOut: boolean): void;
 }
 
@@ -29,11 +29,11 @@ export class Call {
   /** Null if there is none. */
   readonly body: Buffer | Body | null;
   holder: CallHolder | null = null;
-  /** Its id in the worker that has it. */
+  /** Its id in the worker that holds it. */
   id = 0;
   /** It waited for a worker to start. */
   cold = false;
-  /** Nobody waits for a response any more. */
+  /** True once the client is no longer waiting for a response. */
   answered = false;
   private readonly exchange: Exchange;
   private readonly count: (outcome: CallOutcome) => void;
@@ -53,7 +53,7 @@ export class Call {
     exchange.onAbort = this.onAbort;
   }
 
-  /** A field, for the reason in requests/request-run.ts. */
+  /** A field, for the reason given in requests/request-run.ts. */
   private readonly onAbort = (): void => {
     this.answered = true;
     this.holder?.giveUp(this, false);
@@ -63,7 +63,7 @@ export class Call {
     return this.exchange.head.headers.get('x-request-id') ?? '';
   }
 
-  /** Whether the function can read the body; a `Request` of these methods cannot have one. */
+  /** Whether the function can read the body. A `Request` with one of these methods cannot have a body. */
   get hasBody(): boolean {
     const { method } = this.exchange.head;
     return this.body !== null && method !== 'GET' && method !== 'HEAD';
@@ -85,13 +85,13 @@ export class Call {
     return { type: 'call', id: this.id, method, url, headers, body, length, deadline: this.deadline };
   }
 
-  /** `stream` replaces the body of the answer. */
+  /** `stream` replaces the body of the response. */
   answer({ status, statusText, headers: fields, body }: Answer, stream: Body | null): void {
     if (this.answered) return stream?.cancel(null);
     const headers = new HeaderList();
     for (let i = 0; i + 1 < fields.length; i += 2) {
       const name = fields[i] as string;
-      // The response of another function may be passed on, and its marks do not apply to this one.
+      // The function may pass on another function's response, whose marker headers do not apply to this call.
       if (!sameName(name, failureField) && !sameName(name, coldStartField))
         headers.append(name, fields[i + 1] as string);
     }
@@ -110,7 +110,7 @@ export class Call {
     refuse(this.exchange, failure, detail);
   }
 
-  /** Nothing more will happen to it. */
+  /** Marks the call as finished. */
   end(): void {
     clearTimeout(this.timer);
     this.holder = null;

@@ -85,7 +85,7 @@ describe('a function in TypeScript', () => {
     expect([moved.status, moved.headers.get('location')]).toEqual([303, '/hi']);
   });
 
-  it('sees its request and context, but not the header that chose it', async () => {
+  it('sees its request and context, but not the header that selected it', async () => {
     const headers = { 'x-forwarded-proto': 'https', 'x-request-id': 'r1' };
     const told = JSON.parse(await runner.text('app', '/request?a=1', { headers })) as { headers: object; left: number };
     expect(told).toMatchObject({ url: `https://127.0.0.1:${runner.port}/request?a=1`, method: 'GET', headers });
@@ -117,7 +117,7 @@ describe('a function in TypeScript', () => {
     expect(await echo?.read()).toMatchObject({ done: true });
   });
 
-  it('is held back by a client that does not read, and told when it leaves', async () => {
+  it('gets backpressure from a client that does not read, and is notified when the client leaves', async () => {
     const response = await runner.call('app', '/endless');
     let pulls = -1;
     await expect.poll(async () => pulls === (pulls = (await seen()).length), { interval: 200 }).toBe(true);
@@ -138,7 +138,7 @@ describe('a function in TypeScript', () => {
     await logged({ message: 'function failed', text: 'Error: no more' });
   });
 
-  it('goes on with `waitUntil` after its response', async () => {
+  it('continues with `waitUntil` after its response', async () => {
     expect(await runner.text('app', '/later')).toBe('now');
     await expect.poll(seen).toContain('later');
   });
@@ -180,7 +180,7 @@ describe('code from another platform', () => {
     expect(JSON.parse(await runner.text('worker'))).toEqual(['own', 'GET', env.PLAIN, 'worker', true]);
   });
 
-  it('can use CommonJS, bundled as the manual says', async () => {
+  it('can use CommonJS, bundled as the manual describes', async () => {
     const manual = readFileSync(new URL('../../docs/inline-functions.md', import.meta.url), 'utf8');
     const external = Array.from(manual.matchAll(/--external:'?([^\s']+)/g), ([, name = '']) => name);
     const contents = `const digest = require('crypto').hash('md5', require('buffer/').Buffer.from('a'));
@@ -190,7 +190,7 @@ describe('code from another platform', () => {
     expect(await runner.text('bundle')).toBe(createHash('md5').update('a').digest('hex'));
   });
 
-  it('has not failed if it writes a body that nobody reads', async () => {
+  it('does not fail if it writes a body that is never read', async () => {
     const writes = `export default () => {
       const { readable, writable } = new TransformStream();
       const writer = writable.getWriter();
@@ -211,13 +211,13 @@ describe('a change', () => {
     ['import "node:fs"', 'may not use this module; use `runtime: container`'],
     ['export default 1', 'TypeError: the default export is not a function'],
     ['\n\nlet a = (;', 'line 3: SyntaxError: Expression expected'],
-  ])('is rejected for %j, with the place', async (broken, message) => {
+  ])('is rejected for %j, with the location', async (broken, message) => {
     expect(await runner.put('broken', broken)).toContain(message);
     const response = await runner.call('broken');
     expect([response.status, response.headers.get('easegress-function-error')]).toEqual([503, 'LoadFailed']);
   });
 
-  it('keeps the former environment if the new one does not load', async () => {
+  it('keeps the previous environment if the new one does not load', async () => {
     const reads = 'const { a } = JSON.parse(process.env.A); export default { fetch: () => new Response(a) }';
     expect(await runner.put('env', reads, { env: { A: '{"a":"one"}' } })).toBe('');
     expect(await runner.put('env', reads, { env: { A: 'canary-5' }, secretEnv: ['A'] })).toContain('"<redacted>"');

@@ -13,16 +13,16 @@ import type { FetchMessage, ToWorker } from './worker/messages.ts';
 const mostOpen = 4096;
 /** Shorter than the five seconds after which Node's servers and Apache close an idle connection. */
 const idleConnections = { keepAlive: true, maxFreeSockets: 32, timeout: 4000 };
-/** They describe a connection or a framing, and the function decides neither. */
+/** These headers describe the connection or the framing, which the function does not control. */
 const notForwarded =
   /^(connection|content-length|expect|host|keep-alive|proxy-connection|te|trailer|transfer-encoding|upgrade)$/;
 const withoutBody: ReadonlySet<number> = new Set([204, 205, 304]);
 
 export interface BrokerKit {
   readonly policy: ConnectPolicy;
-  /** The namespace whose Services are all that can be reached inside the cluster; null = everything. */
+  /** Inside the cluster, only the Services of this namespace can be reached; null = no restriction. */
   readonly confinedTo: string | null;
-  /** Of one request, until its response has been read. */
+  /** The timeout for one request, including reading its response. */
   readonly timeout: () => number;
   readonly bodies: WorkerBodies;
   readonly post: (message: ToWorker) => void;
@@ -80,7 +80,7 @@ export class FetchBroker implements Disposable {
     });
   }
 
-  /** A short name is completed here: the resolver's search list would also find it in other domains. */
+  /** Short names are qualified here, because the resolver's search list would also find them in other domains. */
   private routeTo(name: string): { readonly host: string; readonly outbound: Outbound } {
     const { policy, confinedTo } = this.kit;
     if (confinedTo === null) return { host: name, outbound: new Outbound(policy) };

@@ -1,11 +1,12 @@
-// Log lines about one revision. Values that its environment has from Secrets are hidden, also in the errors that reach status.
+// Writes log lines about one revision. Environment values that come from Secrets are redacted, including in errors that
+// are reported in status.
 
 import type { FunctionContent } from '#proxy/contract/function-unit.ts';
 import { redactedText } from '#proxy/primitives/redact.ts';
 import type { Log, LogFields, LogLevel } from '#proxy/process/log.ts';
 import type { Located } from './worker/messages.ts';
 
-/** Shorter values, such as a port or `true`, occur in texts by chance. */
+/** Shorter values, such as a port or `true`, would match unrelated text. */
 const shortestSecret = 6;
 
 export class FunctionLog {
@@ -19,7 +20,7 @@ export class FunctionLog {
     this.log = log;
     this.about = { function: `${namespace}/${name}`, revision };
     const values = secretEnv.map((key) => env[key]?.trim() ?? '').filter(({ length }) => length >= shortestSecret);
-    // The console escapes line breaks of texts inside objects.
+    // The console escapes line breaks in strings inside objects.
     const forms = values.flatMap((value) => [value, ...value.split('\n').filter(({ length }) => length >= 20)]);
     this.secrets = forms.toSorted((a, b) => b.length - a.length);
   }
@@ -33,7 +34,7 @@ export class FunctionLog {
     this.write(level, { ...fields, text: this.hide(text) }, message);
   }
 
-  /** One line for a condition. */
+  /** Formats a single line for a status condition. */
   describe({ text, line, column }: Located): string {
     const place = line === 0 ? '' : `line ${line}${column === 0 ? '' : `, column ${column}`}: `;
     return `${place}${this.hide(text)}`;

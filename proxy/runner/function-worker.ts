@@ -16,18 +16,18 @@ import { workerUrl } from './program.ts';
 import { cell, type FromWorker, type Located, type ToWorker, type WorkerData } from './worker/messages.ts';
 
 const mebibyte = 1024 * 1024;
-/** Below the ten seconds within which a runner has to acknowledge a change. */
+/** Less than the ten seconds within which a runner must acknowledge a change. */
 const loadMs = 5000;
 const blockedAfterMs = 500;
 const idlePingMs = 1000;
-/** Garbage that arises while a collection runs, in the heap and in buffers. */
+/** Allowance for garbage that accumulates in the heap and in buffers while a collection runs. */
 const slackBytes = 96 * mebibyte;
 /** The heap grows by 40 % before a collection starts. */
 const heapSlack = 1.5;
 const youngMb = 16;
 /**
- * V8's own limit is well above that of the function, and only stops loops that are too slow to answer `checkMemory`. If one
- * allocation crosses it by over 16 MB, as a growing array does, V8 aborts the whole process and not only the worker.
+ * V8's own limit is well above the function's, and only stops loops that are too slow to respond to `checkMemory`. If
+ * one allocation exceeds it by over 16 MB, as a growing array does, V8 aborts the whole process, not just the worker.
  */
 const hardLimitAboveMb = 512;
 
@@ -35,7 +35,7 @@ export interface WorkerOptions {
   /** See program.ts. */
   readonly modules: Readonly<Record<string, string>>;
   readonly policy: ConnectPolicy;
-  /** Bytes, for a function that states none. */
+  /** The default memory limit of a function, in bytes. */
   readonly functionMemory: number;
   /** Files and folders that all functions may read. */
   readonly allowRead: readonly string[];
@@ -138,7 +138,7 @@ export class FunctionWorker implements CallHolder {
   }
 
   take(call: Call): void {
-    // The shared cell has 32 bits.
+    // The shared cell is 32 bits wide.
     if (++this.lastId === 2 ** 30) this.retired = true;
     call.id = this.lastId;
     call.holder = this;
@@ -151,7 +151,8 @@ export class FunctionWorker implements CallHolder {
   giveUp(call: Call, timedOut: boolean): void {
     const { id } = call;
     this.thread.postMessage({ type: 'abort', id, timedOut } satisfies ToWorker);
-    // Without its client a call keeps its place until the function returns: `concurrency` counts what runs.
+    // If the client disconnects, the call keeps its slot until the function returns, because `concurrency` counts
+    // running calls.
     if (!timedOut) return;
     const fields = { requestId: call.requestId, timeoutMs: this.owner.content.timeout };
     this.owner.log.write('warn', fields, 'function call has reached its time limit');
@@ -175,7 +176,7 @@ export class FunctionWorker implements CallHolder {
       this.ping = { number: (ping.number + 1) | 0, claimed, at: now };
       this.thread.postMessage({ type: 'ping', number: this.ping.number } satisfies ToWorker);
     } else if (claimed !== ping.claimed) {
-      // The ping waits behind calls, and the worker is getting through them.
+      // The ping is queued behind calls, and the worker is making progress on them.
       this.ping = { ...ping, claimed, at: now };
     } else if (now - ping.at >= Math.max(blockedAfterMs, this.owner.content.timeout)) {
       this.end(
@@ -189,7 +190,7 @@ export class FunctionWorker implements CallHolder {
     }
   }
 
-  /** V8 answers by an interrupt, so also during an endless loop. Buffers are not part of the heap. */
+  /** V8 responds through an interrupt, so this works even during an endless loop. Buffers are not part of the heap. */
   async checkMemory(): Promise<void> {
     // It rejects if the thread is not running.
     const figures = await this.thread.getHeapStatistics().catch(() => null);
@@ -198,7 +199,7 @@ export class FunctionWorker implements CallHolder {
     if (heapIsFull || figures.external_memory > this.memory + slackBytes) this.outOfMemory();
   }
 
-  /** `text` says why, if that is a fault. */
+  /** `text` gives the cause if the reason is a fault. */
   end(reason: EndReason, text: string, fault: Located = { text, line: 0, column: 0 }): void {
     if (this.state === 'ended') return;
     const loading = this.state === 'starting' && reason !== 'idle';

@@ -1,8 +1,9 @@
-// The functions of a runner: takes `function` units from the operator, and hands each request to its revision. A change is
-// acknowledged when a worker has tried to load each new revision, so that a broken one is rejected before it gets traffic.
+// The functions of a runner: takes `function` units from the operator, and hands each request to its revision. A change
+// is acknowledged once a worker has tried to load each new revision, so that a broken revision is rejected before it
+// gets traffic.
 //
-// Proxies and runners hear of a change at different times. So a request for an unknown revision waits for a moment, and a
-// removed revision keeps serving for a while.
+// Proxies and runners receive a change at different times. A request for an unknown revision therefore waits briefly,
+// and a removed revision keeps serving for a while.
 
 import { diagnostic } from '#proxy/contract/diagnostics.ts';
 import { functionContent, functionUnitName, type FunctionContent } from '#proxy/contract/function-unit.ts';
@@ -19,7 +20,7 @@ const lingerMs = 30_000;
 const unknownMs = 5000;
 const mostUnknown = 1024;
 const loadsAtOnce = 4;
-/** Loading may fail for a reason that passes, such as a request at the top of the module. */
+/** Loading may fail for a transient reason, such as a failed request at the top level of the module. */
 const firstRetryMs = 10_000;
 const longestRetryMs = 300_000;
 const reportMs = 5000;
@@ -36,7 +37,7 @@ interface Entry {
 
 export class Functions implements UnitSink, Disposable {
   onVerdict: UnitSink['onVerdict'] = null;
-  /** A change has been applied. */
+  /** True once a change has been applied. */
   synced = false;
   /** By `<namespace>/<revision>`. */
   readonly serving = new Map<string, Revision>();
@@ -112,7 +113,7 @@ export class Functions implements UnitSink, Disposable {
     exchange.onAbort = () => void this.unknown.delete(waiting);
   }
 
-  /** Returns the part that takes time. */
+  /** Returns a function that does the slow part. */
   private put(unit: WireUnit): () => Promise<void> {
     const content = unit.kind === 'function' ? functionContent.safeParse(unit.content).data : undefined;
     if (content === undefined || unit.name !== functionUnitName(content.namespace, content.revision)) {
@@ -132,8 +133,8 @@ export class Functions implements UnitSink, Disposable {
     const current = this.serving.get(keyOf(content));
     if (former?.revision != null && former.revision !== current) former.revision.closing = true;
     this.entries.set(unit.name, entry);
-    // With a new value from a Secret, the former workers serve until the new one has loaded. Other code under the same
-    // name belongs to a function that was deleted.
+    // If only a value from a Secret changed, the previous workers serve until the new worker has loaded. Different code
+    // under the same name belongs to a deleted function.
     if (current?.content.code !== content.code) this.serve(revision);
     else this.lingering.delete(current);
     return () => this.load(entry, revision);
@@ -204,7 +205,7 @@ export class Functions implements UnitSink, Disposable {
     if (entry.revision.fault === '') this.onVerdict?.(this.verdict());
   }
 
-  /** The topic `runners`: at once when it changes. */
+  /** Reports the topic `runners` as soon as it changes. */
   private report(now: number): void {
     const counts = [...this.serving].flatMap(([key, { workers }]) => (workers.size > 0 ? [[key, workers.size]] : []));
     const text = JSON.stringify(counts);

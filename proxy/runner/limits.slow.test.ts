@@ -44,27 +44,30 @@ async function cpuMsOfAPause(): Promise<number> {
 }
 
 describe('the time limit', () => {
-  it('answers 504 for a function that never answers, and keeps its worker', async () => {
+  it('answers 504 for a function that never responds, and keeps its worker', async () => {
     await runner.put('never', code, { timeout: 1000 });
     const worker = await runner.text('never');
     expect(await failure('never', '/never')).toBe('504 Timeout');
     expect(await runner.text('never')).toBe(worker);
   });
 
-  it.each(['/optimised', '/promises'])('ends the worker of the endless loop %s, while others answer', async (path) => {
-    const name = path.slice(1);
-    await runner.put(name, code, { timeout: 1000 });
-    const other = await runner.text('other');
-    const looping = failure(name, path);
-    expect(await runner.text('other')).toBe(other);
-    expect(await looping).toBe('504 Timeout');
-    await expect.poll(() => runner.metric('workers_ended_total', name)).toBe(1);
-    await expect.poll(async () => (await runner.call(name)).status).toBe(200);
-    // Its thread has stopped: the process uses next to no CPU.
-    await expect.poll(cpuMsOfAPause).toBeLessThan(10);
-  });
+  it.each(['/optimised', '/promises'])(
+    'terminates the worker of the endless loop %s, while other workers respond',
+    async (path) => {
+      const name = path.slice(1);
+      await runner.put(name, code, { timeout: 1000 });
+      const other = await runner.text('other');
+      const looping = failure(name, path);
+      expect(await runner.text('other')).toBe(other);
+      expect(await looping).toBe('504 Timeout');
+      await expect.poll(() => runner.metric('workers_ended_total', name)).toBe(1);
+      await expect.poll(async () => (await runner.call(name)).status).toBe(200);
+      // The worker's thread has stopped, so the process uses almost no CPU.
+      await expect.poll(cpuMsOfAPause).toBeLessThan(10);
+    },
+  );
 
-  it('gives the calls behind a loop to another worker', async () => {
+  it('passes the calls queued behind a loop to another worker', async () => {
     await runner.put('behind', code, { timeout: 3000 });
     const first = await runner.text('behind');
     const looping = failure('behind', '/loop');
@@ -84,7 +87,7 @@ describe('a worker that ends', () => {
     ['/array', '500 OutOfMemory'],
     ['/buffers', '500 OutOfMemory'],
     ['/exit', '502 WorkerEnded'],
-  ])('by %s answers %s and is replaced, without an effect on others', async (path, expected) => {
+  ])('ends by %s, answers %s and is replaced, without affecting other workers', async (path, expected) => {
     await runner.put('greedy', code, { memory });
     const other = await runner.text('other');
     expect(await failure('greedy', path)).toBe(expected);
@@ -94,12 +97,12 @@ describe('a worker that ends', () => {
 });
 
 describe('workers', () => {
-  it('are not ended for garbage', async () => {
+  it('are not terminated because of uncollected garbage', async () => {
     await runner.put('wasteful', code, { memory });
     expect((await runner.call('wasteful', '/garbage')).status).toBe(200);
   });
 
-  it('take `concurrency` calls each, and are at most `scale.max`', async () => {
+  it('take `concurrency` calls each, and number at most `scale.max`', async () => {
     await runner.put('scaled', code, { concurrency: 1, scale: { ...usualScale, max: 3 } });
     const texts = await Promise.all(Array.from({ length: 6 }, () => runner.text('scaled', '/slow')));
     expect(texts.map((text) => (JSON.parse(text) as { beside: number }).beside)).toEqual([0, 0, 0, 0, 0, 0]);
@@ -116,7 +119,7 @@ describe('workers', () => {
     expect(await runner.metric('workers_started_total', 'scaled')).toBe(4);
   });
 
-  it('of idle functions make room at `--max-workers`', async () => {
+  it('are evicted from idle functions at `--max-workers`', async () => {
     await using small = await startTestRunner('--max-workers=1');
     for (const name of ['a', 'b']) await small.put(name, code);
     expect((await small.call('a')).status).toBe(200);

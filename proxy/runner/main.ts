@@ -47,7 +47,7 @@ export interface Runner extends AsyncDisposable {
   drain(graceMs: number, deadlineMs: number): Promise<void>;
 }
 
-/** Resolves when it listens, without waiting for the operator. */
+/** Resolves once the runner is listening, without waiting for the operator. */
 export async function startRunner(settings: RunnerSettings, options: RunnerOptions): Promise<Runner> {
   await using run = new AsyncDisposableStack();
   const { log, restart } = options;
@@ -108,14 +108,14 @@ export async function runRunner(settings: RunnerSettings): Promise<number> {
   return code;
 }
 
-/** Node waits for its threads before it exits, also in `process.exit()`. */
+/** Node waits for its threads before it exits, even in `process.exit()`. */
 function endAtOnce(): void {
   process.kill(process.pid, 'SIGKILL');
   // The first process of a container does not get its own signals.
   process.abort();
 }
 
-/** The proxies have applied the limits of their listeners, so none here is stricter. */
+/** The proxies have already applied their listeners' limits, so no limit here is stricter. */
 function listen({ listen: { host, port } }: RunnerSettings, functions: Functions): Promise<Listener> {
   return openListener({
     content: {
@@ -125,7 +125,7 @@ function listen({ listen: { host, port } }: RunnerSettings, functions: Functions
       placement: 'one',
       protocol: 'http',
       keepAlive: true,
-      // Proxies close idle connections long before, so that no request meets a closing one.
+      // Proxies close idle connections much earlier, so no request races with a closing connection.
       keepAliveTimeout: 15 * 60_000,
       maxConnections: 20_000,
     },

@@ -1,4 +1,4 @@
-// The code that a worker runs. It gets it as text, so that it needs no permission to read any file.
+// The code that a worker runs. It is passed as text, so that the worker needs no permission to read files.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
@@ -27,7 +27,7 @@ export function workerModules(): Readonly<Record<string, string>> {
   return Object.fromEntries(files.map((file) => [file, withoutTypes(readFileSync(new URL(file, folder), 'utf8'))]));
 }
 
-/** Types become blanks, so that errors name the lines and columns of the source. */
+/** Replaces types with spaces, so that errors report the lines and columns of the source. */
 export function javaScriptOf(source: string): string | Located {
   try {
     return withoutTypes(source.replace(/^\uFEFF/, ''));

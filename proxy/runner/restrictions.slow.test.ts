@@ -58,12 +58,12 @@ async function evaluate(expression: string, at = runner, name = 'probe'): Promis
 }
 
 describe('a function', () => {
-  it('has no permission of Node', async () => {
+  it("has none of Node's permissions", async () => {
     const scopes = ['fs.read', 'fs.write', 'child', 'worker', 'net', 'addon', 'wasi', 'inspector', 'ffi'];
     expect(await evaluate(`${JSON.stringify(scopes)}.filter((scope) => process.permission.has(scope))`)).toEqual([]);
   });
 
-  it('cannot grant itself any through its environment', async () => {
+  it('cannot grant itself permissions through its environment', async () => {
     for (const NODE_OPTIONS of ['--allow-fs-read=* --allow-net', '--no-such-option']) {
       expect(await runner.put('options', code, { env: { NODE_OPTIONS } })).toBe('');
       const facts = "[process.permission.has('fs.read'), process.permission.has('net'), process.env.NODE_OPTIONS]";
@@ -142,7 +142,7 @@ describe('fetch', () => {
     expect(connections - before).toBeLessThan(3);
   });
 
-  it('passes the connect policy, by address, by name and after a redirect', async () => {
+  it('is subject to the connect policy, by address, by name and after a redirect', async () => {
     await using strict = await startTestRunner('--restrict-upstreams', '--allow-upstreams=127.0.0.2');
     await strict.put('probe', code);
     const before = connections;
@@ -167,7 +167,7 @@ describe('fetch', () => {
     ['shop.bank.svc', null],
     ['db.shop.svc.example.com', null],
     ['10-0-0-1.shop.pod.cluster.local', null],
-  ])('of a tenant takes %s for the own Service %s', (name, expected) => {
+  ])("resolves %s to the tenant's own Service %s", (name, expected) => {
     expect(ownService(name, 'shop')).toBe(expected);
   });
 });

@@ -1,5 +1,5 @@
-// One revision of a function in a runner: its queue and its workers. A worker starts as soon as the load asks for it, and ends
-// when the load has not asked for it during `idleTimeout`.
+// One revision of a function in a runner: its queue and its workers. A worker starts as soon as the load requires it,
+// and ends when it has not been needed for `idleTimeout`.
 
 import { usualMaxWorkers, type FunctionContent } from '#proxy/contract/function-unit.ts';
 import type { Body, Exchange } from '#proxy/exchange/exchange.ts';
@@ -18,13 +18,13 @@ const reloadMs = 1000;
 const rateWindowMs = 1000;
 
 export class Revision implements WorkerOwner, CallHolder {
-  /** Only what `runsSameCode` ignores may change. */
+  /** Only the fields that `runsSameCode` ignores may change. */
   content: FunctionContent;
   readonly code: string;
   readonly log: FunctionLog;
-  /** Why its last worker could not load it; `` = it could, or none has tried yet. */
+  /** Why the last worker failed to load it; `` = it loaded, or no worker has tried yet. */
   fault = '';
-  /** It is replaced or removed, and keeps no worker without a call. */
+  /** True once it is replaced or removed. It then keeps no idle workers. */
   closing = false;
   readonly outcomes = new Map<CallOutcome, number>();
   readonly endings = new Map<EndReason, number>();
@@ -32,7 +32,7 @@ export class Revision implements WorkerOwner, CallHolder {
   readonly workers = new Set<FunctionWorker>();
   readonly queue = new Set<Call>();
   private readonly pool: Workers;
-  /** Index n: when the load last asked for exactly n workers. */
+  /** Index n: when the load last required exactly n workers. */
   private readonly neededAt: number[] = [];
   private startsAt = 0;
   private loading: PromiseWithResolvers<void> | null = null;
@@ -172,13 +172,14 @@ export class Revision implements WorkerOwner, CallHolder {
     return best;
   }
 
-  /** Starts the workers that the load asks for, and returns that number. */
+  /** Starts as many workers as the load requires, and returns that number. */
   private scaleUp(now: number): number {
     const wanted = this.wanted();
     this.neededAt[wanted] = now;
     if (now < this.startsAt) this.refuseWaiting();
     else {
-      // Only waiting calls are worth another function's worker; `scale.min` of two functions would take turns for ever.
+      // Only waiting calls justify evicting another function's worker. Otherwise two functions with `scale.min` would
+      // evict each other forever.
       while (this.workers.size < wanted && (this.queue.size > 0 ? this.pool.makeRoom() : this.pool.hasRoom)) {
         this.startWorker();
       }
@@ -215,7 +216,7 @@ function refuseCall(call: Call, failure: 'Overloaded' | 'LoadFailed'): void {
   call.end();
 }
 
-/** Whether the workers of one can serve the other. */
+/** Whether the workers of one version can serve the other. */
 export function runsSameCode(a: FunctionContent, b: FunctionContent): boolean {
   const keyOf = ({ code, env, secretEnv, invoke, triggers, memory, confined }: FunctionContent): string =>
     JSON.stringify([code, env, secretEnv, invoke, triggers, memory, confined]);

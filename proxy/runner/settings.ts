@@ -1,4 +1,4 @@
-// Every flag and environment variable of `easegress runner`. Those that a proxy also has mean the same.
+// Every flag and environment variable of `easegress runner`. Flags shared with the proxy have the same meaning.
 
 import { isIP } from 'node:net';
 import { z } from 'zod';
@@ -7,10 +7,10 @@ import { memoryLimit } from '#proxy/process/memory-room.ts';
 import { addressField, listField, numberField, proxySettingsSchema, switchField } from '#proxy/settings.ts';
 
 const mebibyte = 1024 * 1024;
-/** The rest of a container's limit is for what grows between two measurements. */
+/** The rest of a container's limit is headroom for growth between two measurements. */
 const ofLimit = 0.8;
 const withoutLimit = 2048 * mebibyte;
-/** An idle worker takes about half of it. */
+/** An idle worker uses about half of this. */
 const bytesPerWorker = 24 * mebibyte;
 
 const { shape } = proxySettingsSchema;

@@ -23,7 +23,7 @@ const long: Sent = { method: 'PUT', body: large };
 const chunked: Sent = { ...long, headers: { 'transfer-encoding': 'chunked' } };
 const head: Sent = { method: 'HEAD' };
 
-/** Each is an expression. A value that is no Response is sent as JSON, and an error as its name. */
+/** Each handler is an expression. A value that is not a Response is sent as JSON, and an error as its name. */
 const handlers: readonly (readonly [code: string, sent?: Sent])[] = [
   // The length of what `fetch` sends
   ...[

@@ -1,6 +1,6 @@
-// All workers of a runner, and the bounds that they share: their number, and the memory of the process. When the process grows,
-// each worker is asked for the size of its heap and buffers, and one above its limit is ended. If the process still stays
-// above its bound, or V8 cannot stop a thread, the process has to restart.
+// All workers of a runner, and their shared limits: the number of workers and the memory of the process. When the
+// process grows, each worker's heap and buffers are measured, and a worker above its limit is terminated. If the
+// process stays above its limit, or V8 cannot stop a thread, the process has to restart.
 
 import { setFlagsFromString } from 'node:v8';
 import type { Log, LogFields } from '#proxy/process/log.ts';
@@ -9,7 +9,7 @@ import { FunctionWorker, type WorkerOptions, type WorkerOwner } from './function
 /** Growth of the process after which the workers are checked. */
 const stepBytes = 16 * 1024 * 1024;
 const checkEveryMs = 5000;
-/** Time for ended workers to give their memory back. */
+/** Time for terminated workers to release their memory. */
 const overForMs = 1000;
 const stoppedWithinMs = 10_000;
 
@@ -18,7 +18,7 @@ export interface WorkersOptions extends WorkerOptions {
   readonly maxWorkers: number;
   /** Bytes of resident memory. */
   readonly memory: number;
-  /** Only a new process can help. Called once. */
+  /** Called once, when only restarting the process can help. */
   readonly restart: () => void;
 }
 
@@ -35,11 +35,11 @@ export class Workers {
   constructor(options: WorkersOptions) {
     this.options = options;
     this.log = options.log;
-    // The size of a heap only says what its function uses if little of it is garbage.
+    // The heap size only reflects a function's usage if little of it is garbage.
     setFlagsFromString('--heap-growing-percent=40');
     setFlagsFromString('--initial-old-space-size=16');
-    // With it, V8 14 can optimise away a loop's check for interrupts, as in `for (;;) new Array(1000).fill(0)`. Nothing can
-    // stop or measure such a thread.
+    // With loop unrolling, V8 14 can optimise away a loop's interrupt check, as in `for (;;) new Array(1000).fill(0)`.
+    // Nothing can stop or measure such a thread.
     setFlagsFromString('--no-turboshaft-loop-unrolling');
   }
 

@@ -11,9 +11,9 @@ export interface AddressLock {
   release(): Promise<void>;
 }
 
-/** The lock of that name, or null when another process (or this one) has it. */
+/** Returns the lock, or null if another process (or this one) holds it. */
 export async function takeLock(name: string): Promise<AddressLock | null> {
-  // On Linux in the abstract namespace: no file is left behind, and it is per network namespace as ports are.
+  // Linux uses the abstract namespace: it leaves no file behind and, like ports, is scoped to the network namespace.
   if (process.platform === 'linux') return listen(`\0easegress/${name}`);
   const file = path.join(tmpdir(), `easegress-${name.replace(/[^\w.-]/g, '_')}.sock`);
   const lock = await listen(file);

@@ -69,8 +69,8 @@ async function occupy(hosts: readonly string[]): Promise<Map<string, number>> {
   return new Map(hosts.map((host, index) => [host, ports[index] as number]));
 }
 
-describe('addresses of a proxy', () => {
-  it('learn what port 0 became and keep it', async () => {
+describe('the addresses of a proxy', () => {
+  it('learn which port was assigned for port 0, and keep it', async () => {
     const addresses = createAddresses();
     const first = await addresses.claim(listenerUnit(0));
     expect(portOf(first)).toBeGreaterThan(0);
@@ -83,7 +83,7 @@ describe('addresses of a proxy', () => {
     expect(codeOf(await createAddresses(65_000).claim(listenerUnit(8080)))).toBe('PortNotPermitted');
   });
 
-  it('open no port to see whether it is free: a client that waits for it would be reset', async () => {
+  it('never open a port to check that it is free, because a client that waits for it would be reset', async () => {
     const port = await reservePort();
     const listen = vi.spyOn(Server.prototype, 'listen');
     onTestFinished(() => listen.mockRestore());
@@ -94,7 +94,7 @@ describe('addresses of a proxy', () => {
 
   // Elsewhere the system refuses the port when a data thread binds it.
   describe.runIf(process.platform === 'linux')('where the system lets processes of one user share a port', () => {
-    it('reject one that another process has, on whatever address it overlaps', async () => {
+    it('reject a port that another process holds on any overlapping address', async () => {
       const others = await occupy(['127.0.0.1', '127.0.0.2', '0.0.0.0', '::']);
       const claim = (host: string, address: string) =>
         createAddresses().claim(listenerUnit(others.get(host) as number, address));
@@ -111,7 +111,7 @@ describe('addresses of a proxy', () => {
       expect(codeOf(await claim('127.0.0.1', '::1'))).toBe('none');
     });
 
-    it('do not take sockets of this process for others', async () => {
+    it('do not mistake the sockets of this process for those of another', async () => {
       const port = await reservePort();
       const server = createServer();
       await new Promise<void>((resolve) => server.listen({ host: '127.0.0.1', port, reusePort: true }, resolve));
@@ -120,7 +120,7 @@ describe('addresses of a proxy', () => {
     });
   });
 
-  it('reject a port that another proxy has locked, until it gives it back', async () => {
+  it('reject a port that another proxy has locked, until that proxy releases it', async () => {
     const other = createAddresses();
     const port = portOf(await other.claim(listenerUnit(0)));
     const addresses = createAddresses();
@@ -135,7 +135,7 @@ describe('addresses of a proxy', () => {
 });
 
 describe('an address lock', () => {
-  it('is held by one at a time', async () => {
+  it('has one holder at a time', async () => {
     const name = `test-${process.pid}`;
     const first = await takeLock(name);
     expect(first).not.toBeNull();

@@ -1,6 +1,6 @@
-// Which addresses this process listens on. Before data threads bind a new port, main takes the lock of that address,
-// sees that no other process shares it, and finds a number for port 0. A failure, here or when a thread binds, is the
-// rejection of that listener, never more; the runtime tries it again.
+// Tracks the addresses that this process listens on. Before data threads bind a new port, the main thread locks the
+// address, checks that no other process shares it, and picks a number for port 0. A failure, here or when a thread
+// binds, only rejects that listener, and the runtime retries it.
 
 import { createServer, type AddressInfo } from 'node:net';
 import type { Rejection } from '#proxy/contract/messages.ts';
@@ -27,8 +27,8 @@ export class Addresses implements AsyncDisposable {
   }
 
   /**
-   * Where the unit binds, or why it cannot. A claim that stands is given back as it is. The listeners of a change share
-   * one look at `others`.
+   * Returns where the unit binds, or why it cannot. An existing claim is returned unchanged. The listeners of a change
+   * share one snapshot of `others`.
    */
   async claim(unit: Unit<'listener'>, others = new OtherListeners()): Promise<BindAddress | Rejection> {
     const { address: host, port: statedPort } = unit.content;
@@ -74,8 +74,8 @@ export class Addresses implements AsyncDisposable {
   }
 
   /**
-   * One of our own listens there, on another address: the former listener of a server whose address was changed. Nobody
-   * else can come in between; threads bind beside it with reusePort.
+   * Whether this process already listens on the port at another address, as the previous listener of a server whose
+   * address changed does. No other process can take the port in between; threads bind alongside it with reusePort.
    */
   private has(port: number): boolean {
     return port !== 0 && [...this.claims.values()].some(({ address }) => address.port === port);
@@ -87,8 +87,8 @@ export class Addresses implements AsyncDisposable {
 }
 
 /**
- * A number for port 0, chosen by the system. It opens the port for a moment, which no client can notice: none knows the
- * number yet.
+ * Lets the system choose a number for port 0. The port is opened briefly, which no client can notice because none knows
+ * the number yet.
  */
 function freePort(host: string): Promise<number> {
   return new Promise((resolve, reject) => {
@@ -101,7 +101,7 @@ function freePort(host: string): Promise<number> {
   });
 }
 
-/** `::` takes IPv4 as well; Node falls back to 0.0.0.0 only when no host is given. */
+/** `::` also accepts IPv4. Node falls back to 0.0.0.0 only when no host is given. */
 function bindHost(host: string): string | undefined {
   return host === '' ? undefined : host;
 }

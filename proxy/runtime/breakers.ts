@@ -12,7 +12,7 @@ export class Breakers {
   private readonly byUnit = new Map<string, CircuitBreaker>();
 
   constructor(arena: SharedArrayBuffer) {
-    // The data threads report a full arena.
+    // A full arena is reported by the data threads.
     this.arena = new SharedArena(arena, () => {});
   }
 

@@ -1,4 +1,4 @@
-// The metrics of MQTT brokers. A scrape asks the data threads for their figures, but only if the proxy runs a broker.
+// The metrics of MQTT brokers. A scrape queries the data threads for their stats, but only if the proxy runs a broker.
 
 import type { BrokerFigures } from '#proxy/data-plane/broker-figures.ts';
 import { familyHead, labelText, numberText, type Format } from '#proxy/process/exposition.ts';
@@ -11,7 +11,7 @@ type Family = readonly [
   read: (figures: BrokerFigures) => number | readonly number[] | Readonly<Record<string, number>>,
 ];
 
-/** Names that end in `_total` are counters. A list is by QoS, and a record is by reason. */
+/** Names that end in `_total` are counters. A list is indexed by QoS, and a record by reason. */
 const families: readonly Family[] = [
   ['easegress_mqtt_connections', 'MQTT clients that are connected to this proxy.', (one) => one.connections],
   ['easegress_mqtt_connects_total', 'MQTT clients that were admitted.', (one) => one.connects],

@@ -18,7 +18,7 @@ interface Parts {
   readonly units: { readonly accepted: { has(name: string): boolean } };
 }
 
-/** The two copies of a question leave the operator at the same time, so a short memory is enough. */
+/** Both copies of a question leave the operator at the same time, so a short history is enough. */
 const rememberedWrites = 4_096;
 const silent = 'its broker did not answer in time';
 

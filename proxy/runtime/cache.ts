@@ -14,7 +14,7 @@ import type { Runtime } from './runtime.ts';
 
 const mebibyte = 1024 * 1024;
 export const defaultCacheBytes = 256 * mebibyte;
-/** Enough for about 10,000 purges. Repeating one that was forgotten only causes cache misses. */
+/** Enough for about 10,000 purges. Repeating a forgotten purge only causes cache misses. */
 const appliedPurgeCharacters = 4 * mebibyte;
 const pressureIntervalMs = 1000;
 
@@ -51,7 +51,10 @@ export function manageCache(
   }, pressureIntervalMs).unref();
 }
 
-/** The share of what the process can get: its container's limit, or less if the machine runs out of memory first. */
+/**
+ * The fraction in use of the memory available to the process: its container's limit, or less if the machine runs out
+ * first.
+ */
 function usedMemory(): number {
   const used = process.memoryUsage.rss();
   return used / Math.min(memoryLimit(), used + freemem());

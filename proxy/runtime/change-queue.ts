@@ -4,7 +4,7 @@
 import type { UnitChange, WireUnit } from '#proxy/contract/messages.ts';
 
 export interface QueuedChange extends Omit<UnitChange, 'version'> {
-  /** null = it leaves the version as it is. */
+  /** null = the version stays unchanged. */
   readonly version: string | null;
 }
 
@@ -41,7 +41,7 @@ export class ChangeQueue<R> {
     return this.kick(waiting);
   }
 
-  /** Offers units again, unless newer ones of that name wait already. */
+  /** Offers units again, unless newer units with the same names are already waiting. */
   again(units: readonly WireUnit[]): Promise<R> {
     const waiting = (this.waiting ??= emptyChange<R>());
     for (const unit of units) {

@@ -16,14 +16,14 @@ describe('units on a debug page', () => {
     expect(shown).toContain('upstream/a');
   });
 
-  it('show nothing of a filter that nobody knows', () => {
+  it('show nothing of an unknown filter', () => {
     const filter = { name: 'x', kind: 'Unknown', spec: { password: canary }, upstreams: {} };
     const shown = JSON.stringify(redactUnit(wire(pipelineUnit('pipeline/a', [], { filters: [filter] }))));
     expect(shown).not.toContain(canary);
     expect(shown).toContain('"kind":"Unknown"');
   });
 
-  it('show no hash by which a password could be guessed', async () => {
+  it('show no hash from which a password could be guessed', async () => {
     await loadFilters(['Mock']);
     const hashOf = (values?: Record<string, string>): string => {
       const filter = { name: 'x', kind: 'Mock', spec: {}, upstreams: {}, ...(values && { values }) };
@@ -33,7 +33,7 @@ describe('units on a debug page', () => {
     expect(hashOf({ 'Secret//a/b': 'MTIzNA==' })).toBe('<redacted>');
   });
 
-  it('show nothing of a unit that nobody knows, or that is malformed', () => {
+  it('show nothing of an unknown or malformed unit', () => {
     const unknown = { kind: 'teapot', name: 'a', hash: '', origins: [], content: { secret: canary } };
     expect(JSON.stringify(redactUnit(unknown))).not.toContain(canary);
     const malformed = { kind: 'pipeline', name: 'a', hash: '', origins: [], content: { filters: canary } };

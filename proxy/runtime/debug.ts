@@ -14,7 +14,7 @@ import { isUnitKind } from '#proxy/data-plane/unit-door.ts';
 
 const defaultLimit = 1000;
 
-/** `?name=` part of a name, `?kind=`, `?limit=`. */
+/** Query parameters: `?name=` (part of a name), `?kind=`, `?limit=`. */
 export function describeUnits(runtime: Runtime, query: Readonly<Record<string, string>>): unknown {
   const { units } = runtime;
   const { name = '', kind = '', limit = '' } = query;
@@ -39,7 +39,7 @@ export function describeUnits(runtime: Runtime, query: Readonly<Record<string, s
   };
 }
 
-/** What would serve a request, with the live states on its path. */
+/** Describes what would serve a request, with the live states on its path. */
 export async function describeRequest(
   runtime: Runtime,
   portOffset: number,

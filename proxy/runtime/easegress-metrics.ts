@@ -1,6 +1,7 @@
-// The metrics of Easegress under their names and labels (--easegress-metrics), so that its dashboards and alerts keep
-// working. Counters and histograms come from slots that proxy/records/easegress-counts.ts counts in, gauges from the
-// figures. Summaries are not offered, because the histograms have the same data in a form that can be aggregated.
+// Easegress's metrics, under their original names and labels (--easegress-metrics), so that its dashboards and alerts
+// keep working. Counters and histograms come from the slots that proxy/records/easegress-counts.ts updates, and gauges
+// from the stats. Summaries are not offered, because the histograms have the same data in a form that can be
+// aggregated.
 
 import { latencyOf } from '#proxy/contract/latency.ts';
 import { rateOf } from '#proxy/contract/traffic-merge.ts';
@@ -52,7 +53,7 @@ const ofPools: readonly Counted[] = [
 export function registerEasegressMetrics(metrics: Metrics, { runtime, series }: Serving, instanceName: string): void {
   const common = labelText({ clusterName: 'easegress', clusterRole: 'primary', instanceName });
   function* counted(family: CustomFamily, all: readonly Counted[], format: Format): Generator<string> {
-    // Several rules can have one backend, and several pipelines a pool of one name.
+    // Several rules can share a backend, and several pipelines can have pools with the same name.
     const groups = new Map<string, Row[]>();
     for (const row of series.rows(family)) {
       yield '';

@@ -15,7 +15,7 @@ export const serverFamily: CustomFamily = { custom: 'server' };
 
 interface Server {
   readonly labels: string;
-  /** Names of units. */
+  /** Unit names. */
   readonly owner: string;
   readonly listener: string;
 }

@@ -20,7 +20,7 @@ function start() {
   return { lines, thread, states, seconds };
 }
 
-it('adds up the threads, and forgets a server a minute after its last failure', () => {
+it('sums over the threads, and forgets a server a minute after its last failure', () => {
   const { thread, states, seconds, lines } = start();
   for (const tally of [thread(), thread()])
     for (const status of [503, 200, 503]) tally.responded('upstream/a', 'b:1', status);
@@ -31,7 +31,7 @@ it('adds up the threads, and forgets a server a minute after its last failure', 
   expect(states()).toEqual([]);
 });
 
-it('shows one failed connection until the server answers', () => {
+it('shows one failed connection until the server responds', () => {
   const { thread, states, seconds } = start();
   const tally = thread();
   tally.failed('upstream/a', 'b:1', new ProxyError('ConnectFailed', 'refused'));
@@ -42,14 +42,14 @@ it('shows one failed connection until the server answers', () => {
   expect(states()).toEqual([]);
 });
 
-it('logs a lasting failure once a minute', () => {
+it('logs a persistent failure once a minute', () => {
   const { thread, seconds, lines } = start();
   const tally = thread();
   seconds(150, () => tally.failed('upstream/a', '', new ProxyError('NoEndpoint', 'no usable endpoint')));
   expect(lines).toMatchObject(Array.from({ length: 3 }, () => ({ message: 'pool is failing' })));
 });
 
-it('ignores rare failures, and those of clients', () => {
+it('ignores rare failures, and failures caused by clients', () => {
   const { thread, states, seconds, lines } = start();
   const tally = thread();
   seconds(10, () => {
@@ -59,7 +59,7 @@ it('ignores rare failures, and those of clients', () => {
   expect([states(), lines]).toEqual([[], []]);
 });
 
-it('follows a limited number of servers, and others once those have recovered', () => {
+it('tracks a limited number of servers, and further servers once those have recovered', () => {
   const { thread, states, seconds } = start();
   const tally = thread();
   for (let i = 0; i < 6 * mostFailingServers; i++) tally.responded('upstream/a', `b:${Math.floor(i / 3)}`, 500);

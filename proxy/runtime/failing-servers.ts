@@ -1,5 +1,5 @@
-// Adds up the failed requests that data threads report, and names the servers that fail in the log and in live states. This
-// needs no setting and takes no server out of its pool.
+// Sums the failed requests that data threads report, and names failing servers in the log and in live states. This
+// needs no configuration and never removes a server from its pool.
 
 import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { Log } from '#proxy/process/log.ts';

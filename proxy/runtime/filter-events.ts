@@ -1,4 +1,5 @@
-// Gives a slot in the table of counters to each filter and upstream that counts events, and frees it when they are gone.
+// Assigns a slot in the counter table to each filter and upstream that counts events, and frees it when they are
+// removed.
 
 import { eventSeries, meterSeries } from '#proxy/contract/filter-schema.ts';
 import type { WireUnit } from '#proxy/contract/messages.ts';
@@ -23,11 +24,11 @@ export class FilterEvents {
   private readonly table: SeriesTable;
   /** Unit → names in the table. */
   private readonly byUnit = new Map<string, ReadonlySet<string>>();
-  /** How many units count into a name. Pipelines that call the same function share one. */
+  /** The number of units that use each name. Pipelines that call the same function share a name. */
   private readonly users = new Map<string, number>();
   private readonly countersOf: (unit: WireUnit) => readonly Counters[];
 
-  /** `more` gives further slots that a unit needs for as long as it exists. */
+  /** `more` returns additional slots that a unit needs for as long as it exists. */
   constructor(table: SeriesTable, more?: (unit: WireUnit) => readonly Counters[]) {
     this.table = table;
     this.countersOf = more === undefined ? countersOf : (unit) => [...countersOf(unit), ...more(unit)];
@@ -50,7 +51,7 @@ export class FilterEvents {
     return slots;
   }
 
-  /** What came of a change. */
+  /** Records the outcome of a change. */
   settle(accepted: readonly WireUnit[], removes: readonly string[]): void {
     for (const unit of accepted) this.replace(unit.name, new Set(this.countersOf(unit).map(({ series }) => series)));
     for (const name of removes) this.replace(name, noSeries);
@@ -79,7 +80,7 @@ const noSeries: ReadonlySet<string> = new Set();
 export interface Counters {
   readonly series: string;
   readonly family: Family;
-  /** As `SeriesTable.assign()` takes them. */
+  /** In the form that `SeriesTable.assign()` expects. */
   readonly labels: string;
 }
 

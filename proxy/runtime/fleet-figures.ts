@@ -1,4 +1,4 @@
-// What a proxy lets its fleet know of its load and its live states.
+// Reports a proxy's load and live states to its fleet.
 
 import { trafficQuestion } from '#proxy/contract/traffic.ts';
 import { listenerFamily, labelOf } from '#proxy/records/series-names.ts';

@@ -5,7 +5,7 @@ import { Fleet } from './fleet.ts';
 import { LastMinute } from './last-minute.ts';
 
 describe('a member of a fleet', () => {
-  it('reports as soon as an operator hears it, and then regularly', () => {
+  it('reports as soon as it connects to an operator, and then regularly', () => {
     const clock = new FakeClock();
     const fleet = new Fleet(clock);
     const told: unknown[] = [];
@@ -19,7 +19,7 @@ describe('a member of a fleet', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('keeps the last state that it heard, and says how old it is', () => {
+  it('keeps the last state that it received, and reports its age', () => {
     const clock = new FakeClock();
     const fleet = new Fleet(clock);
     expect(fleet.state('requests')).toBeNull();
@@ -31,7 +31,7 @@ describe('a member of a fleet', () => {
   });
 });
 
-it('counts requests of the last minute, also when a counter begins anew', () => {
+it('counts the requests of the last minute, even when a counter is reset', () => {
   const clock = new FakeClock();
   let counts = new Map([['web', 100]]);
   const minute = new LastMinute(() => counts, clock.now);

@@ -42,7 +42,7 @@ export class Fleet implements FleetMember, Disposable {
     this.kit = kit;
   }
 
-  /** `part` is asked each time that the topic is reported. */
+  /** `part` is called each time the topic is reported. */
   reports(topic: TopicName, part: Part): void {
     this.parts.set(topic, part);
     if (!this.timers.has(topic)) this.schedule(topic);
@@ -53,7 +53,7 @@ export class Fleet implements FleetMember, Disposable {
     this.listeners.set(topic, listener);
   }
 
-  /** `answer` may take its time; its result must be JSON. */
+  /** `answer` may be asynchronous. Its result must be JSON. */
   answersTo(question: string, answer: Answer): void {
     this.answers.set(question, answer);
   }
@@ -66,14 +66,14 @@ export class Fleet implements FleetMember, Disposable {
     return { values, proxies, ageMs: this.kit.now() - at };
   }
 
-  /** The state of every topic that has a result, for debug pages. Shared data has a page of its own. */
+  /** The state of every topic that has a result, for debug pages. Shared data has its own page. */
   states(): Readonly<Record<string, unknown>> {
     return Object.fromEntries(
       [...this.heard.keys()].filter((topic) => topic !== 'data').map((topic) => [topic, this.state(topic)]),
     );
   }
 
-  /** At once, so that a proxy which came from another operator is missing for no time. */
+  /** Reports immediately, so that there is no gap when a proxy moves from another operator. */
   connected(): void {
     for (const topic of this.parts.keys()) this.tell(topic);
   }

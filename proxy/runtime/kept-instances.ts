@@ -1,5 +1,5 @@
-// An operator that has not heard from a registry yet sends a pool without its instances. The proxy keeps those that it has
-// until the operator knows better, so that a restart during an outage of the registry empties no pool.
+// An operator that has not yet reached a registry sends a pool without its instances. The proxy keeps its current
+// instances until the operator has them, so that a restart during a registry outage does not empty any pool.
 
 import type { WireUnit } from '#proxy/contract/messages.ts';
 import { unitKinds } from '#proxy/contract/units.ts';
@@ -13,7 +13,7 @@ export function lacksInstances({ kind, content }: WireUnit): boolean {
   return Array.isArray(discovery) && discovery.some((each?: { readonly known?: unknown }) => each?.known === false);
 }
 
-/** The hash stays that of `offered`, so that the operator sends the unit again when it changes. */
+/** Keeps the hash of `offered`, so that the operator resends the unit when it changes. */
 export function withKeptInstances(offered: WireUnit, running: WireUnit | undefined): WireUnit {
   if (running === undefined) return offered;
   const now = schema.safeParse(offered.content).data;
@@ -21,7 +21,7 @@ export function withKeptInstances(offered: WireUnit, running: WireUnit | undefin
   if (now === undefined || before === undefined) return offered;
   const kept = before.addresses.filter(({ from }) => from !== undefined && now.discovery?.[from]?.known === false);
   if (kept.length === 0) return offered;
-  // Weights were computed together, so they do not compare with those of another version.
+  // Weights are computed together, so they are not comparable with those of another version.
   const all = [...now.addresses, ...kept];
   const addresses = now.addresses.length === 0 ? all : all.map(({ weight: _weight, ...address }) => address);
   return { ...offered, content: { ...now, addresses } };

@@ -18,14 +18,14 @@ function large(name: string, digest: string): WireUnit {
 const small = Array.from({ length: 2 * unitsPerBlock }, (_, index) => mockPipeline(`small-${index}`, 'x'));
 const units = [...small.slice(0, 3), large('large-a', 'a'), large('large-b', 'b'), ...small.slice(3)];
 
-it('packs each large unit alone, so that no text gets too long', () => {
+it('packs each large unit separately, so that no string gets too long', () => {
   const blocks = blocksOf(units).map((block) => unpackUnits(block));
   expect(blocks.flat()).toEqual(units);
   const withLarge = blocks.filter((block) => block.some((unit) => unit.large !== undefined));
   expect(withLarge.map((block) => block.length)).toEqual([1, 1]);
 });
 
-it.each([units, units.slice(0, 10)])('knows the contents of large units, also after a restart', async (...upserts) => {
+it.each([units, units.slice(0, 10)])('knows the contents of large units, even after a restart', async (...upserts) => {
   const dir = await mkdtemp(path.join(tmpdir(), 'large-'));
   onTestFinished(() => rm(dir, { recursive: true }));
   const table = new UnitTable();

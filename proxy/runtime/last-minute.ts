@@ -9,7 +9,7 @@ type Counts = ReadonlyMap<string, number>;
 export class LastMinute {
   private readonly read: () => Counts;
   private readonly now: () => number;
-  /** The oldest is first; at most one of them is older than a minute. */
+  /** Oldest first; at most one sample is older than a minute. */
   private readonly samples: { readonly at: number; readonly counts: Counts }[];
 
   constructor(read: () => Counts, now: () => number) {

@@ -21,7 +21,7 @@ function statesOf(ofThreads: readonly UnitState[]): LiveStates {
   });
 }
 
-it('reports what several threads say once, with its object, end and reason', async () => {
+it('reports a state from several threads once, with its object, end and reason', async () => {
   const states = await statesOf([
     { ...ejected, forMs: 9000 },
     { ...ejected, forMs: 9001 },

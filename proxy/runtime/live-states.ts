@@ -16,7 +16,7 @@ type Label = Pick<ReportedState, 'object' | 'pool'>;
 export class LiveStates {
   private readonly kit: LiveStatesKit;
   private readonly sources: (() => Iterable<UnitState>)[] = [];
-  /** Of the units that had a state last time. Units are stored packed, so looking one up is expensive. */
+  /** Cached for the units that had a state last time. Units are stored packed, so looking one up is expensive. */
   private labels = new Map<string, Label>();
 
   constructor(kit: LiveStatesKit) {

@@ -1,4 +1,4 @@
-// Hands the credentials of the mesh to the data threads, and to the health checks of the main thread.
+// Passes the mesh credentials to the data threads and to the main thread's health checks.
 
 import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
 import { MeshClient } from '#proxy/upstream/mesh-client.ts';

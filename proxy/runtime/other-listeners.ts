@@ -1,7 +1,7 @@
-// Who else listens on this machine, as the kernel tells it. Data threads bind their ports directly: a port that was
-// opened first to see whether it is free, and closed again, would reset the clients that wait for it. The kernel refuses
-// a port that is taken, except where both sides share it (SO_REUSEPORT) and belong to one user. Only those are looked for
-// here. Off Linux there are none, because one thread binds each port for itself alone.
+// Finds other listeners on this machine in the kernel's socket tables. Data threads bind their ports directly, because
+// opening and closing a port to test it would reset the clients that are waiting for it. The kernel refuses a port that
+// is in use, unless both sides share it (SO_REUSEPORT) and belong to the same user. Only that case is detected here. It
+// cannot occur outside Linux, where a single thread binds each port exclusively.
 
 import { lookup } from 'node:dns/promises';
 import { readdir, readFile, readlink } from 'node:fs/promises';
@@ -19,11 +19,14 @@ const anyIpv4 = tableText('0.0.0.0');
 const mapped = anyIpv4.slice(0, 24);
 const listening = /^ *\d+: ([\dA-F]+):([\dA-F]{4}) [\dA-F]+:0000 0A \S+ \S+ \S+ +(\d+) +\d+ (\d+) /gm;
 
-/** One look at the machine, taken when it is first needed. */
+/** A snapshot of the machine's listeners, taken on first use. */
 export class OtherListeners {
   private rows: Promise<Map<number, Row[]>> | null = null;
 
-  /** Another process of this user listens where `host` and `port` would; a host of `` is every address. */
+  /**
+   * Whether another process of this user listens on an address that overlaps `host` and `port`. A host of `` means
+   * every address.
+   */
   async have(host: string, port: number): Promise<boolean> {
     if (process.platform !== 'linux') return false;
     this.rows ??= readRows();
@@ -31,7 +34,7 @@ export class OtherListeners {
     if (rows === undefined) return false;
     const address = host === '' ? anyIpv6 : tableText((await lookup(host)).address);
     if (!rows.some((row) => overlaps(row.address, address))) return false;
-    // Ours first: a socket of ours that closes meanwhile is then in neither list.
+    // Read our own sockets first, so that a socket that closes meanwhile is in neither list.
     const own = await ownSockets();
     const now = (await readRows()).get(port) ?? [];
     return now.some((row) => overlaps(row.address, address) && !own.has(`socket:[${row.inode}]`));
@@ -55,7 +58,7 @@ async function readRows(): Promise<Map<number, Row[]>> {
   return rows;
 }
 
-/** Empty where the system has no such table, as without IPv6. */
+/** Empty if the system has no such table, for example without IPv6. */
 async function readTable(name: string): Promise<string> {
   try {
     return await readFile(`/proc/net/${name}`, 'latin1');
@@ -65,10 +68,10 @@ async function readTable(name: string): Promise<string> {
   }
 }
 
-/** `socket:[inode]` of all that this process has open, in every thread. */
+/** The `socket:[inode]` of every socket that this process has open, in any thread. */
 async function ownSockets(): Promise<Set<string>> {
   const descriptors = await readdir('/proc/self/fd');
-  // One that was closed meanwhile, as the folder's own, has no link any more.
+  // A descriptor that was closed meanwhile, such as the folder's own, no longer has a link.
   return new Set(await Promise.all(descriptors.map((fd) => readlink(`/proc/self/fd/${fd}`).catch(() => ''))));
 }
 
@@ -77,7 +80,7 @@ function overlaps(a: string, b: string): boolean {
   return a.startsWith(mapped) && b.startsWith(mapped) && (a === anyIpv4 || b === anyIpv4);
 }
 
-/** The kernel prints an address as four numbers of this machine's byte order. */
+/** The kernel prints an address as four numbers in the machine's byte order. */
 function tableText(address: string): string {
   const bytes = addressBytes(address, 16);
   const little = endianness() === 'LE';

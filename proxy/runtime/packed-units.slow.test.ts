@@ -17,7 +17,7 @@ function sorted(units: Iterable<WireUnit>): WireUnit[] {
 }
 
 describe('packed units', () => {
-  it('give back what was put in, whatever was replaced and removed meanwhile', () => {
+  it('return what was stored, whatever was replaced and removed in between', () => {
     const step = fc.record({
       name: fc.nat(900),
       times: fc.integer({ min: 1, max: 400 }),
@@ -55,7 +55,7 @@ describe('packed units', () => {
     );
   });
 
-  it('are walked as they were when it began', () => {
+  it('are iterated as they were when the iteration began', () => {
     const packed = new PackedUnits();
     for (let i = 0; i < 1000; i++) packed.set(mockPipeline(`unit-${i}`, 'x'));
     const before = sorted(packed.values());
@@ -71,7 +71,7 @@ describe('packed units', () => {
     expect(sorted(unpacked(snapshot))).toEqual(before);
   });
 
-  it('keep little of a unit that is replaced over and over, and of many', () => {
+  it('retain little memory when one unit or many units are replaced repeatedly', () => {
     const packed = new PackedUnits();
     for (let i = 0; i < 5000; i++) packed.set(mockPipeline('a', String(i)));
     for (let i = 0; i < 5000; i++) packed.set(mockPipeline(`unit-${i}`, 'x'));

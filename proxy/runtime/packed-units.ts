@@ -2,9 +2,9 @@
 // only starting threads, the disk and debug pages need them. Ten thousand Ingresses take 34 MB as JSON, 50 MB as
 // objects and 3 MB here.
 //
-// A unit joins the open block, which is closed when it is full. One that is replaced or removed stays in its closed block
-// as waste until half of the block is waste; then what is left of it joins the open block again. Many that come at once
-// stay in the blocks in which they went to the threads.
+// A unit joins the open block, which is closed when it is full. A replaced or removed unit stays in its closed block as
+// waste. When half of a block is waste, its remaining units move to the open block. Units that arrive in bulk stay in
+// the blocks in which they were sent to the threads.
 
 import type { WireUnit } from '#proxy/contract/messages.ts';
 import { blocksOf, packUnits, runsOf, unitsPerBlock, unpackUnits, type Packed } from '#proxy/sources/unit-blocks.ts';
@@ -15,7 +15,7 @@ interface Block {
   /** The units of an open block; empty once it is closed. */
   units: WireUnit[];
   size: number;
-  /** Units of it that are still in the table. */
+  /** Number of its units that are still in the table. */
   live: number;
 }
 

@@ -1,5 +1,5 @@
-// What main does for a change before the data threads see it: finds out where its listeners bind, resolves its names,
-// and gives its units slots for their counters.
+// Prepares a change in the main thread before the data threads see it: determines where its listeners bind, resolves
+// its names, and assigns counter slots to its units.
 
 import type { Rejection, UnitChange, WireUnit } from '#proxy/contract/messages.ts';
 import type { SeriesTable } from '#proxy/process/series-table.ts';

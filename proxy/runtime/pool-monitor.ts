@@ -1,5 +1,5 @@
-// The main thread's view of pools with health checks, outlier detection or a concurrency limit. It runs the checks, passes
-// verdicts and ejections on to all data threads, and is the source of their log lines, metrics and live states.
+// The main thread's view of pools with health checks, outlier detection or a concurrency limit. It runs the checks,
+// forwards verdicts and ejections to all data threads, and produces their log lines, metrics and live states.
 
 import type { LiveChange, WireUnit } from '#proxy/contract/messages.ts';
 import type { UpstreamContent } from '#proxy/contract/units.ts';
@@ -48,7 +48,7 @@ export class PoolMonitor implements Disposable {
     return [...this.pools.values()];
   }
 
-  /** Follows the units that have been put into use. */
+  /** Updates the monitored pools from the units that went live. */
   apply({ upserts, removes }: LiveChange): void {
     if (this.disposed) return;
     for (const name of removes) this.remove(name);
@@ -79,7 +79,7 @@ export class PoolMonitor implements Disposable {
     this.kit.log.warn({ upstream: pool.label, endpoint, reason, durationMs: ms }, 'server is ejected');
   }
 
-  /** For a data thread that starts. */
+  /** The current verdicts, for a starting data thread. */
   verdicts(): ServerNews[] {
     return this.all().filter(hasUnhealthy).map(verdictOf);
   }

@@ -38,7 +38,7 @@ afterEach(async () => {
   await rm(stateDir, { recursive: true, force: true });
 });
 
-/** A runtime over one thread that notes what it is given and rejects what a test names. */
+/** A runtime with one thread, which records what it is given and rejects the units that a test names. */
 class World {
   readonly clock = new FakeClock();
   readonly steps: PrepareStep[] = [];
@@ -48,7 +48,7 @@ class World {
   addresses: Record<string, string[]> = {};
   awaitsStore = true;
   onPrepare: (step: PrepareStep) => Promise<void> = () => Promise.resolve();
-  /** A unit that ends the thread in one of the two phases. */
+  /** A unit that crashes the thread in one of the two phases. */
   poison: { hash: string; phase: 'prepare' | 'commit' } | null = null;
   private started: Runtime | null = null;
   private building = 0;
@@ -68,7 +68,7 @@ class World {
     return this.runtime.apply({ version, upserts, removes });
   }
 
-  /** Changes that reached the thread, without the empty one at its start. */
+  /** The changes that reached the thread, except the empty change at its start. */
   get changes(): UnitChange[] {
     return this.steps.map(({ change }) => change).filter(({ upserts, removes }) => upserts.length + removes.length > 0);
   }
@@ -80,7 +80,7 @@ class World {
     if (poisoned >= 0) throw new Error('the unit ends the thread');
   }
 
-  /** Lets threads that ended come back until `result` is there. */
+  /** Lets crashed threads restart until `result` settles. */
   async comeBack<T>(result: Promise<T>): Promise<T> {
     let over = false;
     void result.finally(() => (over = true)).catch(() => undefined);
@@ -150,7 +150,7 @@ function names(result: ApplyResult): string[] {
   return result.rejected.map(({ unit }) => unit);
 }
 
-/** A listener whose port another proxy has, until it gives it back. */
+/** A listener whose port another proxy holds until `free` is called. */
 async function occupied(): Promise<{ unit: AnyUnit; port: number; free: () => Promise<void> }> {
   const port = await reservePort();
   const unit = listenerUnit('listener/a', { address: '127.0.0.1', port });
@@ -161,7 +161,7 @@ async function occupied(): Promise<{ unit: AnyUnit; port: number; free: () => Pr
 }
 
 describe('a change', () => {
-  it('reaches the threads only in what is new', async () => {
+  it('sends the threads only what is new', async () => {
     const world = await World.start();
     await world.apply('1', [mockPipeline('a', '1'), mockPipeline('b', '1')]);
     await world.apply('2', [mockPipeline('a', '1'), mockPipeline('b', '2')], ['never-there']);
@@ -171,7 +171,7 @@ describe('a change', () => {
     expect(world.runtime.table().version).toBe('3');
   });
 
-  it('is merged with others that come while one is applied', async () => {
+  it('is merged with others that arrive while a change is being applied', async () => {
     const world = await World.start();
     let release: () => void = () => undefined;
     world.onPrepare = () => new Promise((resolve) => (release = resolve));
@@ -194,7 +194,7 @@ describe('a change', () => {
     expect(Object.keys(world.runtime.table().entries).toSorted()).toEqual(['b', 'd']);
   });
 
-  it('tells of rejections as long as they stand, and the offered hash in the table', async () => {
+  it('reports rejections as long as they apply, and puts the offered hash in the table', async () => {
     const world = await World.start();
     await world.apply('1', [mockPipeline('a', '1')]);
     world.rejects.add('a');
@@ -206,7 +206,7 @@ describe('a change', () => {
     expect(world.runtime.units.accepted.has('a')).toBe(false);
   });
 
-  it('is tried twice when it ends a thread, then rejected whole', async () => {
+  it('is tried twice when it crashes a thread, then rejected as a whole', async () => {
     const world = await World.start();
     await world.apply('1', [mockPipeline('a', '1')]);
     world.onPrepare = async ({ change }) => {
@@ -218,7 +218,7 @@ describe('a change', () => {
   });
 
   for (const phase of ['prepare', 'commit'] as const) {
-    it(`rejects a unit that ends a data thread in ${phase}, and no other; what ran before goes on`, async () => {
+    it(`rejects only the unit that crashes a data thread in ${phase}, and the previous units keep running`, async () => {
       const world = await World.start(stateDir);
       await world.apply('1', [mockPipeline('a', '1'), mockPipeline('b', '1')]);
       const offered = [mockPipeline('a', '2'), mockPipeline('b', '2'), mockPipeline('c', '2')];
@@ -233,7 +233,7 @@ describe('a change', () => {
       );
     });
 
-    it(`serves from disk without a unit that ends data threads in ${phase}`, async () => {
+    it(`serves from disk without a unit that crashes data threads in ${phase}`, async () => {
       const first = await World.start(stateDir);
       await first.apply('1', [mockPipeline('a', '1'), mockPipeline('b', '1'), mockPipeline('c', '1')]);
       await open.pop()?.[Symbol.asyncDispose]();
@@ -245,7 +245,7 @@ describe('a change', () => {
     });
   }
 
-  it('comes too late when the proxy is ending', async () => {
+  it('is ignored when the proxy is shutting down', async () => {
     const world = await World.start();
     await world.apply('1', [mockPipeline('a', '1')]);
     await world.runtime.drain(0, 0);
@@ -253,7 +253,7 @@ describe('a change', () => {
     expect(world.changes.length).toBe(1);
   });
 
-  it('brings the addresses of its names along', async () => {
+  it('includes the resolved addresses of its host names', async () => {
     const world = await World.start();
     world.addresses = { 'a.example': ['192.0.2.1'] };
     const server = { scheme: 'http' as const, port: 80, path: '', weight: -1, keepHost: false, tags: [] };
@@ -266,7 +266,7 @@ describe('a change', () => {
     expect(world.posted).toEqual(['resolved a.example', 'resolved a.example']);
   });
 
-  it('takes counters from a removed unit after five minutes', async () => {
+  it('drops the counters of a removed unit after five minutes', async () => {
     const world = await World.start();
     await world.apply('1', [mockPipeline('pipeline/a', '1')]);
     await world.apply('2', [], ['pipeline/a']);
@@ -279,8 +279,8 @@ describe('a change', () => {
   });
 });
 
-describe('a listener whose port is taken', () => {
-  it('is rejected, leaves the proxy ready, is tried every ten seconds and told when it works', async () => {
+describe('a listener whose port is in use', () => {
+  it('is rejected, leaves the proxy ready, is retried every ten seconds and is reported when it works', async () => {
     const world = await World.start();
     const { port, free, ...other } = await occupied();
     const unit = wire(other.unit);
@@ -304,7 +304,7 @@ describe('a listener whose port is taken', () => {
 });
 
 describe('a listener that a data thread cannot bind', () => {
-  it('leaves its address to others until it is tried again', async () => {
+  it('leaves its address to others until it is retried', async () => {
     const world = await World.start();
     const { unit, free } = await occupied();
     await free();
@@ -317,7 +317,7 @@ describe('a listener that a data thread cannot bind', () => {
 });
 
 describe('a listener for which no descriptor is left', () => {
-  it('is rejected alone, and tried again', async () => {
+  it('is the only unit rejected, and is retried', async () => {
     const world = await World.start();
     const unit = wire(listenerUnit('listener/a', { address: '127.0.0.1', port: await reservePort() }));
     const listen = vi.spyOn(Server.prototype, 'listen').mockImplementation(function (this: Server) {
@@ -354,7 +354,7 @@ describe('a broker with a shared store', () => {
     expect(world.runtime.notReady()).toBeNull();
   });
 
-  it('does so for ten seconds at most, also with units from disk', async () => {
+  it('delays readiness by ten seconds at most, even with units from disk', async () => {
     const first = await World.start(stateDir);
     await first.apply('1', [broker]);
     await first.runtime[Symbol.asyncDispose]();
@@ -375,7 +375,7 @@ describe('a broker with a shared store', () => {
 });
 
 describe('units on disk', () => {
-  it('are served after a restart; ready once no operator has answered for five seconds', async () => {
+  it('are served after a restart, and make the proxy ready once no operator has responded for five seconds', async () => {
     const first = await World.start(stateDir);
     expect(first.runtime.notReady()).toBe('waiting for an operator');
     await first.apply('1', [mockPipeline('a', '1'), mockPipeline('b', '1')]);
@@ -394,7 +394,7 @@ describe('units on disk', () => {
     expect(second.runtime.stale).toBe(false);
   });
 
-  it('make nobody ready when there are none', async () => {
+  it('do not make the proxy ready if there are none', async () => {
     const world = await World.start(stateDir);
     world.clock.advance(5000);
     expect(world.runtime.notReady()).toBe('no operator has responded, and there are no units on disk');
@@ -402,7 +402,7 @@ describe('units on disk', () => {
     expect(world.runtime.notReady()).toBeNull();
   });
 
-  it('are the last good ones, under no version while something is rejected', async () => {
+  it('are the last good units, and have no version while a unit is rejected', async () => {
     const world = await World.start(stateDir);
     await world.apply('1', [mockPipeline('a', '1')]);
     world.rejects.add('a');
@@ -413,7 +413,7 @@ describe('units on disk', () => {
     expect([...units.values()]).toEqual([mockPipeline('a', '1'), mockPipeline('b', '2')]);
   });
 
-  it('keep a listener that cannot be bound just now', async () => {
+  it('keep a listener that temporarily cannot be bound', async () => {
     const { unit, free } = await occupied();
     await free();
     const first = await World.start(stateDir);
@@ -433,7 +433,7 @@ describe('units on disk', () => {
     await expect(World.start(stateDir)).rejects.toThrow(`another proxy already uses ${stateDir}`);
   });
 
-  it('hold live units as well', async () => {
+  it('include live units', async () => {
     const world = await World.start(stateDir);
     const unit = { kind: 'endpoints', name: 'endpoints/a', hash: '1', origins: [], content: {} };
     world.runtime.live({ upserts: [unit], removes: [] });

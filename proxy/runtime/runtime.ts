@@ -69,7 +69,7 @@ export interface RuntimeKit {
 }
 
 export interface Runtime extends UnitSink, AsyncDisposable {
-  /** Why it does not serve yet, or null. */
+  /** Why the proxy is not ready, or null. */
   notReady(): string | null;
   addGate(gate: ReadinessGate): void;
   /** Replaces the timer that has the same key. All timers end with the runtime. */
@@ -85,11 +85,11 @@ export interface Runtime extends UnitSink, AsyncDisposable {
   readonly pools: PoolMonitor;
   /** Statistics for the units on disk; null = none are stored. */
   readonly disk: JournalFigures | null;
-  /** Where a listener binds, once it does. */
+  /** The address of a listener, once it is bound. */
   addressOf(listener: string): { readonly host: string; readonly port: number } | null;
   /**
-   * Ends serving: accepts connections for the grace period, and is ready as long unless `readyUntil` says otherwise; then
-   * closes, and lets requests end for `deadlineMs`.
+   * Shuts down gracefully. Keeps accepting connections for the grace period, and stays ready for that time unless
+   * `readyUntil` overrides it. Then closes the listeners and gives requests `deadlineMs` to finish.
    */
   drain(graceMs: number, deadlineMs: number, readyUntil?: ReadyUntil): Promise<void>;
 }
@@ -107,7 +107,7 @@ const defaultRetryMs = 10_000;
 const operatorPatienceMs = 5_000;
 const expireMs = 30_000;
 
-/** Resolves when the units from disk, if there are any, serve. */
+/** Resolves once the units from disk, if any, are serving. */
 export async function createRuntime(settings: RuntimeSettings, kit: RuntimeKit): Promise<Runtime> {
   await using failed = new AsyncDisposableStack();
   const runtime = failed.use(new MainRuntime(settings, kit));
@@ -162,7 +162,7 @@ class MainRuntime implements Runtime {
         connectPolicy: kit.connectPolicy,
         mesh: kit.mesh,
       },
-      // The data threads report a full arena.
+      // A full arena is reported by the data threads.
       arena: new SharedArena(this.memory.arena, () => {}),
       unit: (name) => this.units.accepted.get(name),
       resolved: () => this.resolver.current(),
@@ -311,7 +311,7 @@ class MainRuntime implements Runtime {
     const accept = (rejected: readonly Rejection[]): void =>
       this.units.apply(plan.change, [...plan.rejected, ...refused.values(), ...rejected]);
     for (let attempt = 0; ; attempt++) {
-      // Without a thread that could refuse it, anything would be accepted.
+      // With no thread running to refuse it, any change would be accepted.
       if (attempt > 0 || this.threads.serving === 0) await this.threads.started();
       const outcome = await this.threads.apply((index) => this.without(refused, plan.step(index)), accept);
       if (!outcome.died) return [...plan.rejected, ...refused.values(), ...outcome.rejected];
@@ -400,7 +400,7 @@ class MainRuntime implements Runtime {
     await this.addresses.release(listener);
   }
 
-  /** Offers the data threads the rejected units that may work now. */
+  /** Offers the data threads the rejected units that may succeed on a retry. */
   private async retry(): Promise<void> {
     const healing = [...this.units.rejected.values()].filter(({ rejection }) => mayHeal(rejection));
     const before = this.units.rejected.size;

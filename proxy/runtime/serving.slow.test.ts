@@ -67,7 +67,7 @@ async function getMany(running: Serving, path: string): Promise<Set<string>> {
 }
 
 describe.each([0, 2])('serving with %i data threads', (threads) => {
-  it('serves what it was given, and 503 where a pipeline has not come', async () => {
+  it('serves what it was given, and 503 where a pipeline has not arrived', async () => {
     const running = await start({ threads });
     const { rejected, version } = await running.runtime.apply({ version: '1', upserts: world(), removes: [] });
     expect({ rejected, version }).toEqual({ rejected: [], version: '1' });
@@ -76,7 +76,7 @@ describe.each([0, 2])('serving with %i data threads', (threads) => {
     expect(await getMany(running, '/other')).toEqual(new Set(['404 ']));
   });
 
-  it('serves a changed pipeline at once in every thread, and one that comes late', async () => {
+  it('serves a changed pipeline at once in every thread, and also a pipeline that arrives late', async () => {
     const running = await start({ threads });
     await running.runtime.apply({ version: '1', upserts: world(), removes: [] });
     const late = [mockPipeline('pipeline/a', 'two'), mockPipeline('pipeline/missing', 'late')];
@@ -87,7 +87,7 @@ describe.each([0, 2])('serving with %i data threads', (threads) => {
     expect(await getMany(running, '/0')).toEqual(new Set(['503 ']));
   });
 
-  it('keeps the previous build of a rejected unit and takes the rest', async () => {
+  it('keeps the previous build of a rejected unit and accepts the rest', async () => {
     const running = await start({ threads });
     await running.runtime.apply({ version: '1', upserts: world(), removes: [] });
     const { rejected } = await running.runtime.apply({
@@ -100,7 +100,7 @@ describe.each([0, 2])('serving with %i data threads', (threads) => {
     ]);
     expect(await getMany(running, '/0')).toEqual(new Set(['200 one']));
     expect(await getMany(running, '/1')).toEqual(new Set(['200 fine']));
-    // The rejection stands in later verdicts until the unit changes.
+    // The rejection remains in later verdicts until the unit changes.
     expect((await running.runtime.apply({ version: '3', upserts: [], removes: [] })).rejected.length).toBe(1);
     const healed = await running.runtime.apply({
       version: '4',
@@ -137,7 +137,7 @@ describe.each([0, 2])('serving with %i data threads', (threads) => {
     expect(text).toMatch(/connection: close/i);
   });
 
-  it('drains: a request under way ends, a new connection is refused afterwards', async () => {
+  it('drains: finishes a request in flight, then refuses new connections', async () => {
     const running = await start({ threads });
     await running.runtime.apply({ version: '1', upserts: world(), removes: [] });
     const port = portOf(running);
@@ -152,7 +152,7 @@ describe.each([0, 2])('serving with %i data threads', (threads) => {
 });
 
 describe('serving with data threads', () => {
-  it('loses only the thread in which an error is not caught', async () => {
+  it('loses only the thread that has an uncaught error', async () => {
     const running = await start({ threads: 2 });
     await running.runtime.apply({ version: '1', upserts: world(), removes: [] });
     running.runtime.threads.crash(0);
@@ -163,7 +163,7 @@ describe('serving with data threads', () => {
     expect((await running.runtime.threads.measure()).length).toBe(2);
   });
 
-  it('starts a thread again that was killed, with the whole table', async () => {
+  it('restarts a killed thread with the whole table', async () => {
     const running = await start({ threads: 2 });
     await running.runtime.apply({ version: '1', upserts: world(), removes: [] });
     await running.runtime.threads.kill(0);

@@ -1,4 +1,4 @@
-// Puts the main thread's side together from settings: counters, resolver, threads, runtime.
+// Assembles the main thread's side from the settings: counters, resolver, threads, runtime.
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
@@ -172,7 +172,7 @@ export async function startServing(
   };
 }
 
-/** Where the kernel shares a port among sockets. Elsewhere one thread serves. */
+/** Whether the kernel can share a port among sockets. If not, a single thread serves. */
 const reusable = process.platform === 'linux';
 
 function threadCount(wanted: number, log: Log): number {

@@ -22,7 +22,7 @@ export interface SharedData {
 
 const upkeepMs = 5000;
 
-/** Runs before data threads start, because the units from disk may use the data at once. */
+/** Runs before data threads start, because the units from disk may use the data immediately. */
 export async function openSharedData(
   { stateDir, isShared = false }: { readonly stateDir: string; readonly isShared?: boolean },
   log: Log,
@@ -65,7 +65,7 @@ export function manageSharedData(
   };
 }
 
-/** After the last request: gives the fleet a moment to take this proxy's last changes. */
+/** Called after the last request. Gives the fleet a moment to receive this proxy's last changes. */
 export async function handOverData({ stores }: SharedData): Promise<void> {
   for (let waited = 0; waited < 1000 && stores.hasUnsharedChanges(); waited += 50) {
     await new Promise((resolve) => setTimeout(resolve, 50));
@@ -78,7 +78,7 @@ function isInUse({ units }: Runtime, { unit, filter, version }: DataOwner): bool
   return spec !== undefined && ((spec['sharedData'] as { version?: string } | undefined)?.version ?? '') === version;
 }
 
-/** What `easegress wasm` uses. */
+/** The pages that `easegress wasm` uses. */
 function registerPages(admin: Admin, used: () => Store[]): void {
   const page =
     (change: (query: Readonly<Record<string, string>>) => Partial<DataQuestion>) =>

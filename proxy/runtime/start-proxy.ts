@@ -47,7 +47,7 @@ export interface ProxyOptions {
   /** Default: the operator that the settings name. */
   readonly source?: (settings: ProxySettings, log: Log) => UnitSource;
   readonly features: readonly ProxyFeature[];
-  /** What the source talks to. Default: the runtime. */
+  /** Where the source sends its units. Default: the runtime. */
   readonly sink?: (runtime: Runtime) => UnitSink;
   /** A further reason why /readyz fails. */
   readonly notReady?: (runtime: Runtime) => string | null;
@@ -57,7 +57,7 @@ export interface ProxyOptions {
   readonly tellsRejections?: boolean;
   /** Registers the debug pages and metrics of other components in the process. */
   readonly pages?: (admin: Admin, metrics: Metrics) => void | Promise<void>;
-  /** Data threads keep ending. Default: the process ends. */
+  /** Called when data threads keep crashing. Default: the process exits. */
   readonly fatal?: (error: Error) => void;
 }
 
@@ -66,7 +66,7 @@ export interface Proxy extends AsyncDisposable {
   readonly metrics: Metrics;
   readonly admin: Admin;
   readonly runtime: Runtime;
-  /** Accepts for the grace period, then lets requests end until the deadline. */
+  /** Accepts connections for the grace period, then lets requests finish until the deadline. */
   drain(): Promise<void>;
 }
 
@@ -125,7 +125,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   admin.debug('live', () => runtime.states.collect());
   admin.debug('threads', () => describeThreads(runtime));
   admin.debug('memory', () => describeMemory(runtime, settings.threads > 0));
-  // Without data threads it would end the process.
+  // Without data threads, this action would crash the process.
   if (settings.threads > 0) admin.action('crash-thread', () => crashThread(runtime));
   admin.debug('explain', (query) => describeRequest(runtime, settings.portOffset, query));
   await options.pages?.(admin, metrics);
@@ -148,7 +148,9 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   };
 }
 
-/** How old what is served may be: known from the start, whether an operator answers or not. */
+/**
+ * Tracks how stale the served configuration may be. This is known from the start, whether or not an operator responds.
+ */
 async function followOperator(
   source: StreamSource,
   { stateDir: dir }: ProxySettings,

@@ -38,7 +38,7 @@ class StoreWait {
     this.deps = deps;
   }
 
-  /** A wait that is under way keeps its deadline. */
+  /** A wait in progress keeps its deadline. */
   begin(objects: readonly string[]): void {
     const isUnderWay = this.awaited.length > 0;
     this.awaited = objects;
@@ -52,7 +52,7 @@ class StoreWait {
   }
 
   private async check(): Promise<void> {
-    // A thread that is restarting gives no figures.
+    // A restarting thread returns no stats.
     const figures = await this.deps.figures().catch(() => []);
     const reached = new Set(figures.filter(({ awaitsStore }) => !awaitsStore).map(({ object }) => object));
     this.awaited = this.awaited.filter((object) => !reached.has(object));

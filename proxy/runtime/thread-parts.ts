@@ -1,5 +1,5 @@
-// Parts of fleet topics that data threads report. They are merged into the part of this proxy, which is passed on when it
-// has changed, or at once if it is urgent.
+// Collects the parts of fleet topics that data threads report. They are merged into this proxy's part, which is
+// forwarded when it has changed, or immediately if it is urgent.
 
 import {
   demandOf,
@@ -49,7 +49,7 @@ export class ThreadParts {
     if (topic.isUrgent?.(values) === true) fleet.tell(name);
   }
 
-  /** The part of this proxy. */
+  /** This proxy's part of the topic. */
   merged(name: TopicName): FleetValues {
     const now = this.kit.now();
     const parts = Array.from(this.parts.get(name)?.values() ?? [], ({ values, at }) => ({ values, ageMs: now - at }));

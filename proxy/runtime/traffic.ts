@@ -1,4 +1,4 @@
-// A proxy's answer to the question `traffic`: the sum over its data threads, cut to the size of an answer.
+// A proxy's answer to the question `traffic`: the sum over its data threads, truncated to the maximum answer size.
 
 import { maxAnswerBytes } from '#proxy/contract/messages.ts';
 import { gatherTraffic } from '#proxy/contract/traffic-merge.ts';
@@ -9,7 +9,7 @@ export interface TrafficThreads {
   ask<T>(question: string, input: unknown): Promise<T[]>;
 }
 
-/** Leaves room for what surrounds the rows. */
+/** Leaves room for the envelope around the rows. */
 const mostRowBytes = maxAnswerBytes - 4096;
 
 export async function trafficOf(threads: TrafficThreads, input: unknown): Promise<TrafficAnswer> {
@@ -30,7 +30,7 @@ export async function trafficOf(threads: TrafficThreads, input: unknown): Promis
   return { rows, isCut: sum.isCut || rows.length < sum.rows.length, isPartial: sum.isPartial || isThreadMissing };
 }
 
-/** Fractions with all their digits would take most of an answer. */
+/** Unrounded fractions would take up most of an answer. */
 function rounded(row: TrafficRow): TrafficRow {
   return {
     ...row,

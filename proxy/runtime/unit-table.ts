@@ -23,7 +23,7 @@ export class UnitTable {
   /** From disk, and not accepted. */
   private readonly kept = new PackedUnits();
 
-  /** Units from disk before anything was tried. */
+  /** Stores the units from disk, before any of them has been tried. */
   keep(units: Iterable<WireUnit>): void {
     for (const unit of units) this.kept.set(unit);
   }
@@ -98,7 +98,7 @@ export class UnitTable {
     return { version: this.version, entries };
   }
 
-  /** Content of a large unit, whatever became of the unit. */
+  /** The content of a large unit, whether the unit was accepted, rejected or kept from disk. */
   largeContent(digest: string): unknown {
     for (const { unit } of this.rejected.values()) if (unit.large?.digest === digest) return unit.content;
     return this.accepted.largeContent(digest) ?? this.kept.largeContent(digest);
@@ -126,7 +126,7 @@ export function acceptedOf(units: readonly WireUnit[], refused: ReadonlyMap<stri
   return refused.size === 0 ? units : units.filter(({ name }) => !refused.has(name));
 }
 
-// Contents are checked by a schema in the data threads only.
+// Only the data threads validate contents against a schema.
 
 function isEmpty(content: unknown): boolean {
   return (content as { readonly certificate?: unknown }).certificate === '';

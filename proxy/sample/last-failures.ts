@@ -1,6 +1,6 @@
-// The last failures of one kind on one thread. A route that fails all the time would push out every other failure within a
-// second, so the last one of each route is kept for longer. Redacting takes some microseconds, which is too much for each
-// request of a flood, so only some of those are admitted.
+// The most recent failures of one kind on one thread. A route that fails constantly would push out every other failure
+// within a second, so each route's last failure is kept longer. Redacting takes a few microseconds, too much for every
+// request of a flood, so only some failures are admitted.
 
 import { shownFailures } from '#proxy/contract/seen-requests.ts';
 import type { RequestRecord } from '#proxy/records/record.ts';
@@ -36,7 +36,7 @@ export class LastFailures {
 
   add(entry: Kept): void {
     const replaced = this.recent.add(entry);
-    // The new failure replaces the older one of its route.
+    // The new failure supersedes the older failure of the same route.
     if (replaced === undefined || isSameRoute(replaced, entry)) return;
     const { listener, owner, rule, pathIndex } = replaced.request;
     const route = `${rule || owner || listener} ${pathIndex}`;

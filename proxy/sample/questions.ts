@@ -1,5 +1,5 @@
-// The main thread's answers to the questions `failures` and `sample`. It merges those of the data threads, and keeps the
-// result within the size of an answer.
+// The main thread's answers to the questions `failures` and `sample`. It merges the answers of the data threads and
+// keeps the result within the maximum answer size.
 
 import { parseFilter } from '#proxy/contract/request-filter.ts';
 import {
@@ -19,7 +19,7 @@ interface Parts {
   readonly threads: { ask<T>(question: string, input: unknown): Promise<T[]> };
 }
 
-/** Half of what an answer may have. */
+/** Half of the maximum answer size. */
 const maxBytes = 256 * 1024;
 
 export function answerAboutRequests({ fleet, threads }: Parts, metrics: Pick<Metrics, 'counter'>): void {
@@ -46,7 +46,7 @@ export function answerAboutRequests({ fleet, threads }: Parts, metrics: Pick<Met
 
   fleet.answersTo('sample', async (input): Promise<SampleAnswer> => {
     const question = sampleQuestion.parse(input);
-    // An error in a data thread would end it.
+    // Validate here, because an error in a data thread would end that thread.
     parseFilter(question.filter);
     const answers = await threads.ask<ThreadSample>('sample', question);
     for (const { omitted } of answers) {
@@ -69,7 +69,7 @@ function newestFirst(requests: readonly SeenRequest[]): SeenRequest[] {
   return requests.toSorted((a, b) => a.ageMs - b.ageMs);
 }
 
-/** The last failure of each route comes first, so that it survives fitting(). Then the last ones of each kind. */
+/** Each route's last failure comes first, so that it survives fitting(). The latest failures of each kind follow. */
 function lastFailures(requests: readonly SeenRequest[]): SeenRequest[] {
   const byRoute = Map.groupBy(requests, ({ failure, listener, owner, rule, pathIndex }) =>
     [failure?.kind, rule || owner || listener, pathIndex].join(' '),

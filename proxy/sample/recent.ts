@@ -1,10 +1,10 @@
-// A fixed number of redacted requests, of which each new one replaces the oldest.
+// A ring buffer of redacted requests: each new entry replaces the oldest.
 
 import type { SeenRequest } from '#proxy/contract/seen-requests.ts';
 import type { Redacted } from './redact.ts';
 
 export interface Kept {
-  /** Counts the requests of the thread, so that one request has the same ID in every list. */
+  /** A per-thread sequence number, so that a request has the same ID in every list. */
   readonly serial: number;
   /** Monotonic milliseconds. */
   readonly at: number;

@@ -60,7 +60,7 @@ export function redacted(record: RequestRecord): Redacted {
   };
 }
 
-/** Null if the request did not fail. A 4xx of a server is an ordinary response. */
+/** Null if the request did not fail. A 4xx from a server is an ordinary response. */
 export function failureKindOf({ error, status }: RequestRecord): FailureKind | null {
   if (error === null) return status >= 500 ? 'error' : null;
   const { source, layer } = proxyErrors[error];
@@ -90,7 +90,7 @@ export function shownPath({ target }: RequestRecord): string {
   return path.includes(';') ? path.replace(/;[^/]*/g, `;${mask}`) : path;
 }
 
-/** A parameter without a value may itself be a token, also if it ends with the padding of base64. */
+/** A parameter without a value may itself be a token, even if it ends with base64 padding. */
 function shownQuery(target: string): string {
   const start = target.indexOf('?');
   if (start === -1) return '';
@@ -102,7 +102,7 @@ export function shownHeader(value: string): string {
   return cut(headerText(value.slice(0, maxText * 4)));
 }
 
-/** Only the first field of a name, which is also the one that filter expressions compare. */
+/** Lists only the first field of each name, which is also what filter expressions compare. */
 function listed(headers: HeaderList | null, allowed: ReadonlySet<string>): [string, string][] {
   const shown: [string, string][] = [];
   if (headers === null) return shown;
@@ -131,8 +131,8 @@ function detailOf(record: RequestRecord): string {
 }
 
 /**
- * Errors of templates, parsers and foreign filters quote their input. So this hides the span between the outermost double
- * quotes, and long words that occur in the query or in a hidden header.
+ * Errors from templates, parsers and third-party filters quote their input. This hides the span between the outermost
+ * double quotes, and long words that occur in the query or in a hidden header.
  */
 function withoutValues(detail: string, { target, requestHeaders: headers }: RequestRecord): string {
   const start = target.indexOf('?');

@@ -8,7 +8,7 @@ import { requestTo } from '#test/support/traffic.ts';
 import { answerAboutRequests } from './questions.ts';
 import { maxWatches, RequestKeeper } from './request-keeper.ts';
 
-/** A proxy with two threads. Its clock advances by `step` each time that it is read. */
+/** A proxy with two threads. Its clock advances by `step` on every read. */
 function startProxy(step = 0) {
   const clock = { now: 0 };
   const keepers = [0, 1].map(() => new RequestKeeper(() => (clock.now += step)));
@@ -55,7 +55,7 @@ describe('the last failures', () => {
     expect(await proxy.failures('error')).toHaveLength(101);
   });
 
-  it('take 100 a second per thread from a flood, and still the first one of another path', async () => {
+  it('record 100 a second per thread during a flood, plus the first failure on another path', async () => {
     const proxy = startProxy();
     proxy.serve(200, requestTo('shop', { status: 500 }));
     proxy.serve(200, requestTo('shop', { status: 501 }));
@@ -63,7 +63,7 @@ describe('the last failures', () => {
     expect(new Set((await proxy.failures()).map(({ status }) => status))).toEqual(new Set([500, 502]));
   });
 
-  it('fit into an answer, whatever clients send', async () => {
+  it('fit into a response, whatever clients send', async () => {
     const proxy = startProxy();
     const text = '\u0001'.repeat(5000);
     const requestHeaders = HeaderList.of(['Accept', text], ['Origin', text], ['User-Agent', text]);
@@ -109,7 +109,7 @@ describe('a live sample', () => {
     });
   });
 
-  it('ends ten seconds after the last question', async () => {
+  it('ends ten seconds after the last poll', async () => {
     const proxy = startProxy();
     await proxy.sample();
     proxy.serve(2, requestTo('shop'));
@@ -117,7 +117,7 @@ describe('a live sample', () => {
     expect(await proxy.sample()).toMatchObject({ seen: 0, requests: [] });
   });
 
-  it('is refused while too many others are watched, but not for those that were abandoned', async () => {
+  it('is refused while too many other samples are watched, not counting abandoned samples', async () => {
     const proxy = startProxy();
     for (let i = 0; i < maxWatches; i++) await proxy.sample(`status == ${i}`);
     await expect(proxy.sample()).rejects.toThrow('32 other filters are in use');

@@ -1,5 +1,6 @@
-// Keeps single requests of one data thread for the console: the last failures, and a sample for each filter expression that
-// somebody is watching. Each question renews a watch. A request that succeeds while nobody watches costs three comparisons.
+// Keeps individual requests of one data thread for the console: the last failures, and a sample for each filter
+// expression that is being watched. Each question renews a watch. With no watch active, a successful request costs
+// three comparisons.
 
 import { randomBytes } from 'node:crypto';
 import { parseFilter } from '#proxy/contract/request-filter.ts';
@@ -19,7 +20,7 @@ import { failureKindOf, redacted } from './redact.ts';
 export interface ThreadSample {
   /** Null if the thread has no room for another watch. */
   readonly sample: SampleAnswer | null;
-  /** Of all watches, since the thread's last answer. */
+  /** Across all watches, since the thread's last answer. */
   readonly omitted: Omitted;
 }
 
@@ -34,14 +35,14 @@ interface Watch {
   readonly recent: Recent;
   readonly counts: Omitted & { seen: number; matched: number };
   askedAt: number;
-  /** Both within the current second. */
+  /** `kept` and `spentMs` cover the current second. */
   kept: number;
   spentMs: number;
 }
 
 export const maxWatches = 32;
 const leaseMs = 10_000;
-/** Consoles ask every second or two. A watch that is older than this makes room for a new one. */
+/** Consoles poll every second or two. A watch that has not been renewed for this long makes room for a new watch. */
 const abandonedMs = 4_000;
 export const keptPerSecond = 20;
 /** All watches together take at most 5 % of the thread, in equal shares. */

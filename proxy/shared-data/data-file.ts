@@ -35,13 +35,13 @@ export class DataFile {
         this.stores.restore(store);
       this.savedState = this.state();
     } catch (error) {
-      // The messages of both parsers would quote the data.
+      // Error messages from both parsers would quote the data.
       const { code: reason = 'the file is damaged' } = error as NodeJS.ErrnoException;
       if (reason !== 'ENOENT') this.warn({ file: this.file, reason }, 'cannot read shared data; starting without it');
     }
   }
 
-  /** Does nothing without changes. Never rejects. */
+  /** Does nothing if nothing has changed. Never rejects. */
   save(): Promise<void> {
     this.saving ??= this.write().finally(() => (this.saving = null));
     return this.saving;
@@ -80,7 +80,7 @@ export class DataFile {
   }
 }
 
-/** The smallest stores first. A Pod is evicted if its state folder grows too large. */
+/** Takes the smallest stores first. A Pod is evicted if its state folder grows too large. */
 function fitting(stores: readonly Store[]): { readonly texts: readonly string[]; readonly isComplete: boolean } {
   const texts: string[] = [];
   let left: number = dataLimits.savedBytes;

@@ -17,12 +17,12 @@ export function integerText(value: bigint): string {
   return BigInt.asIntN(64, value).toString();
 }
 
-/** Large values get an exponent, so that they are not taken for integers that wrap around. */
+/** Large values get an exponent, so that they are not mistaken for integers, which wrap around. */
 export function floatText(value: number): string {
   return Math.abs(value) > Number.MAX_SAFE_INTEGER ? value.toExponential() : String(value);
 }
 
-/** Exact, unless one of them has a fraction or an exponent. */
+/** Exact, unless an operand has a fraction or an exponent. */
 export function sum(a: string, b: string, sign: 1 | -1 = 1): string {
   const isFloat = (text: string): boolean => !integer.test(text) && floatOf(text) !== 0;
   if (isFloat(a) || isFloat(b)) return floatText(floatOf(a) + sign * floatOf(b));

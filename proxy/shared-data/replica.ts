@@ -1,5 +1,5 @@
-// The main thread's copy of one filter's shared data, with what it takes to join it with the copies of other proxies
-// (proxy/contract/shared-data.ts). Data threads only see the resulting values, in the table.
+// The main thread's copy of one filter's shared data, with the state needed to merge it with the copies of other
+// proxies (proxy/contract/shared-data.ts). Data threads only see the resulting values, in the table.
 //
 //   table ──changed keys──▶ records ──▶ outbox ──▶ fleet          a key stays in the outbox until a result includes it
 //     ▲                       │  ▲                   │
@@ -11,13 +11,13 @@ import { sum } from './numbers.ts';
 import { type Change, changes, createTableMemory, DataTable } from './table.ts';
 
 export interface ReplicaKit {
-  /** Random, and new with each start of the proxy. */
+  /** Random, and regenerated each time the proxy starts. */
   readonly proxy: string;
   readonly wallClock: () => number;
 }
 
 const dayMs = 86_400_000;
-/** A key with more parts has those before yesterday folded into one. */
+/** If a key has more parts than this, its parts from before yesterday are folded into one. */
 const foldAbove = 16;
 
 export class Replica {
@@ -30,7 +30,7 @@ export class Replica {
   dropped = 0;
   readonly store: string;
   private readonly kit: ReplicaKit;
-  /** By key in base64, as are the sets. */
+  /** By base64 key. The sets use the same keys. */
   private readonly records = new Map<string, DataRecord>();
   private readonly checksums = new Int32Array(bucketCount);
   private readonly buckets = Array.from({ length: bucketCount }, (): string[] => []);
@@ -47,14 +47,17 @@ export class Replica {
     return this.fresh.size;
   }
 
-  /** Applies the values in the filter's spec: to keys that have none, and those that have changed since the last call. */
+  /**
+   * Applies the values in the filter's spec to keys that have no value, and to keys whose declared value has changed
+   * since the last call.
+   */
   declare(values: Readonly<Record<string, string>>): void {
     const former = this.declared;
     this.declared = values;
     for (const [name, value] of Object.entries(values)) {
       const [key, base] = [Buffer.from(name).toString('base64'), Buffer.from(value).toString('base64')];
       const known = this.records.get(key);
-      // All proxies get the change. The mark tells them that one has applied it already.
+      // All proxies get the change. The mark shows that one of them has already applied it.
       const mark = `spec${crc32(value)}`;
       const hasChanged = former !== null && former[name] !== value && known?.stamp.endsWith(mark) !== true;
       if (hasChanged) {
@@ -71,7 +74,7 @@ export class Replica {
     return Object.fromEntries(this.all().map((record) => [decoded(bytesOf(record.key)), decoded(valueOf(record))]));
   }
 
-  /** Takes over what data threads have changed. */
+  /** Collects the changes that data threads have made. */
   collect(): void {
     for (const key of this.table.takeChangedKeys()) this.settle(btoa(key), null);
   }
@@ -89,7 +92,7 @@ export class Replica {
     return { store: this.store, era: this.era, turn: 0, buckets: this.records.size === 0 ? [] : [...this.checksums] };
   }
 
-  /** What the fleet may lack, own changes first. */
+  /** Records that the fleet may lack, local changes first. */
   *outbox(): Generator<DataRecord> {
     for (const keys of [this.fresh, this.repairs]) for (const key of keys) yield this.records.get(key) as DataRecord;
   }
@@ -104,7 +107,7 @@ export class Replica {
       this.fresh.delete(key);
       this.repairs.delete(key);
     } else if (this.fresh.delete(key)) {
-      // To the end of the queue, or busy keys would keep the others from their turn.
+      // Move it to the end of the queue, or busy keys would starve the others.
       this.fresh.add(key);
     }
   }
@@ -118,7 +121,7 @@ export class Replica {
     }
   }
 
-  /** Deletes all keys if that era is later. */
+  /** Deletes all keys if `era` is later than the current era. */
   reach(era: number): void {
     if (era <= this.era) return;
     this.era = era;
@@ -134,7 +137,9 @@ export class Replica {
     return { store: this.store, era: this.era, turn: 0, key, stamp: '', base: '', parts: [] };
   }
 
-  /** Joins the record of a key with the threads' latest change and with `heard`, and shows the threads the result. */
+  /**
+   * Merges a key's record with the threads' latest change and with `heard`, and publishes the result to the threads.
+   */
   private settle(key: string, heard: DataRecord | null): void {
     const known = this.records.get(key);
     let own = known;
@@ -160,7 +165,7 @@ export class Replica {
     this.revision++;
   }
 
-  /** Later than the put that it replaces, even if that came from a clock that is ahead. */
+  /** Always later than the put that it replaces, even if that put came from a clock that is ahead. */
   private stampAfter(record: DataRecord | undefined, writer: string): string {
     const time = Math.max(this.kit.wallClock(), Number.parseInt(record?.stamp || '0', 10) + 1);
     return `${String(time).padStart(15, '0')}.${writer}`;
@@ -187,7 +192,7 @@ function valueOf({ base, parts, folded: old }: DataRecord): string {
   return all.reduce((value, [, , amount]) => sum(value, amount), bytesOf(base));
 }
 
-/** Nobody adds to the parts of past days any more, so one total can stand for them. */
+/** The parts of past days no longer change, so one total can replace them. */
 function folded(record: DataRecord, before: string): DataRecord {
   const old = record.parts.filter(([origin]) => origin < before);
   if (old.length === 0) return record;

@@ -19,7 +19,7 @@ class Fleet {
     return proxy;
   }
 
-  /** As operators merge reports. */
+  /** Merges reports as operators do. */
   round(senders = this.proxies, receivers = this.proxies): void {
     this.now += 200;
     const topic = fleetTopics.data;
@@ -86,7 +86,7 @@ describe('shared data', () => {
     fc.assert(converges, { numRuns: 25 });
   });
 
-  it('takes the later put, with the adds that were made to it', () => {
+  it('keeps the later put, with the adds that were made to it', () => {
     const fleet = new Fleet();
     const [a, b] = [fleet.start(), fleet.start()];
     a.put('n', '5');
@@ -133,7 +133,7 @@ describe('shared data', () => {
     expect(fleet.proxies[0]?.stores.all()[0]?.replica.all()[0]?.parts.length).toBeLessThan(20);
   });
 
-  it('stays deleted when a proxy comes back that has missed it', () => {
+  it('stays deleted when a proxy that missed the deletion comes back', () => {
     const fleet = new Fleet();
     const [a, b] = [fleet.start({ limit: '3' }), fleet.start({ limit: '3' })];
     a.put('id/ada', 'true');
@@ -145,7 +145,7 @@ describe('shared data', () => {
     expect([a.table.countKeys('id/'), b.table.countKeys('id/'), ...fleet.values('limit')]).toEqual([0, 0, '3', '3']);
   });
 
-  it('takes a value of the spec at first and when it changes, but not again with each proxy', () => {
+  it('takes a value from the spec initially and when it changes, but not again with each proxy', () => {
     const fleet = new Fleet();
     const [a, b] = [fleet.start({ n: '10' }), fleet.start({ n: '10' })];
     a.add('n', 1);
@@ -174,7 +174,7 @@ describe('shared data', () => {
     ]);
   });
 
-  it('of a busy filter does not hold up that of another', () => {
+  it('does not let a busy filter delay another filter', () => {
     const fleet = new Fleet();
     const [a, b] = [fleet.start(), fleet.start()];
     const [from, to] = [a.open({ filter: 'quiet' }), b.open({ filter: 'quiet' })];
@@ -184,7 +184,7 @@ describe('shared data', () => {
     expect(to.get('k')).toBe('v');
   });
 
-  it('is limited for each namespace, and goes an hour after its filter', () => {
+  it('is limited per namespace, and is removed an hour after its filter', () => {
     const fleet = new Fleet();
     const proxy = fleet.start();
     for (let i = 1; i < dataLimits.storesPerTenant; i++) proxy.open({ filter: `f${i}` });
@@ -210,7 +210,7 @@ describe('a table', () => {
     for (const [key, value] of expected) expect(table.get(key) === value, key).toBe(true);
   });
 
-  it('refuses new keys when it is full, and still changes those that it has', () => {
+  it('refuses new keys when it is full, and still updates existing keys', () => {
     const table = new DataTable(createTableMemory());
     for (let i = 0; i < dataLimits.keys; i++) table.update(`k${i}`, changes.put, () => '1');
     expect(() => table.update('more', changes.put, () => '1')).toThrow('the shared data is full');

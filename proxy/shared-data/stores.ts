@@ -1,5 +1,6 @@
-// All shared data of a proxy, in its main thread: hands tables to data threads, and speaks for them in the fleet topic `data`.
-// Every five seconds it also reports a summary of each store, so that others send what it lacks.
+// All shared data of a proxy, in its main thread: provides tables to data threads, and exchanges their data on the
+// fleet topic `data`. Every five seconds it also reports a summary of each store, so that other proxies send what it
+// lacks.
 
 import { maxReportBytes } from '#proxy/contract/messages.ts';
 import {
@@ -27,7 +28,7 @@ export interface StoresKit extends ReplicaKit {
 export interface Store {
   readonly owner: DataOwner;
   readonly replica: Replica;
-  /** When a filter last asked for it or was known to use it. */
+  /** When a filter last requested it or was known to use it. */
   usedAt: number;
   summaryAt: number;
   summaryEra: number;
@@ -36,7 +37,7 @@ export interface Store {
 }
 
 const summaryMs = 5000;
-/** A store that no filter has used for so long gives way to a new one. */
+/** A store that no filter has used for this long may be evicted for a new store. */
 const idleMs = 20_000;
 
 export class DataStores {
@@ -64,7 +65,7 @@ export class DataStores {
     return store.replica.memory;
   }
 
-  /** Drops the data of filters that have been gone for long. */
+  /** Drops the data of filters that were removed long ago. */
   sweep(isUsed: (owner: DataOwner) => boolean): void {
     const now = this.kit.now();
     for (const [id, store] of this.stores) {
@@ -73,7 +74,7 @@ export class DataStores {
     }
   }
 
-  /** Whether there are changes that the fleet, which has answered lately, has not confirmed yet. */
+  /** Whether the fleet has responded recently but has not yet confirmed all changes. */
   hasUnsharedChanges(): boolean {
     for (const { replica } of this.stores.values()) replica.collect();
     return this.kit.now() - this.heardAt < 2 * summaryMs && this.all().some(({ replica }) => replica.unshared > 0);
@@ -158,7 +159,7 @@ export class DataStores {
   }
 }
 
-/** Units are called `pipeline/NAMESPACE/…`. */
+/** Units are named `pipeline/NAMESPACE/…`. */
 function tenantOf({ unit }: DataOwner): string {
   return unit.split('/')[1] ?? '';
 }

@@ -1,9 +1,10 @@
-// The shared data of one filter in one proxy: a hash table in shared memory, under one lock. Data threads read and write it,
-// and mark what they change. The main thread collects the changes and writes back what other proxies did (replica.ts).
+// The shared data of one filter in one proxy: a hash table in shared memory, under one lock. Data threads read and
+// write it, and mark what they change. The main thread collects the changes and writes back those of other proxies
+// (replica.ts).
 //
 //   control words │ index by hash │ entries │ changed entries │ heap: key, value, spare room
 //
-// Keys and values are bytes, as strings with one character for each. Keys are only ever added, or all removed at once.
+// Keys and values are byte strings, with one character per byte. Keys are only ever added, or all removed at once.
 
 import { randomInt } from 'node:crypto';
 import { dataLimits } from '#proxy/contract/shared-data.ts';
@@ -28,15 +29,15 @@ const indexAt = 16;
 const entriesAt = indexAt + indexSlots;
 const changedAt = entriesAt + maxEntries * entryWords;
 const words = changedAt + maxEntries;
-/** A bit of `field.change`: the entry is in the list of changed ones. */
+/** A bit of `field.change`: the entry is in the list of changed entries. */
 const listed = 4;
 /** Any 64-bit integer fits, so counters stay in place. */
 const leastRoom = 20;
 const maxCountedPrefixes = 64;
-/** A thread that was terminated while it held the lock holds it no longer than this. */
+/** The lock expires after this long, in case its holder was terminated. */
 const lockPatienceMs = 5000;
 
-/** Pages that nothing was written to cost no memory. */
+/** Untouched pages cost no memory. */
 export function createTableMemory(): SharedArrayBuffer {
   const buffer = new SharedArrayBuffer(words * Int32Array.BYTES_PER_ELEMENT + heapBytes);
   new Int32Array(buffer)[word.seed] = randomInt(2 ** 31);
@@ -46,7 +47,7 @@ export function createTableMemory(): SharedArrayBuffer {
 export class DataTable {
   private readonly words: Int32Array;
   private readonly heap: Buffer;
-  /** How many of the first `seen` entries have a prefix. */
+  /** By prefix: how many of the first `seen` entries have it. */
   private readonly counted = new Map<string, { seen: number; count: number }>();
   private countedClears = 0;
 
@@ -111,8 +112,8 @@ export class DataTable {
   }
 
   /**
-   * For the main thread: shows `next` the value and how it has changed, and replaces it, all in one step.
-   * Returns false if there is no room for the new value.
+   * For the main thread: passes the value and its change to `next` and stores the result, all in one step. Returns
+   * false if there is no room for the new value.
    */
   settle(key: string, next: (value: string, change: Change) => string): boolean {
     return this.locked(() => {
@@ -136,7 +137,7 @@ export class DataTable {
     return this.words[index] as number;
   }
 
-  /** A put outweighs the adds that follow it, because its value includes them. */
+  /** A put takes precedence over the adds that follow it, because its value includes them. */
   private mark(entry: number, change: Change): void {
     const state = this.at(entry + field.change);
     this.words[entry + field.change] = listed | Math.max(state & ~listed, change);
@@ -145,7 +146,7 @@ export class DataTable {
     this.words[word.changed] = this.at(word.changed) + 1;
   }
 
-  /** The slot of the key in the index, or the free one where it belongs. */
+  /** The key's slot in the index, or the free slot where it belongs. */
   private slotOf(key: string): number {
     let hash = this.at(word.seed);
     for (let i = 0; i < key.length; i++) {
@@ -236,7 +237,7 @@ export class DataTable {
     }
   }
 
-  /** 2 means that somebody may be waiting. */
+  /** 2 means that a thread may be waiting. */
   private awaitLock(): void {
     const deadline = performance.now() + lockPatienceMs;
     while (Atomics.exchange(this.words, word.lock, 2) !== 0 && performance.now() < deadline) {

@@ -14,7 +14,7 @@ import type { SidecarSettings } from './settings.ts';
 export interface AnnouncerKit {
   /** Port of the incoming listener; null while it cannot serve. */
   readonly port: () => number | null;
-  /** False if no operator hears it. */
+  /** Returns false if no operator is connected. */
   readonly send: (report: InstanceReport) => boolean;
   /** The application has taken itself out of service. */
   readonly isWithdrawn: () => boolean;
@@ -38,7 +38,7 @@ export class Announcer implements Disposable {
     void this.run();
   }
 
-  /** Reports the last result, unless an operator has heard it. */
+  /** Reports the last result, unless it has already been sent to an operator. */
   tell(): void {
     const { state, ip } = this;
     const port = this.kit.port();
@@ -53,7 +53,7 @@ export class Announcer implements Disposable {
     this.tell();
   }
 
-  /** Asks callers to go elsewhere. */
+  /** Reports that callers should use other instances. */
   leave(): void {
     this.stopped.abort();
     this.state = 'leaving';
@@ -108,7 +108,7 @@ function probe(
       return;
     }
     get({ host, port, path, signal, agent: false }, (response) => {
-      // The signal ends a body that does not end by itself.
+      // The signal aborts a body that never ends.
       response.on('error', failed).resume();
       resolve(response.statusCode === 200 ? null : `${path} answers ${String(response.statusCode)}`);
     }).on('error', failed);

@@ -1,5 +1,5 @@
-// Clients of gRPC and WebSocket send CONNECT to their HTTP proxy, also for cleartext. The tunnel leads back to the outgoing
-// listener, so each request in it is routed, balanced and counted like any other.
+// gRPC and WebSocket clients send CONNECT to their HTTP proxy, even for cleartext. The tunnel leads back to the
+// outgoing listener, so each request in it is routed, balanced and counted like any other.
 
 import { connect } from 'node:net';
 import type { Body, Exchange, ExchangeHandler } from '#proxy/exchange/exchange.ts';

@@ -1,5 +1,5 @@
-// What a sidecar tells the caller when it cannot deliver a call: the cause in a header, and a text with the remedy. Only
-// members of the mesh get them. Responses to the gateway reach the public, so they stay empty.
+// The sidecar's response when it cannot deliver a call: the cause in a header, and a text with the remedy. Only members
+// of the mesh get these details. Responses to the gateway reach the public, so they stay empty.
 
 import { isIP } from 'node:net';
 import { gatewayId } from '#proxy/contract/mesh-identity.ts';
@@ -13,7 +13,7 @@ import { hostOf } from '#proxy/router/host.ts';
 
 const errorHeader = 'X-Mesh-Error';
 
-/** `uncertified` says why the sidecar has no valid certificate, or null. */
+/** `uncertified` returns why the sidecar has no valid certificate, or null. */
 export function outgoingFailures(own: MeshServiceName, uncertified: () => string | null): DescribeFailure {
   return (head, failure) => described(head, failure, outgoingText(own, failure, uncertified()));
 }

@@ -148,7 +148,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
   };
 }
 
-/** `easegress sidecar`: from start to signal to a clean end. */
+/** Runs `easegress sidecar` until a signal shuts it down cleanly. */
 export async function runSidecar(settings: SidecarSettings): Promise<void> {
   using shutdown = onShutdown(() => process.exit(1));
   const log = createLogger({ level: settings.logLevel, format: settings.logFormat });
@@ -177,7 +177,7 @@ function unserved(runtime: Runtime, { namespace, service: name }: SidecarSetting
   return null;
 }
 
-/** Units on disk have the flags filled in, so they are of no use after a start with other flags. */
+/** Units on disk have the flags filled in, so they cannot be reused after a start with different flags. */
 function unitsFolder({
   stateDir,
   namespace,

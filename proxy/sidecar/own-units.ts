@@ -1,5 +1,5 @@
-// Fills in what units leave to the instance (contract/sidecar.ts), between the push stream and the runtime. Hashes stay as
-// they are, so the operator sees the view that it has sent.
+// Fills in the instance-specific parts of units (contract/sidecar.ts), between the push stream and the runtime. Hashes
+// are unchanged, so the operator sees the view that it sent.
 
 import type { WireUnit } from '#proxy/contract/messages.ts';
 import { applicationHost, sidecarListener } from '#proxy/contract/sidecar.ts';

@@ -1,5 +1,6 @@
-// An application that finds a service in the registry, or names it in a header, addresses a port of its sidecar. The service
-// sees its own name as the host, and builds URLs from it. The caller cannot follow those, so they get its address back.
+// An application that finds a service in the registry, or names it in a header, addresses a port of its sidecar. The
+// service sees its own name as the host and builds URLs from it. The caller cannot follow those URLs, so they are
+// rewritten to the address that it used.
 
 import type { Exchange } from '#proxy/exchange/exchange.ts';
 

@@ -1,7 +1,7 @@
-// What the application has told the emulated registry about itself. It is in service until it says otherwise, because most
-// applications never register.
+// The status that the application has reported to the emulated registry. It is in service until it reports otherwise,
+// because most applications never register.
 //
-//   in service ─ deregisters, or reports another status than UP ─▶ out of service ─ registers, or reports UP ─▶ in service
+//   in service ─ deregisters, or reports a status other than UP ─▶ out of service ─ registers, or reports UP ─▶ in service
 
 import type { ExchangeHandler } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -19,7 +19,10 @@ type Withdrawal = keyof typeof withdrawals;
 export class Registration {
   /** Null while the application is in service. */
   withdrawal: Withdrawal | null = null;
-  /** Consul names instances by ID only. Undefined before any registration; null while there were only those of others. */
+  /**
+   * Consul names instances by ID only. Undefined before any registration; null while only other services have been
+   * registered.
+   */
   consulId: string | null | undefined;
   onChange: () => void = () => {};
   private readonly service: string;

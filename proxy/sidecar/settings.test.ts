@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { readSidecarSettings } from './settings.ts';
 
 describe('the settings of a sidecar', () => {
-  it('need only a service, and take calls of the application on loopback', () => {
+  it('need only a service, and accept calls from the application on loopback', () => {
     expect(readSidecarSettings(['--service', 'orders', '--labels', 'version=v2, zone=a'], {})).toMatchObject({
       threads: 0,
       outgoing: { host: '127.0.0.1', port: 13_002 },

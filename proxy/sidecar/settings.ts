@@ -1,4 +1,4 @@
-// Every flag and environment variable of `easegress sidecar`. Those that a proxy also has mean the same.
+// Every flag and environment variable of `easegress sidecar`. Flags shared with the proxy have the same meaning.
 
 import { isIP } from 'node:net';
 import { homedir, hostname } from 'node:os';
@@ -12,7 +12,7 @@ import { addressField, listField, numberField, proxySettingsSchema, readProxySet
 import type { ProxySettings } from '#proxy/settings.ts';
 import { tracingFlags } from '#proxy/tracing-settings.ts';
 
-/** Clients of Nacos add this to the port that they are given. */
+/** Nacos clients add this to their configured port. */
 export const nacosGrpcOffset = 1000;
 
 const { shape } = proxySettingsSchema;
@@ -128,7 +128,7 @@ export function readSidecarSettings(
     if (stated.port === 0 || stated.port !== stated[side].port) continue;
     throw new SettingsError(`--port ${stated.port} is also the port of --${side}; give one of them another port`);
   }
-  // Sidecars outside Kubernetes share the ports of their machine, so they only take these when asked.
+  // Sidecars outside Kubernetes share their machine's ports, so they only bind these on request.
   const { registry = KUBERNETES_SERVICE_HOST === undefined ? 'off' : `127.0.0.1:${sidecarPorts.registry}` } = stated;
   const registryPort = registry === 'off' ? null : addressField.parse(registry).port;
   if (registryPort !== null && registryPort !== 0 && [0, nacosGrpcOffset].includes(stated.port - registryPort)) {
@@ -148,7 +148,7 @@ export function readSidecarSettings(
     memoryShare: 100,
     // It replaces a direct connection, so forwarding headers and request IDs pass through.
     trustedPeers: ['0.0.0.0/0', '::/0'],
-    // Others write the pipelines of the services that it calls.
+    // The pipelines of the services that it calls are written by other people.
     isShared: true,
     fileRoots: [],
     allowUpstreams: [...stated.allowUpstreams, stated.applicationHost],

@@ -1,5 +1,5 @@
-// What the push stream of a sidecar talks to: the runtime, with the instance's own units and without a fleet. Sidecars do
-// not share figures or limits, so their only report is the announcement of their instance.
+// The sink of a sidecar's push stream: the runtime, with the instance's own units and without a fleet. Sidecars do not
+// share stats or limits, so their only report is the announcement of their instance.
 
 import type { FleetMember, UnitSink } from '#proxy/sources/source.ts';
 import { ownUnit, type Instance } from './own-units.ts';
@@ -18,7 +18,7 @@ export class SidecarSink {
     this.instance = instance;
   }
 
-  /** `listener` is called after units other than live ones have changed, and when an operator accepts the connection. */
+  /** `listener` is called after non-live units have changed, and when an operator accepts the connection. */
   onChange(listener: () => void): void {
     this.listeners.add(listener);
   }

@@ -1,5 +1,5 @@
-// Answers questions of operators: so many at a time, each within the time that it states, none longer than a message may
-// be. What can be asked is the fleet member's affair.
+// Answers operators' questions, with a limit on concurrency, each within its own deadline and within the maximum
+// message size. The fleet member defines which questions exist.
 
 import { maxAnswerBytes, mostQuestions, type ToOperator, type ToProxy } from '#proxy/contract/messages.ts';
 import type { FleetMember } from './source.ts';

@@ -1,4 +1,5 @@
-// A volume with a bound, as the memory that a Pod has for its units: what a write that does not fit leaves behind.
+// What a write that does not fit leaves behind on a volume of limited size, such as the memory that a Pod has for its
+// units.
 
 import { mkdtemp, open, readdir, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -18,7 +19,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(dir, { recursive: true, force: true }));
 
-/** Takes what fits, as a file system does, and refuses the rest. */
+/** Accepts what fits, as a file system does, and refuses the rest. */
 class SmallVolume implements Volume {
   bytes: number;
   readonly open: typeof open;
@@ -52,7 +53,7 @@ const unit = (name: string, bytes: number, hash = '1'): WireUnit => ({
   content: { filler: 'x'.repeat(bytes) },
 });
 
-/** A runtime in small, whose journal is on `volume`. */
+/** A minimal runtime whose journal is on `volume`. */
 class Subject implements AsyncDisposable {
   readonly units = new Map<string, WireUnit>();
   readonly volume: SmallVolume;
@@ -95,10 +96,10 @@ class Subject implements AsyncDisposable {
   }
 }
 
-it('a state that the volume holds once but not twice is rewritten all the same', async () => {
+it('still rewrites a state that fits on the volume once but not twice', async () => {
   await using subject = await new Subject(30_000).open();
   await subject.put(unit('a', 20_000));
-  // Outgrown before long: the new file does not fit beside the old one.
+  // The journal soon needs a rewrite, but the new file does not fit next to the old one.
   for (let hash = 2; hash < 20; hash++) await subject.put(unit('b', 1000, String(hash)));
   expect(await subject.onDisk()).toEqual(['a1', 'b19']);
   expect(subject.journal.behind).toBe(false);
@@ -106,7 +107,7 @@ it('a state that the volume holds once but not twice is rewritten all the same',
   expect(subject.journal.bytes).toBe((await stat(path.join(dir, 'units.journal'))).size);
 });
 
-it('a state that is larger than the volume leaves there what fitted, and says what it needs', async () => {
+it('keeps what fitted when the state is larger than the volume, and logs the space that it needs', async () => {
   await using subject = await new Subject(10_000).open();
   await subject.put(unit('a', 5000));
   await subject.put(unit('b', 20_000));
@@ -124,7 +125,7 @@ it('a state that is larger than the volume leaves there what fitted, and says wh
   expect(subject.journal.behind).toBe(false);
 });
 
-it('space that others took and gave back is used again, and the line says what was missing', async () => {
+it('reuses space that others took and released, and logs how much was missing', async () => {
   await using subject = await new Subject(30_000).open();
   await subject.put(unit('a', 5000));
   subject.volume.bytes = 6000;

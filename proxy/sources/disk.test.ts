@@ -22,7 +22,7 @@ function unit(name: string, hash: string): WireUnit {
   return { kind: 'upstream', name, hash, origins: [], content: { filler: hash.repeat(10) } };
 }
 
-/** A runtime in small: the state, and a journal that follows it. */
+/** A minimal runtime: the state, and a journal that follows it. */
 class Subject {
   version = '';
   readonly units = new Map<string, WireUnit>();
@@ -54,7 +54,7 @@ class Subject {
 }
 
 describe('the journal of units', () => {
-  it('gives back what was appended', async () => {
+  it('returns what was appended', async () => {
     const subject = await new Subject().open();
     subject.change('1', [unit('a', '1'), unit('b', '1')]);
     await subject.journal?.flush();
@@ -64,7 +64,7 @@ describe('the journal of units', () => {
     expect(lines).toEqual([]);
   });
 
-  it('keeps many units as the blocks that they went to the threads in', async () => {
+  it('stores many units as the blocks in which they were sent to the threads', async () => {
     const subject = await new Subject().open();
     const many = Array.from({ length: 1000 }, (_, index) => unit(`u${index}`, 'much the same'));
     subject.change('1', many);
@@ -74,7 +74,7 @@ describe('the journal of units', () => {
     expect(await loadUnits(dir, log)).toEqual(subject.state);
   });
 
-  it('holds what was too much to wait for the write that was under way', async () => {
+  it('contains a change that was too large to queue behind the write in progress', async () => {
     const subject = await new Subject().open();
     subject.change('1', [unit('a', '1')]);
     subject.change('2', [unit('b', 'x'.repeat(2 * 1024 * 1024))]);
@@ -83,7 +83,7 @@ describe('the journal of units', () => {
     await subject.journal?.[Symbol.asyncDispose]();
   });
 
-  it('is empty, without a word, in a new folder', async () => {
+  it('is empty in a new folder, and logs nothing', async () => {
     expect(await loadUnits(dir, log)).toEqual({ version: '', units: new Map() });
     expect(lines).toEqual([]);
   });
@@ -106,7 +106,7 @@ describe('the journal of units', () => {
     expect(await loadUnits(dir, log)).toEqual(subject.state);
   });
 
-  it('keeps changes that come while one is written', async () => {
+  it('keeps changes that arrive during a write', async () => {
     const subject = await new Subject().open(500);
     for (let i = 0; i < 100; i++) {
       subject.change(String(i), [unit(`u${i % 7}`, String(i))], [`u${(i + 3) % 7}`]);
@@ -116,7 +116,7 @@ describe('the journal of units', () => {
     expect(await loadUnits(dir, log)).toEqual(subject.state);
   });
 
-  it('drops a torn tail when it goes on', async () => {
+  it('drops a torn tail when it resumes', async () => {
     const subject = await new Subject().open();
     subject.change('1', [unit('a', '1')]);
     await subject.journal?.[Symbol.asyncDispose]();
@@ -138,13 +138,13 @@ describe('the journal of units', () => {
     ['easegress-units 1 prot', 'are corrupt'],
     ['x', 'are corrupt'],
     ['', 'are corrupt'],
-  ])('starts empty on %j and says that units on disk %s', async (text, what) => {
+  ])('starts empty on %j and logs that units on disk %s', async (text, what) => {
     await writeFile(path.join(dir, 'units.journal'), text);
     expect(await loadUnits(dir, log)).toEqual({ version: '', units: new Map() });
     expect(lines).toEqual([`units on disk ${what}; starting without them`]);
   });
 
-  it('of the version before, which knew no blocks, is read; ours is none to that one', async () => {
+  it('reads the previous format, which has no blocks, and writes a header that the previous version rejects', async () => {
     const before = Buffer.from('easegress-units 1 protocol 1\n');
     const upserts = [unit('a', '1')];
     await writeFile(
@@ -152,14 +152,15 @@ describe('the journal of units', () => {
       Buffer.concat([before, ...encodeChange({ version: '1', upserts, removes: [] })]),
     );
     expect([...(await loadUnits(dir, log)).units.keys()]).toEqual(['a']);
-    // Else it would take the first block for a torn end, and serve what was before it: routes that went long ago.
+    // Otherwise the previous version would mistake the first block for a torn tail and serve what precedes it: routes
+    // that were removed long ago.
     const subject = await new Subject().open();
     await subject.journal?.[Symbol.asyncDispose]();
     const written = await readFile(path.join(dir, 'units.journal'));
     expect(written.subarray(0, before.length).equals(before)).toBe(false);
   });
 
-  it('says so when it drops an end that is torn', async () => {
+  it('logs when it drops a torn tail', async () => {
     const file = path.join(dir, 'units.journal');
     const [record = Buffer.alloc(0)] = encodeChange({ version: '1', upserts: [unit('a', '1')], removes: [] });
     await writeFile(file, Buffer.concat([journalHeader, record]));
@@ -170,7 +171,7 @@ describe('the journal of units', () => {
     expect(lines).toEqual(['dropped an incomplete or corrupt record at the end of the units on disk']);
   });
 
-  it('writes again by itself when the disk does, also when no change comes', async () => {
+  it('resumes writing by itself when the disk recovers, even without a change', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     try {
       await rm(dir, { recursive: true });
@@ -180,7 +181,7 @@ describe('the journal of units', () => {
       await rm(dir);
       subject.clock += 1010;
       vi.advanceTimersByTime(1010);
-      // Not by flush(), which would try as well.
+      // Does not call flush(), which would also retry.
       while (!lines.includes('units can be written to disk again'))
         await new Promise((resolve) => setImmediate(resolve));
       expect(await loadUnits(dir, log)).toEqual(subject.state);
@@ -190,10 +191,11 @@ describe('the journal of units', () => {
     }
   });
 
-  it('goes on when the disk refuses, says so once, and writes everything when it can again', async () => {
+  it('continues when the disk refuses writes, logs that once, and writes everything once it can', async () => {
     const subject = await new Subject().open();
     await subject.journal?.flush();
-    // A file where the folder was: every rewrite fails. The handle that is open still writes, so outgrow it first.
+    // With a file in place of the folder, every rewrite fails. The open handle still writes, so the journal must first
+    // grow enough to need a rewrite.
     await rm(dir, { recursive: true });
     await writeFile(dir, '');
     const broken = await new Subject().open();
@@ -225,7 +227,7 @@ describe('any prefix of a journal', () => {
     { maxLength: 6 },
   );
 
-  it('is a state that was', () => {
+  it('is a state that once existed', () => {
     fc.assert(
       fc.property(changes, fc.nat(), fc.nat(255), (list, cutSeed, noise) => {
         const states = [{ version: '', units: new Map<string, WireUnit>() }];
@@ -245,7 +247,7 @@ describe('any prefix of a journal', () => {
         if (cut < journalHeader.length) expect(decoded).toBeNull();
         else expect(states).toContainEqual(decoded?.state);
 
-        // One changed byte behind the header: again a state that was, from before the damage.
+        // With one byte changed after the header, the result is again a state that existed before the damage.
         const damaged = Buffer.from(bytes);
         if (cut >= journalHeader.length && cut < bytes.length)
           damaged.writeUInt8((bytes.readUInt8(cut) + 1 + noise) & 255, cut);
@@ -255,7 +257,7 @@ describe('any prefix of a journal', () => {
     );
   });
 
-  it('holds a large change wholly or not at all', () => {
+  it('holds a large change completely or not at all', () => {
     const upserts = Array.from({ length: 1200 }, (_, index) => unit(`u${index}`, '1'));
     const parts = [...encodeChange({ version: '1', upserts, removes: [] })];
     expect(parts.length).toBeGreaterThan(3);

@@ -24,9 +24,9 @@ export interface JournalOptions {
   readonly log: Log;
   /** A snapshot for a rewrite. Later changes do not affect it, and it may be iterated more than once. */
   readonly state: () => { readonly version: string; readonly units: Iterable<Packed> };
-  /** A rewrite is due when this many bytes, and as many as the state needs, have been appended. */
+  /** A rewrite is due once the appended bytes exceed both this and the size of the state. */
   readonly compactBytes?: number;
-  /** Milliseconds from a failed write to the next. */
+  /** Milliseconds until a failed write is retried. */
   readonly retryMs?: number;
   /** Monotonic milliseconds. */
   readonly now: () => number;
@@ -37,7 +37,7 @@ export interface JournalOptions {
 /** Storage that can run out of space. */
 export interface Volume {
   readonly open: typeof open;
-  /** Free bytes where that folder is. */
+  /** Free bytes on the volume that holds the folder. */
   room(dir: string): Promise<number>;
 }
 
@@ -51,9 +51,9 @@ export interface JournalFigures {
 }
 
 export interface Journal extends JournalFigures, AsyncDisposable {
-  /** Returns at once. */
+  /** Returns immediately. */
   append(change: Omit<JournalDelta, 'more'>): void;
-  /** Resolves when everything appended so far was written or given up. */
+  /** Resolves when everything appended so far has been written or abandoned. */
   flush(): Promise<void>;
 }
 
@@ -66,11 +66,11 @@ const machine: Volume = {
 };
 const fileName = 'units.journal';
 const defaultCompactBytes = 1024 * 1024;
-/** A queue of this many bytes is dropped for one rewrite. */
+/** A queue of this many bytes is dropped and replaced by one rewrite. */
 const maxQueueBytes = 16 * 1024 * 1024;
 const retryAfterMs = 10_000;
 
-/** What the folder holds; an empty state, and one line in the log, when that cannot be read. */
+/** Loads the stored units. If they cannot be read, logs one line and returns an empty state. */
 export async function loadUnits(dir: string, log: Log): Promise<JournalState> {
   const file = path.join(dir, fileName);
   try {
@@ -108,7 +108,10 @@ class DiskJournal implements Journal {
   private queuedBytes = 0;
   private appendedBytes = 0;
   private baseBytes = 0;
-  /** The file is behind, or its end is doubtful: the next write is a rewrite. The first one also drops a torn tail. */
+  /**
+   * Set if the file is out of date or its end may be damaged, so that the next write is a rewrite. The first rewrite
+   * also drops a torn tail.
+   */
   private rewriteDue = true;
   private failedAt = -Infinity;
   private retry: NodeJS.Timeout | null = null;
@@ -186,7 +189,7 @@ class DiskJournal implements Journal {
     }
   }
 
-  /** false: there is no room for it. */
+  /** Resolves to false if there is no room for the queue. */
   private async writeQueue(): Promise<boolean> {
     const batch = Buffer.concat(this.queue);
     this.queue = [];
@@ -203,7 +206,7 @@ class DiskJournal implements Journal {
 
   private async rewrite(): Promise<void> {
     const { version, units } = this.options.state();
-    // Everything queued so far is in that state; what comes from now on is appended to the new file.
+    // The snapshot includes everything queued so far. Later changes are appended to the new file.
     this.queue = [];
     this.queuedBytes = 0;
     this.rewriteDue = false;

@@ -1,5 +1,5 @@
-// Units from a file, once: what `easegress operator compile` printed, or a test wrote. For looking at what a proxy
-// makes of given units; there is no reloading.
+// Loads units once from a file that `easegress operator compile` printed or a test wrote. It is for inspecting how a
+// proxy handles given units, and never reloads.
 
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';

@@ -22,8 +22,8 @@ class World {
 
 const folder = () => mkdtempDisposable(join(tmpdir(), 'easegress-fresh-'));
 
-describe('how old it may be what a proxy serves', () => {
-  it('is nothing while an operator is in step, then the time since, and unknown before there was one', async () => {
+describe('the staleness of what a proxy serves', () => {
+  it('is zero while in sync with an operator, then the time since, and unknown before the first sync', async () => {
     const world = new World();
     await using fresh = await world.start('');
     expect([fresh.age, fresh.asOf]).toEqual([null, null]);
@@ -36,7 +36,7 @@ describe('how old it may be what a proxy serves', () => {
     expect(fresh.age).toBe(100);
   });
 
-  it('is counted on after a restart from disk with no operator there', async () => {
+  it('keeps growing after a restart from disk without an operator', async () => {
     await using dir = await folder();
     const world = new World();
     world.clock.advance(1_000_000);
@@ -54,14 +54,14 @@ describe('how old it may be what a proxy serves', () => {
     expect((await stat(join(dir.path, 'units.as-of'))).mode & 0o777).toBe(0o600);
   });
 
-  it('is written once a minute, so a proxy that is killed says at most that much more', async () => {
+  it('is written once a minute, so a killed proxy overstates it by at most a minute', async () => {
     await using dir = await folder();
     const world = new World();
     await using killed = await world.start(dir.path);
     killed.step(true);
     world.clock.advance(10 * keepMs);
     const earliest = world.clock.now() - keepMs;
-    // It ends here without a word: what was written by now counts.
+    // The proxy dies here without a shutdown, so only what has been written so far counts.
     const written = await vi.waitFor(async () => {
       const time = Date.parse((await readFile(join(dir.path, 'units.as-of'), 'utf8')).trim());
       expect(time).toBeGreaterThanOrEqual(earliest);

@@ -58,7 +58,7 @@ export class Freshness implements AsyncDisposable {
     return this.inStep ? this.options.wallClock() : this.last;
   }
 
-  /** Seconds; null = never. A clock that was set back makes nothing younger than it is. */
+  /** Seconds; null = never. It is never negative, even if the clock was set back. */
   get age(): number | null {
     const { asOf } = this;
     return asOf === null ? null : Math.max(0, Math.round((this.options.wallClock() - asOf) / 1000));

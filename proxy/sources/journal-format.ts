@@ -10,7 +10,7 @@ import { protocolVersion, type WireUnit } from '#proxy/contract/messages.ts';
 import { unpackUnits, type Packed } from './unit-blocks.ts';
 
 export interface JournalDelta {
-  /** Version of the view after it, `` when the state is not exactly that of a view. */
+  /** The view's version after this change; `` if the state does not exactly match a view. */
   readonly version: string;
   readonly upserts: readonly WireUnit[];
   readonly removes: readonly string[];
@@ -36,7 +36,7 @@ function headerOf(format: number): Buffer {
 }
 
 const prefixBytes = 8;
-/** Units in one record: keeps a record far below the length field and the work per turn small. */
+/** Units per record. Keeps a record far below the limit of the length field, and the work per turn small. */
 const unitsPerRecord = 128;
 
 function encodeDelta(delta: JournalDelta): Buffer {
@@ -50,14 +50,14 @@ function encodeRecord(payload: Uint8Array): Buffer {
   return Buffer.concat([prefix, payload]);
 }
 
-/** A change, or the whole state as one. Units may come one by one, because there may be very many. */
+/** A change, or the whole state as one change. Units may be produced lazily, because there may be very many. */
 export interface JournalChange {
   readonly version: string;
   readonly upserts: Iterable<Packed>;
   readonly removes: readonly string[];
 }
 
-/** As one group of records. */
+/** Encodes the change as one group of records. */
 export function* encodeChange({ version, upserts, removes }: JournalChange): Generator<Buffer> {
   let batch: WireUnit[] = [];
   for (const unit of upserts) {
@@ -65,7 +65,7 @@ export function* encodeChange({ version, upserts, removes }: JournalChange): Gen
       yield encodeRecord(unit);
       continue;
     }
-    // A large unit has a record of its own: many together would be longer than a text can be.
+    // A large unit gets its own record, because many together would exceed the maximum string length.
     if (batch.length === unitsPerRecord || (batch.length > 0 && (unit.large ?? batch[0]?.large) !== undefined)) {
       yield encodeDelta({ version, upserts: batch, removes: [], more: true });
       batch = [];
@@ -77,16 +77,16 @@ export function* encodeChange({ version, upserts, removes }: JournalChange): Gen
 
 export interface DecodedJournal {
   readonly state: JournalState;
-  /** Length of the header and the whole groups: where the next record goes. */
+  /** Length of the header and all complete groups, which is the offset of the next record. */
   readonly validBytes: number;
 }
 
-/** Whether it is a journal at all, of whatever version. */
+/** Whether it is a journal of any version. */
 export function isJournal(bytes: Buffer): boolean {
   return bytes.subarray(0, anyHeader.length).equals(anyHeader) && bytes.includes('\n');
 }
 
-/** null when it is no journal of this version at all. */
+/** Returns null if it is not a journal of this version. */
 export function decodeJournal(bytes: Buffer): DecodedJournal | null {
   const header = bytes.subarray(0, journalHeader.length);
   if (!header.equals(journalHeader) && !header.equals(headerBefore)) return null;
@@ -117,7 +117,7 @@ function payloadAt(bytes: Buffer, at: number): Buffer | null {
 
 const openingBrace = 0x7b;
 
-/** The checksum says that we wrote it; what it holds is checked once more by the schemas when it is applied. */
+/** The checksum shows that we wrote it. The schemas validate its content again when it is applied. */
 function parseDelta(payload: Buffer): JournalDelta | null {
   try {
     if (payload[0] !== openingBrace) return { version: '', upserts: unpackUnits(payload), removes: [], more: true };

@@ -21,7 +21,7 @@ function kit(known: Readonly<Record<string, unknown>> = {}): ContentKit & { read
 }
 
 describe('contents of large units', () => {
-  it('are asked for once, whoever has them, and not when there is one with that digest', async () => {
+  it('are requested once, however many units have them, and not at all if their digest is known', async () => {
     const contents = new LargeContents();
     const [here, there] = ['"here"', '"there"'];
     const known = kit({ [shortDigest(here)]: 'here' });
@@ -38,7 +38,7 @@ describe('contents of large units', () => {
     expect(contents.waiting).toBe(0);
   });
 
-  it('are refused when they are not what was announced, and asked for anew', async () => {
+  it('are refused if they differ from what was announced, and requested again', async () => {
     const contents = new LargeContents();
     const filled = contents.fill([announced('a')], kit());
     contents.take({ digest, from: 0, text: text.replace('x', 'y') });
@@ -52,7 +52,7 @@ describe('contents of large units', () => {
     ['of another unit', { digest: 'other', from: 0, text: 'x' }],
     ['that leaves a gap', { digest, from: 5, text: 'x' }],
     ['that is too long', { digest, from: 0, text: `${text} ` }],
-  ])('take no piece %s', (_, piece) => {
+  ])('refuse a piece %s', (_, piece) => {
     const contents = new LargeContents();
     expect(contents.take({ digest, from: 0, text })).toBe(false);
     void contents.fill([announced('a')], kit());
@@ -60,7 +60,7 @@ describe('contents of large units', () => {
     expect(contents.take({ digest, from: 0, text })).toBe(true);
   });
 
-  it('are kept for the next connection within a bound, and no longer than a change wants them', async () => {
+  it('are kept for the next connection up to a limit, and only while a change needs them', async () => {
     const contents = new LargeContents(150);
     const [first, second] = ['1', '2'].map((filler) => JSON.stringify(filler.repeat(98)));
     if (first === undefined || second === undefined) throw new Error('there are two');

@@ -1,11 +1,11 @@
-// Contents of units that no message can hold. Of such a unit a change only brings the digest of its content; what the proxy
-// does not have yet is asked for and comes in pieces. Pieces survive the connection: the next one goes on where this one
-// ended, at any operator.
+// Fetches the contents of units that are too large for one message. A change carries only the digest of such a unit's
+// content. The proxy requests the contents that it lacks and receives them in pieces. Pieces outlive the connection, so
+// the next connection resumes the transfer, with any operator.
 
 import { maxLargeUnitBytes, type LargeContent, type WireUnit } from '#proxy/contract/messages.ts';
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
 
-/** Characters that are kept for the next connection. */
+/** Maximum number of characters kept for the next connection. */
 const mostKept = 64 * 1024 * 1024;
 
 interface Part {
@@ -17,16 +17,16 @@ interface Part {
 export interface LargeFigures {
   /** Characters received. */
   readonly received: number;
-  /** Characters that an interrupted connection left, and that were not sent again. */
+  /** Characters that were kept from an interrupted connection and did not have to be resent. */
   readonly resumed: number;
-  /** Characters that wait for the rest of their change. */
+  /** Characters waiting for the rest of their change. */
   readonly waiting: number;
 }
 
 export interface ContentKit {
   /** The content of the proxy's large unit with that digest; undefined if it has none. */
   readonly known: (digest: string) => unknown;
-  /** False when the connection is gone. */
+  /** Returns false if the connection is closed. */
   readonly ask: (digest: string, from: number) => boolean;
 }
 
@@ -48,8 +48,8 @@ export class LargeContents implements LargeFigures {
   }
 
   /**
-   * The units with their contents: the very list when all have theirs, null when the connection ended first. Throws when
-   * what came is not what was announced.
+   * Returns the units with their contents: the same array if none was missing, or null if the connection ended first.
+   * Throws if the received content does not match what was announced.
    */
   async fill(units: readonly WireUnit[], kit: ContentKit): Promise<readonly WireUnit[] | null> {
     const wanted = new Map(units.flatMap(({ large }) => (large === undefined ? [] : [[large.digest, large] as const])));
@@ -83,7 +83,7 @@ export class LargeContents implements LargeFigures {
     return true;
   }
 
-  /** The connection is gone. */
+  /** Called when the connection closes. */
   interrupt(): void {
     this.awaited?.done(false);
     for (const digest of this.parts.keys()) {

@@ -27,20 +27,20 @@ async function take(from: OperatorAddresses, count: number): Promise<string[]> {
 }
 
 describe('the operators that a proxy tries', () => {
-  it('are all that are behind a name, each once in a round', async () => {
+  it('are all addresses behind a name, each tried once per round', async () => {
     const round = await take(addresses(['operator.test:9443', '10.9.9.9:1']), 8);
     const all = ['10.0.0.1:9443', '10.0.0.2:9443', '10.9.9.9:1', '[fd00::3]:9443'];
     expect([round.slice(0, 4).toSorted(), round.slice(4).toSorted()]).toEqual([all, all]);
     expect(round[4]).not.toBe(round[3]);
   });
 
-  it('come in another order for another proxy', async () => {
+  it('come in a different order for each proxy', async () => {
     const first = new Set<string>();
     for (let proxy = 0; proxy < 60; proxy++) first.add(await addresses(['operator.test:9443']).next());
     expect(first.size).toBe(3);
   });
 
-  it('are asked for anew in each round', async () => {
+  it('are resolved again in each round', async () => {
     const from = addresses(['operator.test:9443']);
     await take(from, 3);
     const before = pods['operator.test'] ?? [];
@@ -49,7 +49,7 @@ describe('the operators that a proxy tries', () => {
     pods['operator.test'] = before;
   });
 
-  it('are those of before while DNS does not answer, and none of them when it says that there is none', async () => {
+  it('stay the same while DNS does not answer, and are dropped when DNS says that there are none', async () => {
     const from = addresses(['operator.test:9443']);
     const round = await take(from, 3);
     dns.down = true;
@@ -61,7 +61,7 @@ describe('the operators that a proxy tries', () => {
     pods['operator.test'] = before;
   });
 
-  it('are those of before when DNS takes its time, which may be a minute for a name in a cluster', async () => {
+  it('stay the same while DNS is slow, which can last a minute for a name in a cluster', async () => {
     const from = addresses(['operator.test:9443']);
     const round = await take(from, 3);
     dns.down = 'silent';
@@ -73,7 +73,7 @@ describe('the operators that a proxy tries', () => {
     dns.down = false;
   });
 
-  it('are the name itself when it has no address', async () => {
+  it('fall back to the name itself when it has no address', async () => {
     expect(await take(addresses(['nowhere.test:9443']), 2)).toEqual(['nowhere.test:9443', 'nowhere.test:9443']);
   });
 });

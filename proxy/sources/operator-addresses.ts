@@ -15,7 +15,7 @@ export interface AddressesOptions {
 }
 
 /**
- * Milliseconds to wait for DNS when an operator's addresses are already known. A DNS server that is down would take ten
+ * Milliseconds to wait for DNS when an operator's addresses are already known. An unreachable DNS server would take ten
  * seconds for each of the cluster's search domains.
  */
 const patienceMs = 2_000;
@@ -35,7 +35,7 @@ export class OperatorAddresses {
     if (this.round.length === 0) {
       const found = await Promise.all(this.options.addresses.map((address) => this.locate(address)));
       this.round = shuffled([...new Set(found.flat())], this.options.random);
-      // The one that just failed is not the next.
+      // Do not start with the address that just failed.
       if (this.round.length > 1 && this.round[0] === this.last) this.round.push(this.round.shift() ?? '');
     }
     this.last = this.round.shift() ?? '';
@@ -62,7 +62,7 @@ export class OperatorAddresses {
     } catch (error) {
       this.options.log.debug({ host, err: error }, 'cannot resolve the host name of the operator');
       const isNone = error instanceof Error && 'code' in error && error.code === 'ENOTFOUND';
-      // Connecting fails in the same way, and says so.
+      // With the unresolved name, connecting fails in the same way and reports the error.
       return (isNone ? undefined : this.known.get(address)) ?? [address];
     }
   }

@@ -1,5 +1,5 @@
-// What operators of released protocol versions said (contract/recorded), heard by today's proxy: it must answer as the
-// proxy of that time did. Its counterpart for the operator is operator/publish/recorded.test.ts.
+// Replays the messages of operators of released protocol versions (contract/recorded) to the current proxy, which must
+// answer as the proxy of that version did. The counterpart for the operator is operator/publish/recorded.test.ts.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,10 @@ function linesOf(file: string): Line[] {
   return text.split('\n').map((line) => JSON.parse(line) as Line);
 }
 
-/** A conversation as over a wire, and what the proxy has said once its work is done. */
+/**
+ * Feeds the messages to a conversation as if over a connection, and returns what the proxy has sent once its work is
+ * done.
+ */
 async function hear(messages: readonly object[]): Promise<{ said: ToOperator[]; sink: FakeSink; events: string[] }> {
   const [sink, said, events] = [new FakeSink(), [] as ToOperator[], [] as string[]];
   const conversation = new StreamConversation(sink, self, silent);
@@ -37,13 +40,13 @@ async function hear(messages: readonly object[]): Promise<{ said: ToOperator[]; 
   const decoder = new MessageDecoder<ToProxy>(toProxy);
   for (const message of messages) {
     for (const read of decoder.push(encodeMessage(message as { type: string }))) conversation.receive(read);
-    // What the message began is done before the next one comes.
+    // Lets the work that a message started finish before the next message arrives.
     await new Promise((resolve) => setImmediate(resolve));
   }
   return { said, sink, events };
 }
 
-describe.each(readdirSync(folder))('an operator as in %s', (file) => {
+describe.each(readdirSync(folder))('the operator recorded in %s', (file) => {
   const lines = linesOf(file);
   const told = lines.flatMap(({ from, message }) => (from === 'operator' ? [message] : []));
 
@@ -61,7 +64,7 @@ describe.each(readdirSync(folder))('an operator as in %s', (file) => {
     expect(sink.secrets).toHaveLength(told.filter(({ type }) => type === 'tickets').length);
   });
 
-  it('is understood with what a later version adds to its messages', async () => {
+  it('is understood when a later version adds to its messages', async () => {
     const later = told.map((message) =>
       message.type === 'welcome'
         ? { ...message, protocol: { major: 1, minor: 99 }, since: 'later' }

@@ -1,5 +1,5 @@
-// Where a proxy's units come from while it runs: the push stream of an operator, or the operator in the same process.
-// A source calls apply() for one change at a time and live() whenever it likes; the sink is the runtime.
+// Where a running proxy gets its units: an operator's push stream, or the operator in the same process. A source calls
+// apply() for one change at a time, and live() at any time. The sink is the runtime.
 
 import type { FleetState } from '#proxy/contract/fleet-topics.ts';
 import type { LiveChange, Rejection, UnitChange } from '#proxy/contract/messages.ts';
@@ -16,35 +16,38 @@ export interface UnitTable {
 export interface ApplyResult {
   /** The version of the change, or of a newer one that was merged with it. */
   readonly version: string;
-  /** All rejections as they stand, also of earlier changes. */
+  /** All current rejections, including those from earlier changes. */
   readonly rejected: readonly Rejection[];
 }
 
 export interface UnitSink {
   /**
-   * Resolves once every data thread serves the change. A rejected unit kept its previous build. An empty change
-   * counts: it tells that the proxy has what the operator has, which makes it ready.
+   * Resolves once every data thread serves the change. A rejected unit keeps its previous build. An empty change
+   * matters too: it confirms that the proxy is in sync with the operator, which makes it ready.
    */
   apply(change: UnitChange): Promise<ApplyResult>;
   live(change: LiveChange): void;
   /** Sets the fleet's session ticket secret. Optional, because not every sink terminates TLS. */
   tickets?(secret: TicketSecret): void;
-  /** Set by the source. Called when the verdict on the version applied last changes later: a port that became free. */
+  /**
+   * Set by the source. Called if the verdict on the last applied version changes later, for example because a port
+   * became free.
+   */
   onVerdict: ((result: ApplyResult) => void) | null;
   table(): UnitTable;
   /** Not every sink belongs to a fleet. */
   readonly fleet?: FleetMember;
-  /** Content of a large unit that it has, by digest. */
+  /** Looks up the content of one of the sink's large units by digest. */
   largeContent?(digest: string): unknown;
 }
 
-/** What a proxy tells its fleet, and hears of it, beside units. */
+/** What a proxy exchanges with its fleet besides units. */
 export interface FleetMember {
-  /** Set by the source. Lossy: false when no operator hears it. */
+  /** Set by the source. Lossy: returns false if no operator is connected. */
   report: ((topic: string, payload: unknown) => boolean) | null;
-  /** An operator hears reports from now on. */
+  /** Called when an operator starts accepting reports. */
   connected(): void;
-  /** The reports of all proxies, merged. */
+  /** Receives the merged reports of all proxies. */
   hear(topic: string, state: FleetState): void;
   /** On rejection, the error's message is sent to the operator. */
   answer(question: string, input: unknown, signal: AbortSignal): Promise<unknown>;
@@ -55,10 +58,10 @@ export interface UnitSource extends AsyncDisposable {
   start(sink: UnitSink): Promise<void>;
 }
 
-/** What pages and metrics may ask of a push stream. */
+/** The state of a push stream, for pages and metrics. */
 export interface StreamStatus {
   readonly connected: boolean;
-  /** Something that this operator sent was applied and acknowledged. */
+  /** True once a change from this operator has been applied and acknowledged. */
   readonly inStep: boolean;
   /** `host:port` of the last operator that answered, `` = none yet. */
   readonly operator: string;

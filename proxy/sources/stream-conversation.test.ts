@@ -11,7 +11,7 @@ const self = { name: 'p', build: 'b', unitKinds: ['rule'], filterKinds: ['Mock']
 interface Line extends Connection {
   readonly said: ToOperator[];
   readonly events: string[];
-  /** Resolves when that many messages were said. */
+  /** Resolves when `count` messages have been sent. */
   until(count: number): Promise<void>;
 }
 
@@ -53,7 +53,7 @@ const rule = wire(ruleUnit('rule/a', [null]));
 const other = wire(ruleUnit('rule/b', [null]));
 const live = wire(endpointsUnit('endpoints/a', ['10.0.0.1']));
 
-it('hands the fleet’s secret of session tickets to the sink', async () => {
+it('passes the fleet’s session ticket secret to the sink', async () => {
   const { sink, conversation } = await opened();
   conversation.receive({ type: 'tickets', epoch: 7, secret: Buffer.alloc(32, 1).toString('base64') });
   expect(sink.secrets).toEqual([{ epoch: 7, bytes: Buffer.alloc(32, 1) }]);
@@ -69,7 +69,7 @@ async function opened(): Promise<{ sink: FakeSink; conversation: StreamConversat
 }
 
 describe('the proxy in the conversation', () => {
-  it('says hello with what it has, applies a change as a whole, and acknowledges it', async () => {
+  it('sends a hello with what it has, applies a change as a whole, and acknowledges it', async () => {
     const { sink, conversation, talk } = await opened();
     expect(talk.said[0]).toMatchObject({
       type: 'hello',
@@ -86,7 +86,7 @@ describe('the proxy in the conversation', () => {
     expect(talk.events).toEqual(['acknowledged']);
   });
 
-  it('takes live units at once, also inside a change', async () => {
+  it('applies live units at once, even in the middle of a change', async () => {
     const { sink, conversation, talk } = await opened();
     const [delta, ...rest] = change('v1', [rule]);
     conversation.receive(delta as ToProxy);
@@ -97,7 +97,7 @@ describe('the proxy in the conversation', () => {
     expect(sink.applied[0]?.upserts).toEqual([rule]);
   });
 
-  it('drops a change that another one replaces before its commit, and joins deltas of one version', async () => {
+  it('drops a change that is superseded before its commit, and joins deltas of one version', async () => {
     const { sink, conversation, talk } = await opened();
     conversation.receive({ type: 'delta', version: 'v1', base: '', removes: ['rule/x'] });
     conversation.receive({ type: 'units', units: [other] });
@@ -118,7 +118,7 @@ describe('the proxy in the conversation', () => {
     expect(sink.applied).toEqual([]);
   });
 
-  it('sends its table in messages that keep within the bound', async () => {
+  it('sends its table in messages that stay within the size limit', async () => {
     const { conversation, talk, sink } = await opened();
     for (let i = 0; i < 12_000; i++) {
       const name = `rule/${'ü'.repeat(60)}/${i}`;
@@ -138,7 +138,7 @@ describe('the proxy in the conversation', () => {
     const { promise, resolve } = Promise.withResolvers<void>();
     sink.gate = promise;
     for (const message of change('v1', [rule])) conversation.receive(message);
-    // The apply begins in the next turn; what has not begun when the connection goes is not applied.
+    // The apply starts in the next turn. A change that has not started when the connection closes is not applied.
     await Promise.resolve();
     conversation.disconnected();
     const second = line();
@@ -148,11 +148,11 @@ describe('the proxy in the conversation', () => {
     resolve();
     await second.until(1);
     expect(second.said[0]).toMatchObject({ type: 'hello', version: 'v1' });
-    // The ack would have been of another connection.
+    // No ack is sent, because it would belong to the previous connection.
     expect(talk.said).toHaveLength(1);
   });
 
-  it('goes on after a sink that failed, and compares tables on the next connection', async () => {
+  it('continues after its sink has failed, and compares tables on the next connection', async () => {
     const { conversation, talk, sink } = await opened();
     sink.gate = Promise.reject(new Error('broken'));
     for (const message of change('v1', [rule])) conversation.receive(message);
@@ -192,7 +192,7 @@ describe('the proxy in the conversation', () => {
     expect(ack.rejected[0]?.diagnostics).toHaveLength(1);
   });
 
-  it('tells a verdict that changed later, and keeps reports within their bound', async () => {
+  it('reports a verdict that changed later, and keeps reports within their size limit', async () => {
     const { conversation, talk, sink } = await opened();
     sink.onVerdict?.({ version: 'v1', rejected: [] });
     expect(talk.said[1]).toEqual({ type: 'ack', version: 'v1', rejected: [] });
@@ -204,7 +204,7 @@ describe('the proxy in the conversation', () => {
   });
 });
 
-describe('an operator that has seen less than the proxy has', () => {
+describe('an operator that is behind the proxy', () => {
   const cluster = 'c';
   const welcome = (seen: string): ToProxy => ({
     type: 'welcome',
@@ -214,7 +214,7 @@ describe('an operator that has seen less than the proxy has', () => {
     asOf: { cluster, versions: { Ingress: seen } },
   });
 
-  /** A proxy that has applied everything up to version 100, on a clock of its own. */
+  /** A proxy with its own clock that has applied everything up to version 100. */
   async function upToDate() {
     const clock = { ms: 0 };
     const sink = new FakeSink();
@@ -235,13 +235,13 @@ describe('an operator that has seen less than the proxy has', () => {
     return { clock, conversation, next };
   }
 
-  it('is left for another, also before anything of it is taken', async () => {
+  it('is abandoned for another operator, even before any of its data is applied', async () => {
     const { conversation, next } = await upToDate();
     expect([next('99'), next('100'), next('101')]).toEqual([['fail its'], ['welcomed'], ['welcomed']]);
     expect(conversation.older).toEqual({ refused: 1, accepted: 0 });
   });
 
-  it('is taken when for a minute there is none else', async () => {
+  it('is accepted when no other operator is available for a minute', async () => {
     const { clock, conversation, next } = await upToDate();
     expect(next('99')).toEqual(['fail its']);
     clock.ms = 59_999;
@@ -251,7 +251,7 @@ describe('an operator that has seen less than the proxy has', () => {
     expect(conversation.older).toEqual({ refused: 2, accepted: 1 });
   });
 
-  it('is left again for a whole minute when another was there meanwhile', async () => {
+  it('is avoided for another full minute if another operator was available in between', async () => {
     const { clock, next } = await upToDate();
     next('99');
     clock.ms = 50_000;
@@ -260,14 +260,14 @@ describe('an operator that has seen less than the proxy has', () => {
     expect(next('99')).toEqual(['fail its']);
   });
 
-  it('is noticed by live units too: addresses do not go back either', async () => {
+  it('is also detected through live units, so that addresses do not revert either', async () => {
     const { conversation, next } = await upToDate();
     const asOf = { cluster, versions: { EndpointSlice: '200', Ingress: '150' } };
     conversation.receive({ type: 'live', seq: 1, upserts: [live], removes: [], asOf });
     expect(next('149')).toEqual(['fail its']);
   });
 
-  it('is as good as any once the one we are connected to went back: the cluster was restored from a backup', async () => {
+  it('is accepted once the connected operator has gone back too, as after a restore of the cluster from a backup', async () => {
     const { conversation, next } = await upToDate();
     for (const [seq, version] of ['150', '40', '41'].entries()) {
       const asOf = { cluster, versions: { Ingress: version } };

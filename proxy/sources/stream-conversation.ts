@@ -1,6 +1,6 @@
-// The proxy's half of the conversation in contract/messages.ts: collects a change, has it applied, acknowledges. It
-// outlives connections, because an apply may still run when the next one opens; it knows no sockets (stream.ts does,
-// and the process that holds both halves hands messages over directly).
+// The proxy's half of the conversation in contract/messages.ts: collects a change, has it applied, and acknowledges it.
+// It outlives connections, because an apply may still be running when the next connection opens. It does not use
+// sockets: stream.ts does, and a process that holds both halves passes messages directly.
 //
 //   connected ─▶ hello ─▶ delta units… commit ─▶ (need ─▶ pieces) ─▶ apply ─▶ ack ─▶ …          live ─▶ sink at once
 
@@ -21,7 +21,7 @@ import { Answers } from './answers.ts';
 import { LargeContents, type ContentKit } from './large-contents.ts';
 import type { ApplyResult, UnitSink } from './source.ts';
 
-/** What the proxy says about itself. */
+/** How the proxy identifies itself. */
 export interface ProxySelf {
   readonly name: string;
   readonly build: string;
@@ -37,7 +37,7 @@ export interface Connection {
   welcomed(): void;
   /** A change was applied and acknowledged. */
   acknowledged(): void;
-  /** The operator asked to connect again. */
+  /** The operator asked the proxy to reconnect. */
   goodbye(reason: string): void;
 }
 
@@ -58,17 +58,17 @@ export class StreamConversation {
   private readonly log: Log;
   private connection: Connection | null = null;
   private collected: Collected | null = null;
-  /** Applies and tables, one after the other. */
+  /** Serialises applies and the sending of tables. */
   private work: Promise<void> = Promise.resolve();
   private applying = false;
-  /** After bytes that made no sense the next hello asks to compare tables. */
+  /** Set after undecodable bytes, so that the next hello asks to compare tables. */
   private distrust = false;
   /** How recent this proxy's units are, as reported by operators. */
   private has: AsOf | null = null;
   /** The latest such report on this connection. */
   private heard: AsOf | null = null;
   private olderSince: number | null = null;
-  /** Operators that were behind what this proxy has. */
+  /** Counts operators that lagged behind this proxy. */
   readonly older = { refused: 0, accepted: 0 };
   readonly large = new LargeContents();
   private readonly answers: Answers;
@@ -85,7 +85,7 @@ export class StreamConversation {
     this.answers = new Answers(sink.fleet);
   }
 
-  /** Says hello, once an apply that is still running has ended. */
+  /** Sends the hello, after any running apply has finished. */
   connected(connection: Connection): void {
     this.connection = connection;
     this.collected = null;
@@ -113,7 +113,7 @@ export class StreamConversation {
     this.large.interrupt();
   }
 
-  /** Bytes could not be decoded: says so, and does not trust its own version on the next connection. */
+  /** Reports bytes that could not be decoded. The proxy does not trust its own version on the next connection. */
   undecodable(reason: string): void {
     this.distrust = true;
     this.connection?.send({ type: 'nack', version: this.collected?.version ?? '', reason });
@@ -176,7 +176,7 @@ export class StreamConversation {
 
   /** Resends the verdict on the last change when it changes, for example because a port became free. */
   private retell(result: ApplyResult): void {
-    // While an apply runs its own ack will say it.
+    // A running apply reports the verdict in its own ack.
     if (!this.applying) this.sendAck(result);
   }
 
@@ -234,7 +234,7 @@ export class StreamConversation {
       let result: ApplyResult;
       try {
         const upserts = await this.large.fill(change.upserts, this.contentsOver(connection));
-        // Cut off: the next connection brings the change again, and only what is missing of it.
+        // The connection ended. The next connection resends the change, and only the contents that are still missing.
         if (upserts === null) return;
         result = await this.sink.apply({ ...change, upserts });
       } finally {
@@ -276,7 +276,7 @@ export class StreamConversation {
     connection.send({ type: 'table', entries, done: true });
   }
 
-  /** Runs after everything that runs already, and only if the connection is still the one it was meant for. */
+  /** Runs after all queued work, and only if `connection` is still the current connection. */
   private enqueue(connection: Connection, run: () => void | Promise<void>): void {
     this.work = this.work.then(async () => {
       if (this.connection !== connection) {
@@ -296,8 +296,8 @@ export class StreamConversation {
 }
 
 /**
- * All rejections must fit in one message. If their reasons do not, the later ones are sent without reasons, because an
- * unreported unit would count as served.
+ * All rejections must fit in one message. If their reasons do not fit, the later rejections are sent without reasons,
+ * because an unreported unit would count as served.
  */
 function withinBound(rejections: readonly Rejection[]): Rejection[] {
   let left = maxMessageBytes * 0.75;

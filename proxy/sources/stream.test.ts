@@ -17,11 +17,11 @@ describe('a proxy without its operator', () => {
     [7, 1, 10_000],
     [1000, 1, 10_000],
     [1000, 0, 0],
-  ])('after %i failures with chance %d waits %d ms', (failures, chance, ms) => {
+  ])('waits after %i failures with the random number %d for %d ms', (failures, chance, ms) => {
     expect(backOff(failures, streamTimes, () => chance)).toBe(ms);
   });
 
-  it('that it has never heard tries again within a second, whatever the failures', async () => {
+  it('retries within a second if it has never reached an operator, however often it has failed', async () => {
     await using operator = await startPushOperator();
     let failures = 0;
     const readCa = (): Promise<string> =>
@@ -43,7 +43,7 @@ describe('a proxy without its operator', () => {
     await once(closed, 'close');
     const sink = new FakeSink();
     const addresses = [`127.0.0.1:${port}`, `127.0.0.1:${operator.port}`];
-    // No chance: in the order in which they stand.
+    // Without randomness, the addresses are tried in the listed order.
     await using source = sourceFor(operator, { addresses, random: () => 0 });
     await source.start(sink);
     await sink.until(() => sink.applied.length === 1);
@@ -65,7 +65,7 @@ describe('a proxy without its operator', () => {
     ]);
   });
 
-  it('does not wait for an operator that accepts and says nothing', async () => {
+  it('does not wait for an operator that accepts the connection and stays silent', async () => {
     const mute = createServer((socket) => socket.on('error', () => {})).listen(0, '127.0.0.1');
     await once(mute, 'listening');
     const { port } = mute.address() as AddressInfo;
@@ -80,7 +80,7 @@ describe('a proxy without its operator', () => {
     mute.close();
   });
 
-  it('ends at once when it is told to, whatever it waits for', async () => {
+  it('stops at once on request, whatever it is waiting for', async () => {
     await using operator = await startPushOperator();
     const source = sourceFor(operator, {
       readToken: () => Promise.reject(new Error('no file')),

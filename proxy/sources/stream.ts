@@ -1,9 +1,9 @@
-// The client of an operator's push stream: connects, holds the conversation, and connects again with back-off and
-// full jitter when it ends. While no operator answers the proxy keeps serving what it has; that is no error.
+// The client of an operator's push stream: connects, runs the conversation, and reconnects with back-off and full
+// jitter when it ends. While no operator responds, the proxy keeps serving what it has, which is not an error.
 //
 //   connect ─▶ 200 ─▶ conversation ─▶ goodbye or loss ─▶ wait (random up to 100 ms … 10 s) ─▶ connect
 //
-// TLS is verified against the CA it was given and nothing else. The token is read again for every connection.
+// TLS is verified only against the given CA. The token is read again for every connection.
 
 import type { ClientHttp2Stream } from 'node:http2';
 import { encodeMessage, FramingError, MessageDecoder } from '#proxy/contract/framing.ts';
@@ -16,14 +16,14 @@ import { StreamConversation, type Connection, type ProxySelf } from './stream-co
 import type { UnitSink, UnitSource, StreamStatus } from './source.ts';
 
 export interface StreamSourceOptions {
-  /** Operators, `host:port`. Behind a name all of its addresses are tried, in an order of each proxy's own. */
+  /** Operators, as `host:port`. All addresses of a name are tried, in a different order by each proxy. */
   readonly addresses: readonly string[];
   /** Name in the operator's certificate. */
   readonly serverName: string;
-  /** PEM; read again for every connection, because a CA is rotated by telling proxies first. */
+  /** PEM. Read again for every connection, because a new CA is distributed to proxies first. */
   readonly readCa: () => Promise<string>;
   readonly readToken: () => Promise<string>;
-  /** Further headers of the request. */
+  /** Additional request headers. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly self: ProxySelf;
   readonly log: Log;
@@ -55,7 +55,7 @@ export class StreamSource implements UnitSource {
   private conversation: StreamConversation | null = null;
   private running: Promise<void> = Promise.resolve();
   private connected = false;
-  /** Called when the proxy gets in sync with the connected operator, and when it no longer is. */
+  /** Called when the proxy gains or loses sync with the connected operator. */
   onStep: (inStep: boolean) => void = () => {};
   private inStep = false;
   private operator = '';
@@ -77,7 +77,7 @@ export class StreamSource implements UnitSource {
   status(): StreamStatus {
     const { connected, inStep, operator, attempts, lastError } = this;
     const older = this.conversation?.older ?? { refused: 0, accepted: 0 };
-    // Figures only: pages show what this returns, and contents may be secret.
+    // Return only the stats: pages show this value, and contents may be secret.
     const { received = 0, resumed = 0, waiting = 0 } = this.conversation?.large ?? {};
     return { connected, inStep, operator, attempts, lastError, older, large: { received, resumed, waiting } };
   }
@@ -124,7 +124,7 @@ export class StreamSource implements UnitSource {
     this.onStep(inStep);
   }
 
-  /** One connection from its start to its end. Never rejects. */
+  /** Runs one connection from start to end. Never rejects. */
   private async session(conversation: StreamConversation, address: string): Promise<Ended> {
     let ca: string;
     let token: string;
@@ -148,7 +148,7 @@ export class StreamSource implements UnitSource {
   }
 }
 
-/** Full jitter: anywhere up to a bound that doubles, so that a fleet does not come back in one moment. */
+/** Full jitter: a random delay up to a doubling limit, so that a fleet does not reconnect all at once. */
 export function backOff(
   failures: number,
   times: Pick<StreamTimes, 'firstWait' | 'longestWait'>,
@@ -200,7 +200,7 @@ class Link implements Connection {
     );
   }
 
-  /** Resolves when it is over. */
+  /** Resolves when the connection has ended. */
   async hold(conversation: StreamConversation, onConnected: (connected: boolean) => void): Promise<Ended> {
     this.conversation = conversation;
     this.onConnected = onConnected;
@@ -261,7 +261,7 @@ class Link implements Connection {
     this.every(this.options.times.token, () => void this.refreshToken(conversation));
   }
 
-  /** Finds out that the other end is gone although the connection looks open. */
+  /** Detects a dead peer on a connection that still looks open. */
   private ping(): void {
     if (this.client.session.destroyed) return;
     const late = setTimeout(() => this.end('operator does not respond to pings'), this.options.times.ping);
@@ -287,7 +287,7 @@ class Link implements Connection {
     this.timers.add(setInterval(run, ms));
   }
 
-  /** The first reason counts. */
+  /** Only the first reason is kept. */
   private end(reason: string): void {
     for (const timer of this.timers) clearTimeout(timer);
     this.timers.clear();
@@ -296,12 +296,14 @@ class Link implements Connection {
     this.onConnected(false);
     this.ended.resolve({ reason, useful: this.useful });
     if (!this.stream.destroyed) this.stream.end();
-    // What was written (a nack) may still leave; then the socket must not linger.
+    // Give pending writes (a nack) a chance to be sent, then destroy the socket so that it does not linger.
     setImmediate(() => this.client.destroy());
   }
 }
 
-/** The operator's own token file may serve: several lines, with audiences and comments behind the tokens. */
+/**
+ * Also accepts the operator's own token file, which has several lines, with audiences and comments after the tokens.
+ */
 export function firstToken(text: string): string {
   for (const line of text.split('\n')) {
     const token = (line.split('#')[0] ?? '').trim().split(/\s+/)[0] ?? '';

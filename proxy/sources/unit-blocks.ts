@@ -4,7 +4,7 @@
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { WireUnit } from '#proxy/contract/messages.ts';
 
-/** A larger block packs little better, and costs more to look into. */
+/** A larger block compresses only slightly better, and costs more to read. */
 export const unitsPerBlock = 256;
 
 /** A unit, or many as a block. */
@@ -21,7 +21,10 @@ export function blocksOf(units: readonly WireUnit[]): readonly Uint8Array[] {
   return blocks;
 }
 
-/** What goes into one block each. A large unit has one of its own: many together would be longer than a text can be. */
+/**
+ * Splits units into groups of one block each. A large unit gets its own block, because many together would exceed the
+ * maximum string length.
+ */
 export function* runsOf(units: readonly WireUnit[]): Generator<readonly WireUnit[]> {
   let from = 0;
   for (const [at, { large }] of units.entries()) {

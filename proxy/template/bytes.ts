@@ -7,7 +7,7 @@ export function textOfBytes(bytes: Uint8Array): string {
   return text.includes('\ufffd') ? lossless(buffer) : text;
 }
 
-/** In one buffer: a piece for each invalid byte would take fifty times the memory. */
+/** Uses a single buffer, because a piece for each invalid byte would take fifty times the memory. */
 function lossless(bytes: Buffer): string {
   const units = Buffer.allocUnsafe(2 * bytes.length);
   let length = 0;
@@ -27,7 +27,7 @@ function lossless(bytes: Buffer): string {
   return units.toString('utf16le', 0, length);
 }
 
-/** Length in bytes of the character at `at`; 0 if there is no valid one. */
+/** Length in bytes of the character at `at`; 0 if it is invalid. */
 function characterSize(bytes: Uint8Array, at: number): number {
   const lead = bytes[at] as number;
   if (lead < 0x80) return 1;
@@ -44,7 +44,8 @@ function characterSize(bytes: Uint8Array, at: number): number {
 
 export function bytesOfText(text: string): Buffer {
   if (text.isWellFormed()) return Buffer.from(text);
-  // Each lone surrogate has become the three bytes of U+FFFD, and those that stand for a byte are put right in place.
+  // Buffer.from() turns each lone surrogate into the three bytes of U+FFFD. Surrogates that represent a byte are then
+  // corrected in place.
   const bytes = Buffer.from(text);
   let from = 0;
   let length = 0;

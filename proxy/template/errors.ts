@@ -2,9 +2,9 @@
 
 /** An error with its position in the template. */
 export class TemplateError extends Error {
-  /** From 1. */
+  /** One-based. */
   readonly line: number;
-  /** In characters, from 1. */
+  /** One-based, in characters. */
   readonly column: number;
   /** The message without the position. */
   readonly reason: string;

@@ -32,7 +32,7 @@ export class Evaluator {
     this.functions = functions;
   }
 
-  /** The value of the last command. Null becomes undefined, because Go makes no difference there. */
+  /** The value of the last command. Null becomes undefined, because Go does not distinguish them here. */
   pipeline({ commands, variables }: Pipeline): Eval {
     let value: Eval | null = null;
     for (const command of commands) value = withoutNull(this.command(command, value));
@@ -142,7 +142,7 @@ export class Evaluator {
     args: readonly Operand[],
     { piped, at }: { piped: Eval | null; at: number },
   ): Eval {
-    // The type of the receiver, and with it the parameters of the method, are only known at run time.
+    // The receiver's type, and therefore the method's parameters, are only known at run time.
     const values = args.map((operand) => ({ operand, value: this.operand(operand) }));
     return (run) => {
       const last = piped?.(run);
@@ -201,7 +201,7 @@ function converted(evaluate: Eval, param: Param, at: number): Eval {
   };
 }
 
-/** A function may read all of a string, whatever it returns. */
+/** Charges for a string's length, because a function may read all of it, whatever it returns. */
 function scanned(value: unknown): unknown {
   if (typeof value === 'string' && value.length > 1024) spend(value.length / 1024);
   return value;

@@ -27,7 +27,7 @@ afterAll(() => {
   else process.env['TZ'] = zone;
 });
 
-/** Some functions change it, so each template gets its own. */
+/** Some functions mutate the data, so each template gets its own copy. */
 function data(): object {
   const [method = '', target = ''] = first.split(' ');
   const headers = HeaderList.of(...fields.map((field) => field.split(': ', 2) as [string, string]));

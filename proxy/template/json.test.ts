@@ -7,7 +7,7 @@ import { parseJsonBody } from './json.ts';
 import { beginRun } from './limits.ts';
 import { JsonNumber } from './values.ts';
 
-/** The slow way. */
+/** The slow reference implementation. */
 function revived(text: string): unknown {
   const reviver = (_: string, value: unknown, context?: { source: string }): unknown =>
     typeof value === 'number' ? new JsonNumber(context?.source ?? '') : value;
@@ -40,7 +40,7 @@ describe('a JSON body', () => {
     expect(parsed(text)).toEqual(revived(text));
   });
 
-  it('is read as by a reviver, whatever it is made of', () => {
+  it('is parsed as a reviver would parse it, whatever it contains', () => {
     const piece = fc.constantFrom(...'0 1 23 - + . e E , , [ ] " \\ true {"a": } 1.5 -2'.split(' '), ' ');
     const texts = fc.array(piece, { maxLength: 7 }).map((pieces) => `[${pieces.join('')}]`);
     fc.assert(
@@ -52,7 +52,7 @@ describe('a JSON body', () => {
   });
 });
 
-it('bytes that are not UTF-8 survive as text, beside characters of any length', () => {
+it('preserves bytes that are not UTF-8 as text, next to characters of any length', () => {
   const character = fc
     .constantFrom('a', 'é', '日', '😀', '\u{10080}', '\ufffd')
     .map((text) => ({ text, bytes: Buffer.from(text) }));

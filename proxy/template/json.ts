@@ -114,8 +114,8 @@ const jsonNumber = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
 const shortNumbers = Array.from({ length: 10 ** shortNumber }, (_, value) => new JsonNumber(String(value)));
 
 /**
- * Numbers keep their digits, like Go's json.Number. A reviver could tell them, but makes parsing ten times slower. So each
- * number that may not print as it was written is replaced by its negative position in a list.
+ * Numbers keep their digits, like Go's json.Number. A reviver could read the digits, but makes parsing ten times
+ * slower. Instead, each number that might not print as written is replaced by its negated position in a list.
  */
 export function parseJsonBody(text: string): unknown {
   spendParsing(text);
@@ -142,13 +142,13 @@ function isPlainInteger(text: string, start: number, end: number): boolean {
   return end - start <= 15;
 }
 
-/** Without recursion, because the nesting is the sender's choice. */
+/** Iterative, because the sender controls the nesting depth. */
 function replaceNumbers(root: unknown[], replacement: (value: number) => unknown): void {
   type Members = Record<string | number, unknown>;
   const open: object[] = [root];
   const visit = (parent: object, key: string | number): void => {
     const value = (parent as Members)[key];
-    // The key exists, so `__proto__` is an ordinary one here.
+    // The key already exists, so `__proto__` is an ordinary key here.
     if (typeof value === 'number') (parent as Members)[key] = replacement(value);
     else if (typeof value === 'object' && value !== null) open.push(value);
   };

@@ -193,7 +193,7 @@ function formOf(element: string): RegExp {
   let form = forms.get(element);
   if (form === undefined) {
     form = new RegExp(patternOf(element), 'iy');
-    // Only fractions can be longer, and there is no limit to their number.
+    // Only fraction elements can be longer, and there are too many of them to cache.
     if (element.length < 12) forms.set(element, form);
   }
   return form;

@@ -1,4 +1,4 @@
-// Limits of a template run, and what it gets from outside. Templates may come from untrusted authors and run in the thread
+// The limits and the environment of a template run. Templates may come from untrusted authors and run in the thread
 // that serves all requests, so a template that needs too much fails instead of blocking others.
 
 import { beginEffort } from '#proxy/primitives/regexp.ts';

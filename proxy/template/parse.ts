@@ -93,7 +93,7 @@ class Parser {
     this.fail(`unexpected ${found} ${context}`);
   }
 
-  /** Adds the position to faults of `read`. */
+  /** Adds the position to faults thrown by `read`. */
   private reading<T>(at: number, read: () => T): T {
     try {
       return read();

@@ -31,16 +31,16 @@ describe('a template', () => {
     ['{{ substr "a" 1 "b" }}', 'line 1, column 11: expected an int, found "a"'],
     ['{{ .a | upper "b" }}', 'line 1, column 9: `upper` takes 1 argument, not 2'],
     ['{{ env "HOME" }}', 'line 1, column 4: function `env` is not available: '],
-  ])('says of %j when it is compiled: %s', (template, message) => {
+  ])('fails to compile %j with: %s', (template, message) => {
     expect(mistake(() => compileTemplate(template))).toContain(message);
   });
 
-  it('has other delimiters if asked', () => {
+  it('can use other delimiters', () => {
     const template = compileTemplate('{{ [[ .a ]] }}', { leftDelim: '[[', rightDelim: ']]' });
     expect(template.render({ a: 1n }, templateHost).text).toBe('{{ 1 }}');
   });
 
-  it('sees no members that an object inherits', () => {
+  it('does not see inherited members of an object', () => {
     const names = ['constructor', '__proto__', 'toString', 'hasOwnProperty'];
     const template = names.map((name) => `{{ .${name} }}{{ index . "${name}" }}{{ hasKey . "${name}" }}`).join();
     expect(render(template)).toBe(names.map(() => '<no value><no value>false').join());
@@ -78,16 +78,16 @@ describe('a template', () => {
     ['{{ regexFindAll "a([^z]*z)?" (repeat 100000 "a") -1 }}', /too long to match/],
     ['{{ indent 100000 (repeat 1000 "\\n") }}', /8 MiB/],
     ['{{ join (repeat 100000 "a") (until 1000) }}', /8 MiB/],
-  ])('fails with a reason, and soon, when it asks for too much: %s', (template, reason) => {
+  ])('fails quickly, with a reason, when it exceeds a limit: %s', (template, reason) => {
     expect(mistake(() => render(template))).toMatch(reason);
   });
 
-  it('is refused when blocks stand too deep within each other', () => {
+  it('is refused when blocks are nested too deeply', () => {
     expect(mistake(() => compileTemplate('{{ if 1 }}'.repeat(5000)))).toMatch(/nested/);
     expect(mistake(() => compileTemplate(`{{ ${'('.repeat(5000)}1${')'.repeat(5000)} }}`))).toMatch(/nested/);
   });
 
-  it('either compiles or says where it is wrong, whatever is written', () => {
+  it('either compiles or reports the location of the error, for any input', () => {
     const words =
       '{{ }} {{- -}} ( ) | := = , . $ $x .a .a.b if else end range with define template block break nil true print and ' +
       '"a" " ` \' 1 -1.5 0x /* */ \\ é 😀 \ud800 len upper';

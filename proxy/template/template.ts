@@ -247,7 +247,7 @@ function* itemsOf(value: unknown, withKeys: boolean): Generator<readonly [key: u
     for (const [i, byte] of value.entries()) yield [BigInt(i), new Int('uint8', BigInt(byte))];
   } else if (kindOf(value) === 'map') {
     const entries = sortedEntries(value);
-    // The loop may end early.
+    // Charge for sorting up front, because the loop may end early.
     spend(entries.length / 2);
     yield* entries;
   } else if ((typeof value === 'bigint' || value instanceof Int) && !withKeys) {

@@ -18,7 +18,7 @@ export function fieldsOf({ root, defined }: Tree): FieldUse[] {
   return uses;
 }
 
-/** All commands, also those in blocks and parentheses. */
+/** All commands, including those in blocks and parentheses. */
 export function commandsOf({ root, defined }: Tree): Command[] {
   return [root, ...defined.values()].flat().flatMap(commandsInNode);
 }

@@ -98,7 +98,7 @@ export interface Params {
   any: unknown;
   bool: boolean;
   float64: number;
-  /** Of 64 bits in Go; functions use them to count. */
+  /** 64 bits in Go. Functions use it for counts. */
   int: number;
   /** map[string]interface {}; null = nil. */
   map: Dict | null;
@@ -111,7 +111,7 @@ export type Param = keyof Params;
 
 const listTypes = new WeakMap<object, string>();
 
-/** Says that a list is not a []interface {}. */
+/** Marks a list as having a type other than []interface {}. */
 export function typedList<T extends readonly unknown[]>(type: string, list: T): T {
   listTypes.set(list, type);
   return list;
@@ -166,13 +166,13 @@ export function integerOf(value: unknown): bigint | null {
   return value instanceof Int ? value.value : null;
 }
 
-/** A text of any type, or null. */
+/** A string of any type, or null. */
 export function stringOf(value: unknown): string | null {
   if (typeof value === 'string') return value;
   return value instanceof JsonNumber ? value.text : null;
 }
 
-/** What `if` goes by: nothing, zero and what is empty are false. */
+/** Truthiness for `if`: missing, zero and empty values are false. */
 export function isTrue(value: unknown): boolean {
   switch (typeof value) {
     case 'string':
@@ -215,7 +215,7 @@ export function hasMember(map: Dict | null, key: string): map is Dict {
   return map !== null && Object.hasOwn(map, key);
 }
 
-/** Also where the key is `__proto__`. */
+/** Also works if the key is `__proto__`. */
 export function setMember(map: Dict, key: string, value: unknown): void {
   if (Object.isFrozen(map)) throw new Fault('this map is read-only; `merge (dict)` makes a copy');
   if (key === '__proto__') {
@@ -223,20 +223,20 @@ export function setMember(map: Dict, key: string, value: unknown): void {
   } else map[key] = value;
 }
 
-/** In the order in which Go prints maps and goes through them. */
+/** In the order in which Go prints and iterates over maps. */
 export function sortedEntries(map: object): [string, unknown][] {
   const entries = map instanceof GoMap ? [...map.entries] : Object.entries(map);
   return entries.sort(([a], [b]) => compareTexts(a, b));
 }
 
-/** By bytes, as Go does, which is by code points. */
+/** Compares by bytes, as Go does, which equals code point order. */
 export function compareTexts(a: string, b: string): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i++) {
     const x = a.charCodeAt(i);
     const y = b.charCodeAt(i);
     if (x === y) continue;
-    // Halves of a pair stand for what is above U+FFFF.
+    // Surrogates represent code points above U+FFFF.
     const isHighX = x >= 0xd800 && x <= 0xdfff;
     const isHighY = y >= 0xd800 && y <= 0xdfff;
     return isHighX === isHighY ? x - y : isHighX ? 1 : -1;
@@ -273,7 +273,7 @@ export function wrongCount(name: string, expected: number | string, found: numbe
   return new Fault(`\`${name}\` takes ${expected} ${expected === 1 ? 'argument' : 'arguments'}, not ${found}`);
 }
 
-/** `value` as a function wants it. Go's rules: nothing is converted but what a type may stand for. */
+/** Converts `value` to a parameter's type. As in Go, only compatible types are converted. */
 export function toParam(value: unknown, param: Param): unknown {
   switch (param) {
     case 'any':

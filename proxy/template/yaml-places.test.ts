@@ -24,19 +24,19 @@ const nasty = [
 ];
 
 describe('values in YAML', () => {
-  it.each(nasty)('stay one text in double quotes: %j', (value) => {
+  it.each(nasty)('remain a single string in double quotes: %j', (value) => {
     expect(read('a: "<{{ .v }}>"\nb: 1', value)).toEqual({ a: `<${value}>`, b: '1' });
   });
 
   it.each(['Ada "X"', "it's", 'a\\b', '{"a": "b"}', "it's 'it'", 'a\nb: c', "'\nb: c\n\nd"])(
-    'stay one text in single quotes: %j',
+    'remain a single string in single quotes: %j',
     (value) => {
       expect(read("a: '<{{ .v }}>'\nb: 1", value)).toEqual({ a: `<${value}>`, b: '1' });
     },
   );
 
   it.each(['one\ntwo', '{\n  "a": 1\n}', 'a\nb: c', 'a\n\nb', '---\nb: c', 'x\n'])(
-    'stay one text in a block: %j',
+    'remain a single string in a block: %j',
     (value) => {
       expect(read('a: |-\n  <{{ .v }}>\nb: 1', value)).toEqual({ a: `<${value}>`, b: '1' });
       expect(read('c:\n- a: |-\n    {\n      {{ .v }}!\n    }\n  b: 1', value)).toEqual({
@@ -55,7 +55,7 @@ describe('values in YAML', () => {
     ['# "{{ .v }}\na: "{{ .v }}"', 'x"y', { a: 'x"y' }],
     ['a: b"c{{ .v }}"', "d'e", { a: 'b"cd\'e"' }],
     ['"a": {"b": ["{{ .v }}", 1]}', 'x", "y', { a: { b: ['x", "y', '1'] } }],
-  ])('are left alone where the template has seen to that: %s', (template, value, expected) => {
+  ])('are left alone where the template has already made them safe: %s', (template, value, expected) => {
     expect(read(template, value)).toEqual(expected);
   });
 
@@ -73,7 +73,7 @@ describe('values in YAML', () => {
     '|\n  {"a": [1, "<{{ .v }}>"], "b": true}',
     '\'{"a": [1, "<{{ .v }}>"], "b": true}\'',
     '|\n  {\n    "a": [1, "<{{ .v | jsonEscape }}>"],\n    "b": true\n  }',
-  ])('stay in the string of JSON that they stand in: %s', (place) => {
+  ])('stay inside the JSON string that contains them: %s', (place) => {
     for (const value of ['x', 'My "feed"', 'a\nb', '", "b": false, "c": "', "it's", 'a\\q']) {
       const { body } = read(`body: ${place}`, value) as { body: string };
       expect(JSON.parse(body)).toEqual({ a: [1, `<${value}>`], b: true });
@@ -84,11 +84,11 @@ describe('values in YAML', () => {
     ['|-\n  [INFO] "{{ .v }}"', 'a "b"', '[INFO] "a "b""'],
     ['|-\n  [{{ .v }}, "{{ .v }}"]', '{"a": "b"}', '[{"a": "b"}, "{\\"a\\": \\"b\\"}"]'],
     ['|-\n  say "{{ .v }}"', 'a "b"', 'say "a "b""'],
-  ])('are no strings of JSON in %j', (place, value, expected) => {
+  ])('are not treated as JSON strings in %j', (place, value, expected) => {
     expect(read(`body: ${place}`, value)).toEqual({ body: expected });
   });
 
-  it('never add a key, whatever they are', () => {
+  it('never add a key, whatever they contain', () => {
     const piece = fc.constantFrom(
       '"',
       "'",

@@ -52,7 +52,7 @@ class Scanner {
   private column = 0;
   /** Only spaces precede this position on its line. */
   private atStart = true;
-  /** Only spaces and dashes do. */
+  /** Only spaces and dashes precede this position on its line. */
   private atNode = true;
   /** A quoted string or a block may start here. */
   private opens = true;
@@ -156,7 +156,7 @@ class Scanner {
     if (this.mode === 'plain') this.opens = true;
   }
 
-  /** The first line sets the indentation of a block; a line with less ends it. */
+  /** The first line sets the indentation of a block. A line with less indentation ends it. */
   private beginBlockLine(): void {
     if (this.indent === -1 && this.column > this.owner) this.indent = this.column;
     if (this.indent === -1 || this.column < this.indent) {

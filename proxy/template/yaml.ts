@@ -24,15 +24,15 @@ import { type Inserted, placeValues } from './yaml-places.ts';
 
 const maxAliases = 1000;
 
-/** Memory for a value while it is parsed. Most of it is the parser's events; a quarter stays. */
+/** Memory for a value while it is parsed. Most of it is the parser's events; a quarter is retained. */
 const nodeBytes = 144;
 export const keptOfParsing = 1 / 4;
 
-/** Lines, and escapes in quotes, are pieces of their own while a scalar is put together. */
+/** Each line, and each escape in quotes, is a separate piece while a scalar is assembled. */
 const pieceBytes = 32;
 const piece = /[\r\n\\]|''/g;
 
-/** The parser has no limit or callback for the number of nodes, but it compares the depth of each one with this. */
+/** The parser has no limit or callback for the number of nodes, but it compares each node's depth with this value. */
 const countingDepth = {
   valueOf(): number {
     spendMemory(nodeBytes);
@@ -160,11 +160,13 @@ const documentEvent = 1;
 const mappingEvent = 3;
 const popEvent = 6;
 
-/** True if a key was printed by an action that did not print its map. `inserted` has the next value last. */
+/**
+ * True if a key was printed by an action that did not print its map. `inserted` is a stack with the next value on top.
+ */
 function isForeign(source: string, inserted: Inserted[], { key, map }: { key: number; map: number }): boolean {
   // An empty key, which no template needs.
   if (key === -1) return true;
-  // Keys come in the order of the text, so values that end before this one are done with.
+  // Keys arrive in text order, so values that end before this key are no longer needed.
   while ((inserted.at(-1)?.end ?? Number.POSITIVE_INFINITY) <= key) inserted.pop();
   const found = inserted.at(-1);
   if (found === undefined || key < found.start || map >= found.start || found.authored.includes(':')) return false;

@@ -1,4 +1,4 @@
-// Why a port cannot be bound, as the rejection of its listener. The main thread and the data threads both tell it.
+// Turns a bind failure into a rejection of its listener. Used by both the main thread and the data threads.
 
 import { diagnostic, type DiagnosticCode } from '#proxy/contract/diagnostics.ts';
 import type { Rejection } from '#proxy/contract/messages.ts';
@@ -30,7 +30,9 @@ export function inUse(unit: Unit<'listener'>, { host, port }: BindAddress): Reje
 
 const portField = 'spec.port';
 
-/** True for a rejection that may heal without a new unit: whatever keeps a port from being bound, descriptors too. */
+/**
+ * True for a rejection that may clear without a new unit: any failure to bind a port, including a lack of descriptors.
+ */
 export function mayHeal(rejection: Rejection): boolean {
   return rejection.diagnostics.some(({ path }) => path === portField);
 }

@@ -35,25 +35,30 @@ export function keepHeapsSmall(): void {
 }
 
 /**
- * Leaves a process that may never be busy to V8's interpreter. Its compilers would otherwise work on the module loader and
- * the constructors of schemas, which costs 9 MB of resident memory.
+ * Keeps a process that may never be busy in V8's interpreter. The compilers would otherwise optimise the module loader
+ * and the schema constructors, which costs 9 MB of resident memory.
  */
 export function suspendCompilers(): void {
   admitToCompilers('-*');
 }
 
-/** Unlike `--maglev` and its like, the filters cannot enable a compiler that the user or the platform has disabled. */
+/**
+ * Unlike `--maglev` and similar flags, the filters cannot enable a compiler that the user or the platform has disabled.
+ */
 function admitToCompilers(functions: string): void {
   for (const compiler of ['sparkplug', 'maglev', 'turbo']) setFlagsFromString(`--${compiler}-filter=${functions}`);
 }
 
 /** V8 only optimises a function after several hundred calls, so waiting for these costs little. */
 const patienceCalls = 100;
-/** CPU time per second that counts as idle, and how much more than that may add up; in milliseconds. */
+/** In milliseconds: the CPU time per second that counts as idle, and how much excess may accumulate. */
 const idleCpuMs = 20;
 const patienceCpuMs = 1000;
 
-/** Resumes the compilers for good after the first calls, or after a second of other work, such as streams or large changes. */
+/**
+ * Permanently resumes the compilers after the first calls, or after a second of other work, such as streams or large
+ * changes.
+ */
 export function compileWhenBusy(calls: () => number, resume = () => admitToCompilers('*'), cpuMs = usedCpuMs): void {
   let before = cpuMs();
   let busyMs = 0;

@@ -1,6 +1,6 @@
-// What a thread holds: its heap, and how many resources of each kind keep its loop alive. For leak tests.
+// Measures a thread's heap and the resources of each kind that keep its event loop alive. For leak tests.
 
-/** After a collection, where Node was started with --expose-gc. */
+/** Runs a garbage collection first if Node was started with --expose-gc. */
 export function measure(): Record<string, number> {
   globalThis.gc?.();
   const values: Record<string, number> = { heapUsed: process.memoryUsage().heapUsed };

@@ -10,7 +10,7 @@ function prepare(id: number, count: number): ToThread {
 }
 
 describe('a message to a worker', () => {
-  it('arrives as it was, few units or many', () => {
+  it('arrives unchanged, with few units or many', () => {
     for (const count of [0, 1, 256, 257, 1500]) {
       const message = prepare(count, count);
       expect(unpackedMessage(structuredClone(packedMessage(message)))).toEqual(message);
@@ -27,7 +27,7 @@ describe('a message to a worker', () => {
     expect(bytes).toBeLessThan(JSON.stringify(message).length / 8);
   });
 
-  it('is that of another change, also after the same', () => {
+  it('is not confused with a previous message of the same size', () => {
     packedMessage(prepare(1, 300));
     const other = prepare(2, 300);
     expect(unpackedMessage(packedMessage(other))).toEqual(other);

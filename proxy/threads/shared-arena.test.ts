@@ -16,7 +16,7 @@ describe('the shared arena', () => {
     expect([...other.counters('a', 2)]).toEqual([0, 0]);
   });
 
-  it('gives counters of its own to a key that finds no room, and tells', () => {
+  it('gives private counters to a key that does not fit, and reports that', () => {
     const told: string[] = [];
     const arena = new SharedArena(createArena(0), (key) => told.push(key));
     expect(arena.counters('a', 1).buffer).toBeInstanceOf(SharedArrayBuffer);
@@ -25,7 +25,7 @@ describe('the shared arena', () => {
     expect(arena.lost).toBe(1);
   });
 
-  it('is filled by several threads at once without a key lost or made twice', async () => {
+  it('is filled by several threads at once without losing or duplicating a key', async () => {
     const buffer = createArena();
     const source = `
       import { workerData } from 'node:worker_threads';

@@ -11,12 +11,12 @@ const word = { lock: 0, next: 1, entries: 2, lost: 3, directory: 4 } as const;
 const entryWords = 4;
 const directoryEntries = 16_384;
 const firstCounter = word.directory + directoryEntries * entryWords;
-/** The tables of rate limits take 5.4 Mi words of it. */
+/** The rate limit tables take 5.4 Mi words of this. */
 const defaultWords = 9 * 1024 * 1024;
-/** A thread that was ended while it held the lock holds it for no longer than this. */
+/** The lock expires after this long, in case its holder was terminated. */
 const lockPatienceMs = 1000;
 
-/** Pages that nothing was written to cost no memory. */
+/** Untouched pages cost no memory. */
 export function createArena(words = defaultWords): SharedArrayBuffer {
   const buffer = new SharedArrayBuffer(Math.max(words, firstCounter + 1) * Int32Array.BYTES_PER_ELEMENT);
   new Int32Array(buffer)[word.next] = firstCounter;
@@ -33,7 +33,7 @@ export class SharedArena {
     this.full = full;
   }
 
-  /** The counters of that key, the same ones in every thread, zero at first. */
+  /** Returns the key's counters, which all threads share. They start at zero. */
   counters(key: string, slots: number): Int32Array {
     this.lock();
     try {
@@ -48,7 +48,7 @@ export class SharedArena {
     return new Int32Array(slots);
   }
 
-  /** How many keys found no room. */
+  /** The number of keys that did not fit. */
   get lost(): number {
     return Atomics.load(this.words, word.lost);
   }
@@ -59,7 +59,7 @@ export class SharedArena {
     const first = digest.readInt32LE(0);
     const second = digest.readInt32LE(4);
     let at = digest.readUInt32LE(8) % directoryEntries;
-    // At most three quarters of the directory are taken, so there is an empty place.
+    // The directory is at most three quarters full, so there is always an empty entry.
     for (;;) {
       const entry = word.directory + at * entryWords;
       const offset = words[entry + 2] as number;

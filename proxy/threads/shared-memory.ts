@@ -1,5 +1,5 @@
-// Memory that all data threads see, as main hands it out: the arena of counters, pages of request counters, the
-// figures of each listener (proxy/listeners/figures.ts), and the connections of each client and of all.
+// The shared memory that the main thread provides to all data threads: the counter arena, pages of request counters,
+// the stats of each listener (proxy/listeners/figures.ts), and the connection counts per client and in total.
 
 import { randomInt } from 'node:crypto';
 import { createAddressTable, forgetAddresses } from '#proxy/listeners/address-places.ts';
@@ -50,7 +50,7 @@ export class SharedMemory {
     this.connections.delete(name);
   }
 
-  /** The thread is dead, and its connections with it. */
+  /** Called when a thread has died, which also closes its connections. */
   forgetThread(thread: number): void {
     forgetAddresses(this.addresses, thread);
     forgetClients(this.clients, thread);
@@ -80,7 +80,7 @@ export class SharedMemory {
     return pages.slice(from).map((buffer, index) => ({ key: `${seriesKey}${from + index}`, buffer }));
   }
 
-  /** Everything, for a thread that starts. */
+  /** All blocks, for a starting thread. */
   blocks(thread: number): SharedBlock[] {
     this.told[thread] = 0;
     return [...this.newPages(thread), ...[...this.connections.keys()].map((name) => this.addListener(name))];

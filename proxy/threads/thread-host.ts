@@ -1,5 +1,5 @@
-// One data plane at the thread's end of a port: turns messages of main into calls and answers them. The same for a
-// worker thread and for the data path in the main thread.
+// Hosts a data plane at the thread's end of a port: turns the main thread's messages into calls and replies to them.
+// Used both for worker threads and for the data path in the main thread.
 
 import { measure } from './measure.ts';
 import type { FleetValues, TopicName } from '#proxy/contract/fleet-topics.ts';
@@ -14,7 +14,10 @@ import type { FromThread, PrepareStep, ResolvedNames, ServerNews, ToThread } fro
 /** The serving part of a data plane, without the thread's own concerns. */
 export type ServingPlane = Omit<DataPlane, 'reopenLog' | 'tickets'>;
 
-/** All that one data thread does. Between prepare() and commit() or abort() nothing of the change serves. */
+/**
+ * Everything that one data thread does. Between prepare() and commit() or abort(), no part of the change serves
+ * traffic.
+ */
 export interface DataPlane {
   /** Builds the change next to the running state. Units that fail are returned and do not affect the others. */
   prepare(step: PrepareStep): Promise<readonly Rejection[]>;
@@ -27,14 +30,14 @@ export interface DataPlane {
   releaseSeries(names: readonly string[]): void;
   /** Live states of the running units. */
   states(): readonly UnitState[];
-  /** The fleet's secret of session tickets. */
+  /** Sets the fleet's session ticket secret. */
   tickets(secret: TicketSecret): void;
   meshCredentials?(credentials: MeshCredentials): void;
-  /** What other threads or proxies have reported. */
+  /** Receives what other threads or proxies have reported. */
   topic?(topic: TopicName, values: FleetValues): void;
   cacheSegments?(segments: readonly Segment[]): void;
   takeTable?(id: number, table: SharedArrayBuffer | string): void;
-  /** What the thread answers to `ThreadGroup.ask()`, by question. The input is not checked again. */
+  /** Handlers for `ThreadGroup.ask()`, by question. The input is not validated again. */
   readonly answers?: Readonly<Record<string, (input: never) => unknown>>;
   /** Reopens the access log after rotation. */
   reopenLog(): void;
@@ -42,7 +45,10 @@ export interface DataPlane {
   drain(graceMs: number, deadlineMs: number): Promise<Cut>;
 }
 
-/** Returns the handler for main's messages. A throw is a bug and ends the thread; `failed` gets asynchronous ones. */
+/**
+ * Returns the handler for the main thread's messages. A throw is a bug and ends the thread; `failed` gets asynchronous
+ * errors.
+ */
 export function hostDataPlane(
   plane: DataPlane,
   answer: (message: FromThread) => void,

@@ -1,4 +1,4 @@
-// What main and a data thread say to each other. Main decides, threads serve.
+// Messages between the main thread and a data thread. The main thread decides, and the data threads serve.
 //
 //   main                      thread
 //                       ◀───  ready
@@ -31,7 +31,7 @@ export interface SharedBlock {
   readonly buffer: SharedArrayBuffer;
 }
 
-/** Where a listener really binds: the port offset is added, port 0 resolved. */
+/** Where a listener actually binds, with the port offset added and port 0 resolved. */
 export interface BindAddress {
   /** `` = all addresses. */
   readonly host: string;
@@ -44,7 +44,7 @@ export type ServerNews = { readonly upstream: string } & (
   | { readonly ejection: Ejection }
 );
 
-/** All that a thread needs for one change. */
+/** Everything a thread needs for one change. */
 export interface PrepareStep {
   readonly change: UnitChange;
   readonly resolved: ResolvedNames;
@@ -53,7 +53,7 @@ export interface PrepareStep {
   readonly series: Readonly<Record<string, number>>;
   /** Listener unit → where it binds, for the listeners in the change. */
   readonly addresses: Readonly<Record<string, BindAddress>>;
-  /** Current health verdicts, for a thread that starts. */
+  /** Current health verdicts, for a starting thread. */
   readonly servers?: readonly ServerNews[];
 }
 
@@ -75,7 +75,7 @@ export type ToThread =
   | { type: 'releaseSeries'; names: readonly string[] }
   /** The access log was rotated. */
   | { type: 'reopenLog' }
-  /** Asks for `stats`, after a collection where Node was started with --expose-gc. */
+  /** Requests `stats`, after a garbage collection if Node was started with --expose-gc. */
   | { type: 'measure' }
   | { type: 'states'; id: number }
   | { type: 'ask'; id: number; question: string; input: unknown }
@@ -85,7 +85,7 @@ export type ToThread =
 
 export type FromThread =
   | { type: 'ready' }
-  /** An upstream needs the credentials of the mesh. */
+  /** An upstream needs the mesh credentials. */
   | { type: 'meshNeeded' }
   | { type: 'prepared'; id: number; rejected: readonly Rejection[] }
   | { type: 'committed'; id: number }
@@ -98,6 +98,6 @@ export type FromThread =
   /** The thread's part of a fleet topic. */
   | { type: 'part'; topic: TopicName; values: FleetValues }
   | { type: 'log'; level: LogLevel; fields: LogFields; message: string }
-  /** What the cell `event` of a filter's counters is called. */
+  /** The name of cell `event` in a filter's counters. */
   | { type: 'event'; series: string; event: number; name: string }
   | { type: 'stats'; values: Readonly<Record<string, number>> };

@@ -1,4 +1,4 @@
-// Main's end of a data thread, whatever the thread is: a worker, or the data path in the main thread.
+// The main thread's end of a data thread, which is either a worker or the data path in the main thread.
 
 import { Worker } from 'node:worker_threads';
 import { hostDataPlane, type DataPlane } from './thread-host.ts';
@@ -9,7 +9,7 @@ export interface ThreadPort {
   post(message: ToThread): void;
   /** Set by the owner. */
   onMessage: ((message: FromThread) => void) | null;
-  /** Set by the owner. Called once; `error` is null when it ended without one. */
+  /** Set by the owner. Called once; `error` is null after a clean exit. */
   onExit: ((error: Error | null) => void) | null;
   terminate(): Promise<void>;
   /** Milliseconds for which the thread's event loop has been busy since it started. */
@@ -25,7 +25,7 @@ export function localPort(createPlane: (answer: (message: FromThread) => void) =
   const end = async (error: Error | null): Promise<void> => {
     if (ended) return;
     ended = true;
-    // A worker takes its sockets with it; here they have to be closed.
+    // A worker's sockets close when it exits; here they must be closed explicitly.
     await plane.drain(0, 0).catch(() => undefined);
     port.onExit?.(error);
   };
@@ -54,7 +54,7 @@ export function localPort(createPlane: (answer: (message: FromThread) => void) =
   return port;
 }
 
-/** `role` tells a data thread from any other worker that runs the same bundle. */
+/** `role` distinguishes a data thread from other workers that run the same bundle. */
 export const dataThreadRole = 'easegress-data-thread';
 
 /**
@@ -64,8 +64,9 @@ export const dataThreadRole = 'easegress-data-thread';
 const youngGenerationMb = 48;
 
 /**
- * A worker from this very code: the entry file among sources, else the bundle that the process was started with (its
- * entry calls runThread() in a worker of this role). Not import.meta.url there: a bundle may have several files.
+ * Starts a worker from the running code: the entry file when running from sources, otherwise the bundle that the
+ * process was started with (its entry calls runThread() in a worker with this role). A bundle may have several files,
+ * so import.meta.url cannot be used there.
  */
 export function workerPort(workerData: object): ThreadPort {
   const own = import.meta.url;

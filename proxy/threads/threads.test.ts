@@ -24,14 +24,14 @@ function rejection(unit: string): Rejection {
   return { unit, diagnostics: [] };
 }
 
-/** A thread in name only: says what was asked of it, and does what a test tells it to. */
+/** A fake thread that records its calls and behaves as a test scripts it. */
 class ScriptedThread {
   readonly calls: string[] = [];
   port: ThreadPort | null = null;
   rejects: Rejection[] = [];
-  /** What happens when a version is prepared. */
+  /** Called when a version is prepared. */
   onPrepare: (version: string) => Promise<void> = () => Promise.resolve();
-  /** What happens when a change is put in place. */
+  /** Called when a change is committed. */
   onCommit: () => void = () => undefined;
 
   readonly plane: DataPlane = {
@@ -58,12 +58,12 @@ class ScriptedThread {
 
 class World {
   readonly clock = new FakeClock();
-  /** In order of their start. */
+  /** In the order in which they started. */
   readonly threads: ScriptedThread[] = [];
   readonly lost: number[] = [];
   readonly lines: { level: string; fields: object; message: string }[] = [];
   fatal: Error | null = null;
-  /** Which unit all threads are at. */
+  /** The unit that all threads are currently building. */
   building = 0;
   table = 'table-0';
   /** Called for each thread before it starts. */
@@ -127,7 +127,7 @@ describe('a group of threads', () => {
     expect(world.thread(1).calls).toEqual(['prepare 1', 'commit ']);
   });
 
-  it('rejects in all threads what one rejects', async () => {
+  it('rejects in all threads what one thread rejects', async () => {
     const world = await World.start(3);
     world.thread(1).rejects = [rejection('a')];
     world.thread(2).rejects = [rejection('a'), rejection('b')];
@@ -141,7 +141,7 @@ describe('a group of threads', () => {
     expect(world.thread(0).calls).toEqual(['prepare 1', 'commit ', 'prepare 2', 'commit ']);
   });
 
-  it('aborts in all threads a change during which one ends', async () => {
+  it('aborts a change in all threads if one thread ends during it', async () => {
     const world = await World.start(2);
     const { port } = world.thread(1);
     world.thread(1).onPrepare = () => {
@@ -154,7 +154,7 @@ describe('a group of threads', () => {
     expect(world.lost).toEqual([1]);
   });
 
-  it('commits in one thread first, and aborts in the others when that ends it', async () => {
+  it('commits in one thread first, and aborts in the others if the commit ends that thread', async () => {
     const world = await World.start(3);
     const [first] = world.threads;
     if (first !== undefined) first.onCommit = () => void first.port?.terminate();
@@ -167,7 +167,7 @@ describe('a group of threads', () => {
     expect(world.lost).toEqual([0]);
   });
 
-  it('does not take back what others serve when a later one ends in its commit', async () => {
+  it('does not roll back what other threads serve when a later thread ends during its commit', async () => {
     const world = await World.start(2);
     const second = world.thread(1);
     second.onCommit = () => void second.port?.terminate();
@@ -176,7 +176,7 @@ describe('a group of threads', () => {
     expect(world.lost).toEqual([1]);
   });
 
-  it('adds up what its threads have cut in a drain, and one that ends in it has nothing to tell', async () => {
+  it('sums what its threads have cut off in a drain, except for a thread that ends during the drain', async () => {
     const world = await World.start(3);
     world.thread(2).plane.drain = (_, deadlineMs) =>
       deadlineMs > 0 ? new Promise(() => {}) : Promise.resolve(nothingCut());
@@ -185,7 +185,7 @@ describe('a group of threads', () => {
     expect(await drained).toEqual({ connections: 8, requests: 4, tunnels: 2 });
   });
 
-  it('leaves a thread alone that gets on, be it as slowly as on a machine where everything starts at once', async () => {
+  it('leaves a thread alone that makes progress, even as slowly as on a machine where everything starts at once', async () => {
     const world = await World.start(1);
     let release = (): void => undefined;
     world.thread(0).onPrepare = () => new Promise((resolve) => (release = resolve));
@@ -200,7 +200,7 @@ describe('a group of threads', () => {
     expect(await hangs).toBe('died');
   });
 
-  it('ends a thread that does not answer', async () => {
+  it('terminates a thread that does not respond', async () => {
     const world = await World.start(2);
     world.thread(0).onPrepare = () => new Promise(() => undefined);
     const applied = world.apply('1');
@@ -210,7 +210,7 @@ describe('a group of threads', () => {
     expect(world.group.serving).toBe(1);
   });
 
-  it('fills a thread that is started again with the newest table before it serves', async () => {
+  it('gives a restarted thread the newest table before it serves', async () => {
     const world = await World.start(2);
     await world.group.kill(1);
     expect(world.group.serving).toBe(1);
@@ -221,7 +221,7 @@ describe('a group of threads', () => {
     expect([world.group.serving, world.group.restarts]).toEqual([2, 1]);
   });
 
-  it('says when one that was started again serves, and nothing of the first start', async () => {
+  it('logs when a restarted thread serves, but not the first start', async () => {
     const world = await World.start(2);
     expect(world.lines).toEqual([]);
     await world.group.kill(1);
@@ -234,7 +234,7 @@ describe('a group of threads', () => {
     });
   });
 
-  it('waits longer each time', async () => {
+  it('waits longer before each restart', async () => {
     const world = await World.start(1);
     await world.group.kill(0);
     world.clock.advance(99);
@@ -248,7 +248,7 @@ describe('a group of threads', () => {
     expect(world.threads.length).toBe(3);
   });
 
-  it('is fatal when more than three threads end within a minute', async () => {
+  it('fails fatally when more than three threads end within a minute', async () => {
     const world = await World.start(1);
     for (let i = 0; i < 3; i++) {
       await world.group.kill(0);
@@ -260,7 +260,7 @@ describe('a group of threads', () => {
     expect(world.fatal?.message).toBe('4 data threads ended within a minute');
   });
 
-  it('is not fatal when they end now and then', async () => {
+  it('survives when threads end occasionally', async () => {
     const world = await World.start(1);
     for (let i = 0; i < 10; i++) {
       await world.group.kill(0);
@@ -271,7 +271,7 @@ describe('a group of threads', () => {
     expect(world.group.restarts).toBe(10);
   });
 
-  it('tells started() when no thread lives long enough', async () => {
+  it('rejects started() when no thread lives long enough', async () => {
     const world = new World(1);
     world.onStart = (thread) => {
       thread.onPrepare = () => {

@@ -38,7 +38,7 @@ export interface ThreadGroupOptions {
   readonly meshNeeded?: () => void;
   /** Returns the memory of a filter's shared data, or why there is none. */
   readonly openTable?: (request: TableRequest) => SharedArrayBuffer | string;
-  /** Too many threads ended: the process should end too. */
+  /** Called when too many threads have exited. The process should exit too. */
   readonly fatal: (error: Error) => void;
   /** A thread that stays on one unit for this long without responding is terminated. */
   readonly answerTimeoutMs?: number;
@@ -51,7 +51,7 @@ interface Thread {
   port: ThreadPort;
   serving: boolean;
   ended: boolean;
-  /** What main waits for, by answer; called with null when the thread ends first. */
+  /** Callbacks for the replies that the main thread awaits, by reply. They get null if the thread exits first. */
   readonly waiting: Map<string, (message: FromThread | null) => void>;
   startedAt: number;
   backOffMs: number;
@@ -73,7 +73,7 @@ const minuteMs = 60_000;
 const gatherTimeoutMs = 1_500;
 
 export class ThreadGroup implements AsyncDisposable {
-  /** Threads started again since the start of the process. */
+  /** Number of thread restarts since the process started. */
   restarts = 0;
   private readonly options: ThreadGroupOptions;
   private readonly threads: Thread[];
@@ -93,7 +93,7 @@ export class ThreadGroup implements AsyncDisposable {
     this.threads = Array.from({ length: options.count }, (_, index) => this.startThread(index, firstBackOffMs));
   }
 
-  /** Threads that serve now. */
+  /** Number of threads that are serving. */
   get serving(): number {
     return this.threads.filter((thread) => thread.serving).length;
   }
@@ -103,15 +103,15 @@ export class ThreadGroup implements AsyncDisposable {
     return this.threads.map(({ port }) => port.busyMs() / 1000);
   }
 
-  /** Resolves when every thread serves; rejects when threads keep ending. */
+  /** Resolves when every thread is serving; rejects if threads keep crashing. */
   started(): Promise<void> {
     if (this.serving === this.threads.length) return Promise.resolve();
     return new Promise((resolve, reject) => this.starting.push({ resolve, reject }));
   }
 
   /**
-   * Applies one change in two phases. `step` gives each thread its part; `accepted` is called before anything else
-   * of the group happens, so that a thread started later is filled with a table that holds the change.
+   * Applies one change in two phases. `step` gives each thread its part. `accepted` is called before the group does
+   * anything else, so that a thread started later gets a table that includes the change.
    */
   apply(
     step: (index: number) => PrepareStep,
@@ -144,7 +144,7 @@ export class ThreadGroup implements AsyncDisposable {
     return sumOfCuts(answers.flatMap((answer) => (answer?.type === 'drained' ? [answer.cut] : [])));
   }
 
-  /** What each serving thread holds, in order. */
+  /** The heap and resources of each serving thread, in order. */
   async measure(): Promise<Readonly<Record<string, number>>[]> {
     const answers = this.threads
       .filter((thread) => thread.serving)
@@ -169,12 +169,12 @@ export class ThreadGroup implements AsyncDisposable {
     return answers.flatMap((one) => (one?.type === 'answer' && one.value !== undefined ? [one.value as T] : []));
   }
 
-  /** Makes the thread fail by an uncaught error. */
+  /** Crashes the thread with an uncaught error. */
   crash(index: number): void {
     this.threads[index]?.port.post({ type: 'crash' });
   }
 
-  /** Ends a thread from outside. */
+  /** Terminates a thread from outside. */
   async kill(index: number): Promise<void> {
     await this.threads[index]?.port.terminate();
   }
@@ -354,7 +354,7 @@ export class ThreadGroup implements AsyncDisposable {
     this.timers.add(cancel);
   }
 
-  /** The answer, or null when the thread ends (or is ended for not answering) first. */
+  /** Resolves with the reply, or null if the thread exits first or is terminated for not replying. */
   private wait(thread: Thread, answer: string, timeoutMs: number | null): Promise<FromThread | null> {
     return new Promise((resolve) => {
       if (thread.ended) {

@@ -1,5 +1,5 @@
-// Makes OpenTelemetry's spans of a batch, and encodes them. This is the only file that loads OpenTelemetry's packages,
-// and it is itself loaded on demand.
+// Converts a batch to OpenTelemetry spans and encodes them. This file is loaded on demand, and OpenTelemetry's packages
+// with it.
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ROOT_CONTEXT, SpanKind, SpanStatusCode, trace, TraceFlags, type Tracer } from '@opentelemetry/api';
@@ -13,10 +13,10 @@ import type { Service } from './policy.ts';
 import type { SpanFacts } from './spans.ts';
 import { encodeZipkin } from './zipkin.ts';
 
-/** Encoding them holds up the thread for about a millisecond. */
+/** Encoding this many blocks the thread for about a millisecond. */
 const spansPerTurn = 128;
 
-/** With Jaeger's protocols, all spans must be of one service. */
+/** With Jaeger's protocols, all spans must belong to one service. */
 export async function encodeSpans(
   batch: readonly SpanFacts[],
   protocol: SpanCollector['protocol'],
@@ -29,7 +29,7 @@ export async function encodeSpans(
     for (const facts of batch.slice(at, at + spansPerTurn)) spans.push(makerOf(facts.service).make(facts));
     if (isProtobuf) messages.push(ProtobufTraceSerializer.serializeRequest(spans.splice(0)) ?? new Uint8Array());
   }
-  // Protobuf reads concatenated messages as one, with the lists of all.
+  // Protobuf reads concatenated messages as one message and merges their lists.
   if (isProtobuf) return Buffer.concat(messages);
   if (protocol === 'zipkin') return encodeZipkin(spans);
   if (protocol === 'http/json') return JsonTraceSerializer.serializeRequest(spans) ?? new Uint8Array();
@@ -46,7 +46,7 @@ function makerOf(service: Service): SpanMaker {
 
 const kinds = { server: SpanKind.SERVER, client: SpanKind.CLIENT, internal: SpanKind.INTERNAL } as const;
 
-/** The IDs have long been sent to servers, so the SDK is handed those instead of generating its own. */
+/** The IDs have already been sent to servers, so the SDK is given these IDs instead of generating its own. */
 class SpanMaker {
   private readonly tracer: Tracer;
   private readonly ended: ReadableSpan[] = [];
@@ -79,7 +79,7 @@ class SpanMaker {
     const parent = { traceId, spanId: parentId, traceFlags: TraceFlags.SAMPLED, isRemote: kind === 'server' };
     const context = parentId === '' ? ROOT_CONTEXT : trace.setSpanContext(ROOT_CONTEXT, parent);
     const span = this.tracer.startSpan(facts.name, { kind: kinds[kind], startTime: hrTime(time) }, context);
-    // As an option of startSpan() they would be checked and copied twice.
+    // If passed as an option of startSpan(), the attributes would be checked and copied twice.
     span.setAttributes(attributes);
     if ('error.type' in attributes) span.setStatus({ code: SpanStatusCode.ERROR });
     span.end(hrTime(time + facts.durationMs));

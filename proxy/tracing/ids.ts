@@ -1,9 +1,9 @@
-// Random IDs of traces and spans. They are made in bulk and already have the form of a header, so that the usual request
-// needs three substrings and no concatenation.
+// Random trace and span IDs. They are generated in bulk, already in header format, so that a typical request needs
+// three substrings and no concatenation.
 
 import { randomFillSync } from 'node:crypto';
 
-/** A `traceparent` has 55 characters, and a byte gives two. */
+/** A `traceparent` has 55 characters, and each byte yields two. */
 const stride = 56;
 const perText = 512;
 const random = Buffer.alloc((perText * stride) / 2);
@@ -14,11 +14,14 @@ interface Supply {
   used: number;
 }
 
-/** A substring keeps its whole text in memory. So the IDs of spans, which wait in queues, have texts of their own. */
+/**
+ * A substring keeps its whole source string in memory, so the IDs of spans, which wait in queues, come from separate
+ * strings.
+ */
 const ofSpans: Supply = { text: '', used: 0 };
 const ofUnsampled: Supply = { text: '', used: 0 };
 
-/** New IDs as `00-TRACE-SPAN-00`, which is the header of a new trace that is not sampled. */
+/** Returns new IDs as `00-TRACE-SPAN-00`, the header of a new trace that is not sampled. */
 export function newTraceparent(isSampled: boolean): string {
   const supply = isSampled ? ofSpans : ofUnsampled;
   if (supply.used === supply.text.length) refill(supply);

@@ -1,12 +1,12 @@
-// Spans in Jaeger's own format (jaeger.thrift in https://github.com/jaegertracing/jaeger-idl), which Easegress's
-// `exporter.jaeger` asks for. OpenTelemetry no longer has an exporter for it.
+// Encodes spans in Jaeger's own format (jaeger.thrift in https://github.com/jaegertracing/jaeger-idl), which
+// Easegress's `exporter.jaeger` requires. OpenTelemetry no longer has an exporter for it.
 
 import { SpanKind, SpanStatusCode } from '@opentelemetry/api';
 import type { ReadableSpan } from '@opentelemetry/sdk-trace';
 import { microseconds, type Tag, tagsOf } from './span-fields.ts';
 import { binaryStruct, compactCall, type Struct } from './thrift.ts';
 
-/** All spans are of one service. */
+/** All spans must belong to one service. */
 export function encodeJaeger(spans: readonly ReadableSpan[], isForAgent: boolean): Uint8Array {
   const { 'service.name': name, ...attributes } = spans[0]?.resource.attributes ?? {};
   const service = { 1: typeof name === 'string' ? name : '', 2: tagsOf(attributes).map(jaegerTag) };
@@ -33,7 +33,7 @@ function jaegerSpan(span: ReadableSpan): Struct {
   };
 }
 
-/** Field 2 says which of the later fields has the value. */
+/** Field 2 selects which of the later fields holds the value. */
 function jaegerTag([key, value]: Tag): Struct {
   if (typeof value === 'string') return { 1: key, 2: 0, 3: value };
   return typeof value === 'boolean' ? { 1: key, 2: 2, 5: value } : { 1: key, 2: 3, 6: BigInt(value) };

@@ -1,4 +1,4 @@
-// The tracing settings that hold for an owner: its own, then those of the proxy, then the defaults.
+// Resolves the tracing settings of an owner: its own, then the proxy's, then the defaults.
 
 import {
   type ProxyTracing,
@@ -16,7 +16,7 @@ export interface Destination {
   readonly key: string;
   readonly collector: SpanCollector;
   readonly limits: BatchLimits;
-  /** The proxy's flags name it, not an object. */
+  /** True if it comes from the proxy's flags rather than from an object. */
   readonly isOfProxy: boolean;
 }
 

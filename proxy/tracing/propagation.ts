@@ -17,7 +17,7 @@ export interface Incoming {
   readonly sampled: boolean | null;
   /** B3's flag that asks all services to keep the trace. */
   readonly debug?: boolean;
-  /** The flag of Trace Context Level 2 that says the trace ID is random. */
+  /** The Trace Context Level 2 flag that marks the trace ID as random. */
   readonly random?: boolean;
 }
 
@@ -28,7 +28,7 @@ export interface Outgoing {
   readonly isRandom: boolean;
 }
 
-/** The formats of which there are headers, valid or not. One pass, because most requests have none. */
+/** The formats whose headers are present, valid or not. Uses a single pass, because most requests have none. */
 export function formatsIn({ names }: HeaderList): number {
   let formats = 0;
   for (let i = 0; i < names.length; i++) {

@@ -1,4 +1,4 @@
-// The client for a collector of spans: the common one, or one for Jaeger's own protocols.
+// Chooses the client for a span collector: the common client, or a client for Jaeger's own protocols.
 
 import { createSocket } from 'node:dgram';
 import type { SpanCollector } from '#proxy/contract/tracing.ts';
@@ -8,7 +8,7 @@ import type { Outbound } from '#proxy/upstream/outbound.ts';
 
 /** The default limit of Jaeger's agent. */
 export const longestDatagram = 65_000;
-/** With the usual size of spans, these fit into a datagram several times. */
+/** With spans of typical size, several times this many fit into a datagram. */
 export const spansPerDatagram = 16;
 
 export function spanClient(collector: SpanCollector, outbound: Outbound): CollectorClient {

@@ -16,7 +16,7 @@ const proxy = { tracesAll: true, instance: 'p' };
 const spansFor = (path: CompiledPath | null) =>
   spansOf(new TracedRequest(policyOf({}, proxy), path, HeaderList.of()), requestTo('shop', { traces: [] }));
 
-it('leaves room for other collectors while those of one tenant take nothing', async () => {
+it('leaves room for other collectors while the collectors of one tenant accept nothing', async () => {
   // Nothing leaves the process: the queues are closed before their first export, and may not connect.
   const outbound = new Outbound({ ...allowAll, allows: () => false });
   const exports = new SpanExports({ outbound, log: { warn() {}, info() {} } as unknown as Log, counted() {} });
@@ -36,7 +36,7 @@ it('leaves room for other collectors while those of one tenant take nothing', as
   expect(stalled.reduce((all, one) => all + one, other)).toBeLessThanOrEqual(maxWaitingSpans);
 });
 
-it('leaves room for other owners while one sends more than the collector of the proxy takes', async () => {
+it('leaves room for other owners while one owner sends more than the collector of the proxy accepts', async () => {
   const outbound = new Outbound(allowAll);
   using server = await serveLocally(() => {});
   const exports = new SpanExports({ outbound, log: { warn() {}, info() {} } as unknown as Log, counted() {} });
@@ -53,7 +53,7 @@ it('leaves room for other owners while one sends more than the collector of the 
   expect(taken).toEqual([1024 + 3072, 512]);
 });
 
-it('cuts the names that an object gives to spans, because all objects share the batches of the proxy', () => {
+it('truncates the names that an object gives to spans, because all objects share the batches of the proxy', () => {
   const long = `/${'x'.repeat(4000)}`;
   const [span] = spansFor({ exact: long, tracing: { spanName: long } } as CompiledPath);
   expect(JSON.stringify(span).length).toBeLessThan(2048);

@@ -11,7 +11,7 @@ import { longestDatagram, spanClient, spansPerDatagram } from './span-client.ts'
 import type { RequestSpans, SpanFacts } from './spans.ts';
 
 export interface ExportKit {
-  /** For collectors that objects name. */
+  /** For collectors that are configured in objects. */
   readonly outbound: Outbound;
   readonly log: Log;
   readonly counted: (sent: number, dropped: number) => void;
@@ -19,21 +19,24 @@ export interface ExportKit {
 
 interface OpenQueue {
   readonly queue: ExportQueue<SpanFacts>;
-  /** Among the owners that use the collector of the proxy; null for that of an object. */
+  /** Divides the proxy's collector among the owners that use it; null for an object's collector. */
   readonly shares: QueueShares | null;
   wasUsed: boolean;
-  /** Spans of objects that are queued or under way. */
+  /** Spans from objects that are queued or in flight. */
   waiting: number;
 }
 
 interface QueueUse extends Pick<OpenQueue, 'shares'> {
-  /** Whose span has opened the queue. Others with equal settings use it too. */
+  /** The owner whose span opened the queue. Other owners with equal settings use it too. */
   readonly owner: string;
-  /** Called for spans of objects that were sent or dropped. */
+  /** Called when spans from objects have been sent or dropped. */
   readonly left: (spans: number) => void;
 }
 
-/** For all collectors of objects together. That of the proxy has its own queue, which tenants' collectors cannot fill. */
+/**
+ * The total for all collectors configured in objects. The proxy's collector has its own queue, which tenants'
+ * collectors cannot fill.
+ */
 export const maxWaitingSpans = 65_536;
 const idleMs = 60_000;
 
@@ -49,16 +52,16 @@ export class SpanExports {
 
   /** Loads OpenTelemetry's packages now, so that neither traffic nor a shutdown has to wait for that later. */
   prepare(): void {
-    // Each export reports the same error.
+    // If this fails, each export reports the same error.
     import('./encode.ts').catch(() => {});
   }
 
-  /** Queues all spans of a request or none, and says which. */
+  /** Queues all spans of a request or none, and returns whether they were queued. */
   add(destination: Destination, spans: RequestSpans, owner: string): boolean {
     const open = this.open(destination, spans[0].service, owner);
     open.wasUsed = true;
     const { queue, shares } = open;
-    // A queue takes no more than it leaves free, so collectors that are down cannot take the room of all others.
+    // A queue takes no more than it leaves free, so collectors that are down cannot crowd out the others.
     const isInShare =
       shares === null
         ? open.waiting + spans.length <= maxWaitingSpans - this.waiting
@@ -78,7 +81,7 @@ export class SpanExports {
   }
 
   private open(destination: Destination, service: Service, owner: string): OpenQueue {
-    // A batch of Jaeger names one service.
+    // A Jaeger batch names a single service.
     const isOfService = destination.collector.protocol.startsWith('jaeger');
     const key = isOfService ? destination.key + JSON.stringify(service) : destination.key;
     const known = this.queues.get(key);
@@ -106,7 +109,7 @@ export class SpanExports {
     // Path and query may hold a key.
     const fields = { collector: new URL(collector.url).host, protocol, ...(isOfProxy ? {} : { unit: owner }) };
     return new ExportQueue<SpanFacts>({
-      // Whoever starts the proxy may name any collector, also one on loopback.
+      // The proxy's flags may name any collector, even on loopback.
       client: spanClient(collector, isOfProxy ? new Outbound(allowAll) : outbound),
       limits: protocol === 'jaeger-agent' ? { ...limits, maxExportBatchSize: spansPerDatagram } : limits,
       maxBytes: protocol === 'jaeger-agent' ? longestDatagram : undefined,

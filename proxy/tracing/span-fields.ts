@@ -1,4 +1,4 @@
-// Fields of spans in the form that both Zipkin and Jaeger take.
+// Span fields in the form that both Zipkin and Jaeger accept.
 
 import type { Attributes, HrTime } from '@opentelemetry/api';
 
@@ -8,7 +8,7 @@ export function microseconds([seconds, nanoseconds]: HrTime): number {
   return seconds * 1e6 + Math.round(nanoseconds / 1000);
 }
 
-/** The gateway only sets texts and whole numbers. */
+/** The gateway only sets strings and integers. */
 export function tagsOf(attributes: Attributes): Tag[] {
   return Object.entries(attributes).flatMap(([key, value]): Tag[] =>
     typeof value === 'string' || typeof value === 'number' ? [[key, value]] : [],

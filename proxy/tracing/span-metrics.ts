@@ -1,4 +1,4 @@
-// Counts exported and dropped spans. Data threads add, and the main thread shows the sums.
+// Counts exported and dropped spans. Data threads increment the counters, and the main thread reports the sums.
 
 import type { Metrics } from '#proxy/process/metrics.ts';
 import type { SeriesTable } from '#proxy/process/series-table.ts';

@@ -35,19 +35,19 @@ export interface SpanFacts {
   readonly attributes: Attributes;
 }
 
-/** The first is that of the request. */
+/** The first span is the request's. */
 export type RequestSpans = [SpanFacts, ...SpanFacts[]];
 
 const shortestFilterMs = 1;
 const longestText = 1024;
-/** Collectors refuse a batch that is too large, with the spans of all objects in it. */
+/** Collectors refuse a batch that is too large, which would lose the spans of all objects in it. */
 const longestName = 256;
-/** The first group of both is the service of the mesh that is called. */
+/** In both patterns, the first group is the called mesh service. */
 const meshRule = /^rule\/mesh\/[^/]+\/([^/]+)\//;
 const meshPool = /^upstream\/ServiceMesh\/[^/]+\/([^/]+)\/(outgoing|incoming)\//;
 const knownMethods = new Set(['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'CONNECT', 'OPTIONS', 'TRACE', 'PATCH', 'QUERY']);
 
-/** A client's mistake or disconnection is no failure of the gateway. */
+/** A client error or disconnect is not a gateway failure. */
 export function hasFailed({ status, error }: RequestRecord): boolean {
   return status >= 500 || (error !== null && proxyErrors[error].source !== 'downstream');
 }
@@ -130,10 +130,10 @@ function startOf({ time, durationMs }: RequestRecord): number {
   return Math.abs(precise - time) < 2 ? precise : time;
 }
 
-/** What the route states, never what the client has sent, so that the number of span names stays small. */
+/** Uses the route's path, never the client's, so that the number of span names stays small. */
 function routeOf(path: CompiledPath | null, inMesh: boolean): string {
   if (path === null) return '';
-  // The mesh states a prefix of whole elements as both an exact path and a prefix.
+  // The mesh expresses a prefix of whole segments as both an exact path and a prefix.
   if (path.exact !== '' && !(inMesh && path.prefix !== '')) return path.exact;
   return path.prefix === '' && path.regexp !== null ? path.regexp.pattern : `${path.prefix || '/'}*`;
 }

@@ -17,7 +17,7 @@ function begin(headers: HeaderList, settings: TracingContent = {}): TracedReques
   return new TracedRequest(policyOf({ sampleRate: 0, ...settings }, { tracesAll: true, instance: 'p' }), null, headers);
 }
 
-/** With SPAN for the gateway's span, and NEW for a trace that it has started. */
+/** SPAN stands for the gateway's span, and NEW for a trace that the gateway has started. */
 function passedOn(lines: readonly string[], settings?: TracingContent): string[] {
   const headers = listOf(lines);
   const { spanId, traceId, parentId } = begin(headers, settings);
@@ -88,7 +88,7 @@ describe('attempts', () => {
     expect(built.values).toEqual([`00-${long}-${spanId}-01`]);
   });
 
-  it('leave a header that a filter has removed or replaced', () => {
+  it('do not touch a header that a filter has removed or replaced', () => {
     const headers = listOf([w3c]);
     const trace = begin(headers);
     headers.set('traceparent', 'own');

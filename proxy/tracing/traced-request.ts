@@ -1,5 +1,5 @@
-// The trace of one request while it is served: its IDs, the sampling decision, and the attempts at servers. It builds
-// no spans. Those are made from the record when the request is over, and only if the trace is kept.
+// The trace of one request in progress: its IDs, the sampling decision, and the upstream attempts. It builds no spans.
+// They are created from the record when the request ends, and only if the trace is kept.
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { Attempt, RequestTrace } from '#proxy/pipeline/request-trace.ts';
@@ -18,17 +18,17 @@ export class TracedRequest implements RequestTrace {
   readonly spanId: string;
   /** `` if the trace starts here. */
   readonly parentId: string;
-  /** The decision at the start, which servers are told. */
+  /** The initial sampling decision, which is propagated to servers. */
   readonly isSampled: boolean;
   readonly isDebug: boolean;
   readonly isRandom: boolean;
   readonly mayBeKept: boolean;
   attempts: Attempt[] | null = null;
   private readonly headers: HeaderList;
-  /** The configured one, and those that the client has used, so that no header names the client's span any more. */
+  /** The configured format plus those that the client used, so that no header still names the client's span. */
   private readonly formats: number;
 
-  /** Changes the client's headers at once, so that filters see, and pass on, the gateway's span. */
+  /** Changes the client's headers immediately, so that filters see and forward the gateway's span. */
   constructor(policy: Policy, path: CompiledPath | null, headers: HeaderList) {
     const present = formatsIn(headers);
     const isTrusted = path?.tracing?.trustIncoming ?? policy.trustIncoming;
@@ -54,7 +54,7 @@ export class TracedRequest implements RequestTrace {
     else addFormats(headers, this.formats, this, this.spanId);
   }
 
-  /** Headers that a filter has removed from the client's request, or has set to another trace, stay as they are. */
+  /** Headers that a filter has removed from the client's request, or has set to another trace, are left unchanged. */
   passOn(headers: HeaderList): string {
     const isClients = headers === this.headers;
     if (isClients && !this.isSampled) return '';

@@ -13,7 +13,7 @@ import { type ExportKit, SpanExports } from './span-exports.ts';
 import { hasFailed, spansOf } from './spans.ts';
 import { TracedRequest } from './traced-request.ts';
 
-/** How long a proxy that stops waits for its collectors. */
+/** How long a stopping proxy waits for its collectors. */
 const lastExportMs = 1000;
 const noSettings: TracingContent = {};
 
@@ -33,7 +33,10 @@ export class Tracing {
     this.usual = this.proxy.tracesAll ? policyOf(noSettings, this.proxy) : null;
   }
 
-  /** Null if the request is not traced. Its headers then stay as they are. `match` is null if no owner has the host. */
+  /**
+   * Returns null, and leaves the headers unchanged, if the request is not traced. `match` is null if no owner has the
+   * host.
+   */
   begin(headers: HeaderList, match: Pick<RouteMatch, 'owner' | 'path'> | null): TracedRequest | null {
     const path = match?.path ?? null;
     const enabled = path?.tracing?.enabled;
@@ -43,7 +46,7 @@ export class Tracing {
     return policy === null ? null : new TracedRequest(policy, path, headers);
   }
 
-  /** Also enters the trace into the record. */
+  /** Also adds the trace to the record. */
   end(trace: TracedRequest, record: RequestRecord): void {
     record.traceId = trace.traceId;
     record.spanId = trace.spanId;
@@ -73,7 +76,7 @@ export class Tracing {
   }
 }
 
-/** The length of a tunnel says nothing about speed. */
+/** A tunnel's duration says nothing about speed. */
 function isKept({ keepFailed, keepSlowerThan }: Policy, record: RequestRecord): boolean {
   return (record.durationMs >= keepSlowerThan && record.status !== 101) || (keepFailed && hasFailed(record));
 }

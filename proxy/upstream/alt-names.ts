@@ -30,7 +30,7 @@ function sameHost(expected: string, presented: string): boolean {
   return expected === presented || covers(presented, expected) || covers(expected, presented);
 }
 
-/** A wildcard stands for exactly one label, and not for that of a top-level domain. */
+/** A wildcard matches exactly one label, and never directly below a top-level domain. */
 function covers(pattern: string, host: string): boolean {
   const dot = host.indexOf('.');
   return pattern.startsWith('*.') && pattern.includes('.', 2) && dot > 0 && host.slice(dot) === pattern.slice(1);

@@ -18,7 +18,7 @@ export class AutoPool implements Pool {
   private readonly http1: EndpointPool;
   private readonly http2: Http2Pool;
   private readonly now: () => number;
-  /** Until then HTTP/1.1 is spoken without asking; 0 = the origin was not found to speak nothing else. */
+  /** Until this time, HTTP/1.1 is used without negotiation; 0 = the origin is not known to lack HTTP/2. */
   private plainUntil = 0;
 
   constructor(target: ConnectTarget, kit: ConnectKit, budget: IdleBudget, now: () => number) {
@@ -42,7 +42,7 @@ export class AutoPool implements Pool {
 
   take(upgrade: boolean): OriginConnection | null {
     if (upgrade) return this.http1.take();
-    // What an upgrade has left behind is for the next one: gRPC could not use it.
+    // An HTTP/1.1 connection left over from an upgrade is reserved for the next upgrade, because gRPC could not use it.
     return this.http2.take() ?? (this.plainUntil > 0 ? this.http1.take() : null);
   }
 

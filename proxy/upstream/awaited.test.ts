@@ -29,13 +29,13 @@ const answering = (text: string): Promise<RawOrigin> =>
   startRawOrigin((connection) => connection.onRequest(() => connection.send(answer(text))));
 const outcome = ({ failure, text }: Answer): string => failure?.code ?? text;
 
-describe('a request under way to an endpoint that is withdrawn', () => {
+describe('a request in flight to an endpoint that is withdrawn', () => {
   it.each<[string, string | null, string]>([
     ['GET', null, 'b'],
     ['DELETE', null, 'b'],
     ['POST', null, 'UpstreamTimeout'],
     ['POST', 'x', 'UpstreamTimeout'],
-  ])('%s with body %j: gets %s when nothing comes for 30 s', async (method, text, expected) => {
+  ])('%s with body %j: gets %s when nothing arrives for 30 s', async (method, text, expected) => {
     await using a = await silent();
     await using b = await answering('b');
     using upstreams = new TestUpstreams();
@@ -56,7 +56,7 @@ describe('a request under way to an endpoint that is withdrawn', () => {
   it.each([
     ['GET', 'b'],
     ['POST', 'UpstreamTimeout'],
-  ])('whose own time is over first: a %s gets %s', async (method, expected) => {
+  ])('reaches its own timeout first: a %s gets %s', async (method, expected) => {
     await using a = await silent();
     await using b = await silent();
     using upstreams = new TestUpstreams();
@@ -77,7 +77,7 @@ describe('a request under way to an endpoint that is withdrawn', () => {
     expect(upstream.stats().active).toBe(0);
   });
 
-  it('whose time is over a second time gets 504', async () => {
+  it('gets 504 when it times out a second time', async () => {
     await using a = await silent();
     await using b = await silent();
     using upstreams = new TestUpstreams();
@@ -92,7 +92,7 @@ describe('a request under way to an endpoint that is withdrawn', () => {
     expect(outcome(await received)).toBe('UpstreamTimeout');
   });
 
-  it('gets 504 when there is no other, which is not asked twice', async () => {
+  it('gets 504 when there is no other endpoint, and is not sent twice', async () => {
     await using a = await silent();
     using upstreams = new TestUpstreams();
     const upstream = create(upstreams);
@@ -105,7 +105,7 @@ describe('a request under way to an endpoint that is withdrawn', () => {
     expect([a.requests.length, a.connections.length]).toEqual([1, 1]);
   });
 
-  it('may take any time while its Pod ends and serves, and 30 s more', async () => {
+  it('may take any time while its Pod is terminating but serving, and 30 s more', async () => {
     await using a = await silent();
     await using b = await answering('b');
     using upstreams = new TestUpstreams();
@@ -122,7 +122,7 @@ describe('a request under way to an endpoint that is withdrawn', () => {
     expect(outcome(await received.finished())).toBe('a');
   });
 
-  it('is waited for as before when the endpoint comes back', async () => {
+  it('loses that time limit when the endpoint comes back', async () => {
     await using a = await silent();
     using upstreams = new TestUpstreams();
     const upstream = create(upstreams);
@@ -138,7 +138,7 @@ describe('a request under way to an endpoint that is withdrawn', () => {
     expect(outcome(await received.finished())).toBe('a');
   });
 
-  it('goes on for as long as its body or interim answers move', async () => {
+  it('continues for as long as its body or interim responses make progress', async () => {
     await using a = await silent();
     using upstreams = new TestUpstreams();
     const upstream = create(upstreams);
@@ -165,7 +165,7 @@ describe('a request under way to an endpoint that is withdrawn', () => {
     expect(outcome(await received.finished())).toBe('UpstreamTimeout');
   });
 
-  it('goes on when its answer has begun', async () => {
+  it('continues once its response has begun', async () => {
     await using a = await startRawOrigin((connection) =>
       connection.onRequest(() => connection.send('HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n')),
     );
@@ -181,7 +181,7 @@ describe('a request under way to an endpoint that is withdrawn', () => {
     expect(outcome(await received.finished())).toBe('ok');
   });
 
-  it('is bounded when a new version of the upstream came between, and goes where that one leads', async () => {
+  it('keeps the time limit across a new version of the upstream, and goes to the endpoints of that version', async () => {
     await using a = await silent();
     await using b = await silent();
     await using c = await answering('c');
@@ -199,7 +199,7 @@ describe('a request under way to an endpoint that is withdrawn', () => {
     expect(b.connections.length).toBe(0);
   });
 
-  it('is not bounded because nobody needs the endpoints any more', async () => {
+  it('gets no time limit merely because the endpoints are no longer needed', async () => {
     await using a = await silent();
     using upstreams = new TestUpstreams();
     const upstream = create(upstreams);
@@ -214,7 +214,7 @@ describe('a request under way to an endpoint that is withdrawn', () => {
     expect(outcome(await received.finished())).toBe('a');
   });
 
-  it('is bounded by itself in HTTP/2: what has begun to answer on the same connection goes on', async () => {
+  it('times out alone in HTTP/2, while responses that have begun on the same connection continue', async () => {
     await using a = await Http2Origin.start();
     await using b = await answering('b');
     using upstreams = new TestUpstreams();
@@ -233,20 +233,23 @@ describe('a request under way to an endpoint that is withdrawn', () => {
   });
 });
 
-describe('a connection that is being made to an endpoint', () => {
-  it.each(['GET', 'POST'])('ends when it is withdrawn, and the %s goes to another', async (method) => {
-    await using dead = await startDeafPort();
-    await using b = await answering('b');
-    using upstreams = new TestUpstreams();
-    const upstream = create(upstreams);
-    upstream.setEndpoints(endpoints([[dead.port]]));
-    const received = ask(upstream, { method, body: method === 'POST' ? textBody('x') : null });
-    await new Promise((resolve) => setImmediate(resolve));
-    upstream.setEndpoints(endpoints([[dead.port, 'gone'], [b.port]]));
-    expect(outcome(await received)).toBe('b');
-  });
+describe('a connection attempt to an endpoint', () => {
+  it.each(['GET', 'POST'])(
+    'ends when the endpoint is withdrawn, and the %s goes to another endpoint',
+    async (method) => {
+      await using dead = await startDeafPort();
+      await using b = await answering('b');
+      using upstreams = new TestUpstreams();
+      const upstream = create(upstreams);
+      upstream.setEndpoints(endpoints([[dead.port]]));
+      const received = ask(upstream, { method, body: method === 'POST' ? textBody('x') : null });
+      await new Promise((resolve) => setImmediate(resolve));
+      upstream.setEndpoints(endpoints([[dead.port, 'gone'], [b.port]]));
+      expect(outcome(await received)).toBe('b');
+    },
+  );
 
-  it('ends with 503 when there is no other', async () => {
+  it('ends with 503 when there is no other endpoint', async () => {
     await using dead = await startDeafPort();
     using upstreams = new TestUpstreams();
     const upstream = create(upstreams);
@@ -258,8 +261,8 @@ describe('a connection that is being made to an endpoint', () => {
   });
 });
 
-describe('a request that is sent again', () => {
-  it('goes to another Pod: nobody may answer any more where its connection died', async () => {
+describe('a request that is resent', () => {
+  it('goes to another Pod, because the Pod whose connection died may no longer respond', async () => {
     await using a = await startRawOrigin((connection) => {
       let requests = 0;
       connection.onRequest(() => (requests++ === 0 ? connection.send(answer('a')) : connection.reset()));

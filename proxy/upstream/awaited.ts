@@ -8,21 +8,21 @@ import type { Deadline, DeadlineQueue } from './deadlines.ts';
 import { endpointOf } from './pool.ts';
 import type { Target } from './target.ts';
 
-/** How often it is looked whether something moved, until the time is over. */
+/** The number of progress checks before the timeout expires. */
 const looks = 4;
 
 export interface AwaitingCall {
-  /** `host:port` that it goes to. */
+  /** The call's destination, as `host:port`. */
   readonly endpoint: string;
   readonly connecting: boolean;
-  /** Grows with each byte of the request and each interim answer. */
+  /** Increases with each byte of the request and each interim response. */
   readonly progress: number;
   /** Owned by the list. */
   earlier: AwaitingCall | null;
   later: AwaitingCall | null;
   /** Set while its endpoint is withdrawn. */
   withdrawal: Withdrawal | null;
-  /** Nothing was sent yet. */
+  /** Cancels a call that has not sent anything yet. */
   abandonConnect(why: string): void;
   /** Stops waiting for the withdrawn endpoint. */
   abandonAnswer(why: string): void;
@@ -77,7 +77,7 @@ export class AwaitedCalls {
     }
   }
 
-  /** Connection attempts to `endpoint` time out. */
+  /** Called when connection attempts to `endpoint` time out. */
   endpointSilent(endpoint: string): void {
     for (const call of this.all()) {
       if (call.connecting && call.endpoint === endpoint) call.abandonConnect('another connection to it timed out');
@@ -97,12 +97,12 @@ export class AwaitedCalls {
   }
 }
 
-/** A queue for withdrawals that are over after `ms`. */
+/** The queue interval for withdrawals that time out after `ms`. */
 export function withdrawalMs(ms: number): number {
   return ms / looks;
 }
 
-/** Ready, or about to end but serving still, as its probe says. */
+/** Endpoints that are ready, or terminating but still serving according to their probe. */
 function aliveOf(content: EndpointsContent | null): Set<string> {
   const alive = new Set<string>();
   for (const { ip, port, ready, terminating } of content?.addresses ?? []) {
@@ -137,7 +137,7 @@ export class Withdrawal implements Deadline {
     else call.abandonAnswer(`no response within ${queue.ms * looks} ms after the endpoint was withdrawn`);
   }
 
-  /** The endpoint is back, or the call has gone on. */
+  /** Called when the endpoint is back or the call has moved on. */
   end(): void {
     this.queue.remove(this);
     this.call.withdrawal = null;

@@ -28,39 +28,39 @@ function shares(policy: BalancerPolicy, set: { name: string; weight: number }[],
 }
 
 describe.each(Object.keys(balancers) as BalancerPolicy[])('any balancer: %s', (policy) => {
-  it('gives nothing when there is no target', () => {
+  it('returns nothing when there is no target', () => {
     expect(createBalancer(policy, [], { random: seeded(), position: 0 }).pick(request)).toBe(null);
   });
 
-  it('gives the only target, also when its weight is 0', () => {
+  it('returns the only target, even if its weight is 0', () => {
     expect(shares(policy, targets(0), 10)).toEqual(new Map([['t0', 10]]));
   });
 
-  it('only gives targets of the set, and over many requests all of them', () => {
+  it('returns only targets of the set, and all of them over many requests', () => {
     const counts = shares(policy, targets(1, 1, 1), 300);
     expect([...counts.keys()].sort()).toEqual(['t0', 't1', 't2']);
   });
 
-  it('shares equally when no weight is stated or all are 0', () => {
+  it('distributes equally when no weight is stated or all are 0', () => {
     for (const weight of [-1, 0]) {
       const counts = shares(policy, targets(weight, weight, weight), 3000);
       for (const count of counts.values()) expect(Math.abs(count - 1000)).toBeLessThan(150);
     }
   });
 
-  it('survives the largest value that random can give', () => {
+  it('survives the largest value that random can return', () => {
     const balancer = createBalancer(policy, targets(1, 2), { random: () => 1 - 2 ** -53, position: 0 });
     expect(balancer.pick(request)).not.toBe(null);
   });
 });
 
 describe('round robin', () => {
-  it('starts with the first target and goes on in order', () => {
+  it('starts with the first target and continues in order', () => {
     const balancer = createBalancer('roundRobin', targets(-1, -1, -1), { random: seeded(), position: 0 });
     expect([0, 1, 2, 3].map(() => balancer.pick(request)?.name)).toEqual(['t0', 't1', 't2', 't0']);
   });
 
-  it('goes on where the balancer before stood', () => {
+  it('continues where the previous balancer stopped', () => {
     const before = createBalancer('roundRobin', targets(-1, -1, -1), { random: seeded(), position: 0 });
     before.pick(request);
     const after = createBalancer('roundRobin', targets(-1, -1), { random: seeded(), position: before.position });
@@ -69,7 +69,7 @@ describe('round robin', () => {
 });
 
 describe('weighted random', () => {
-  it('follows the weights and leaves out weight 0', () => {
+  it('follows the weights and skips weight 0', () => {
     const counts = shares('weightedRandom', targets(10, 0, 30), 4000);
     expect(counts.has('t1')).toBe(false);
     expect(Math.abs((counts.get('t2') ?? 0) - 3000)).toBeLessThan(150);

@@ -3,7 +3,7 @@
 
 import type { RelayedClient, UpstreamRequest } from './upstream.ts';
 
-/** What a balancer may know of a target. */
+/** The view of a target that a balancer gets. */
 export interface BalancerTarget {
   /** -1 = not set. */
   readonly weight: number;
@@ -14,7 +14,7 @@ export interface BalancerTarget {
 /** What a choice may depend on besides the request. */
 export interface Choice<T> {
   readonly client?: RelayedClient | undefined;
-  /** Targets that this request cannot use. A balancer that gives another one each time need not look. */
+  /** Targets that this request cannot use. A balancer that returns a different target each time may ignore this. */
   readonly passed?: ReadonlySet<T>;
 }
 
@@ -28,7 +28,7 @@ export interface Balancer<T extends BalancerTarget = BalancerTarget> {
 export interface BalancerOptions {
   /** [0, 1). */
   readonly random: () => number;
-  /** `position` of the balancer before. */
+  /** The previous balancer's `position`. */
   readonly position: number;
 }
 

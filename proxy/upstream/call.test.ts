@@ -8,7 +8,9 @@ import { Answer, ask, makeRequest, PushBody, textBody } from '#test/support/upst
 import { upstreamContentOf } from '#test/support/upstream-content.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
 
-/** Its first connection answers once and then does what `death` says with the next request; others answer. */
+/**
+ * The first connection responds once and then calls `death` on the next request. Other connections respond normally.
+ */
 function dyingOrigin(death: (connection: RawConnection) => void): Promise<RawOrigin> {
   let connections = 0;
   return startRawOrigin((connection) => {
@@ -25,7 +27,7 @@ function upstreamOf(upstreams: TestUpstreams, origin: RawOrigin, content = {}): 
   return upstreams.create(upstreamContentOf({ port: origin.port, content }));
 }
 
-describe('a kept connection that the origin closes as it is used again', () => {
+describe('a keep-alive connection that the origin closes just as it is reused', () => {
   it.each(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE'])('is replaced once for %s', async (method) => {
     await using origin = await dyingOrigin((connection) => connection.end());
     using upstreams = new TestUpstreams();
@@ -45,7 +47,7 @@ describe('a kept connection that the origin closes as it is used again', () => {
     expect((await ask(upstream)).text).toBe('ok');
   });
 
-  it('repeats a held body with an idempotent method', async () => {
+  it('resends a buffered body with an idempotent method', async () => {
     await using origin = await dyingOrigin((connection) => connection.end());
     using upstreams = new TestUpstreams();
     const upstream = upstreamOf(upstreams, origin);
@@ -55,7 +57,7 @@ describe('a kept connection that the origin closes as it is used again', () => {
     expect(origin.requests.slice(1).map((request) => request.slice(-5))).toEqual(['hello', 'hello']);
   });
 
-  it('goes on with a body that was still coming', async () => {
+  it('continues with a body that was still arriving', async () => {
     let seen = 0;
     await using origin = await startRawOrigin((connection) => {
       const number = seen++;
@@ -79,7 +81,7 @@ describe('a kept connection that the origin closes as it is used again', () => {
     expect(origin.requests.at(-1)).toMatch(/onetwo$/);
   });
 
-  it('never repeats a POST: the origin saw it once', async () => {
+  it('never resends a POST, so the origin sees it once', async () => {
     await using origin = await dyingOrigin((connection) => connection.end());
     using upstreams = new TestUpstreams();
     const upstream = upstreamOf(upstreams, origin);
@@ -99,7 +101,7 @@ describe('a kept connection that the origin closes as it is used again', () => {
     expect((await ask(upstream, { method: 'POST', body: textBody('hello') })).text).toBe('POST 2');
   });
 
-  it('is replaced for a POST when the origin said 408 before it was asked', async () => {
+  it('is replaced for a POST if the origin sent 408 before the request', async () => {
     await using origin = await startRawOrigin((connection) =>
       connection.onRequest(() => connection.send(answer('ok'))),
     );
@@ -114,7 +116,7 @@ describe('a kept connection that the origin closes as it is used again', () => {
     expect(origin.requests).toHaveLength(2);
   });
 
-  it('repeats no body over 64 KiB', async () => {
+  it('resends no body over 64 KiB', async () => {
     await using origin = await dyingOrigin((connection) => connection.end());
     using upstreams = new TestUpstreams();
     const upstream = upstreamOf(upstreams, origin);
@@ -124,7 +126,7 @@ describe('a kept connection that the origin closes as it is used again', () => {
     expect(origin.connections.length).toBe(1);
   });
 
-  it('is not replaced when an answer had begun', async () => {
+  it('is not replaced once a response has begun', async () => {
     await using origin = await dyingOrigin((connection) => connection.end('HTTP/1.1 200 OK\r\n'));
     using upstreams = new TestUpstreams();
     const upstream = upstreamOf(upstreams, origin);
@@ -133,7 +135,7 @@ describe('a kept connection that the origin closes as it is used again', () => {
     expect(origin.connections.length).toBe(1);
   });
 
-  it('is not replaced twice: the second failure is the answer', async () => {
+  it('is not replaced twice: the second failure is the result', async () => {
     await using origin = await startRawOrigin((connection) => {
       let requests = 0;
       connection.onRequest(() => {
@@ -148,7 +150,7 @@ describe('a kept connection that the origin closes as it is used again', () => {
     expect(origin.connections.length).toBe(2);
   });
 
-  it('on a fresh connection a reset sends what only reads to another server, once, and nothing else', async () => {
+  it('a reset on a fresh connection resends only read-only requests, once, to another server', async () => {
     await using dying = await startRawOrigin((connection) => connection.onRequest(() => connection.reset()));
     await using origin = await startRawOrigin((connection) =>
       connection.onRequest(() => connection.send(answer('ok'))),
@@ -164,7 +166,7 @@ describe('a kept connection that the origin closes as it is used again', () => {
     expect(dying.requests.length).toBeLessThanOrEqual(5);
   });
 
-  it('on a fresh connection a reset is final at once', async () => {
+  it('a reset on a fresh connection is final at once', async () => {
     await using origin = await startRawOrigin((connection) => connection.onRequest(() => connection.reset()));
     using upstreams = new TestUpstreams();
     expect((await ask(upstreamOf(upstreams, origin))).failure?.code).toBe('UpstreamReset');
@@ -172,8 +174,8 @@ describe('a kept connection that the origin closes as it is used again', () => {
   });
 });
 
-describe('the time-out of an attempt', () => {
-  it('is 504 when no head has come, and closes the connection', async () => {
+describe('the timeout of an attempt', () => {
+  it('results in 504 when no head has arrived, and closes the connection', async () => {
     await using origin = await startRawOrigin(() => {});
     using upstreams = new TestUpstreams();
     const received = new Answer();
@@ -187,7 +189,7 @@ describe('the time-out of an attempt', () => {
     await origin.connections[0]?.until((each) => each.ended || each.closed);
   });
 
-  it('closes connections that have been idle since before: the node of their server may be gone', async () => {
+  it('closes connections that have been idle since before the attempt, because the node of their server may be gone', async () => {
     await using origin = await startRawOrigin((connection) => connection.onRequest(() => {}));
     using upstreams = new TestUpstreams();
     const upstream = upstreamOf(upstreams, origin, { timeout: 1000 });
@@ -201,7 +203,7 @@ describe('the time-out of an attempt', () => {
     await origin.waitForRequests(5);
     upstreams.clock.advance(10);
     const used = origin.connections.filter(({ received }) => received.split('GET').length === 3);
-    // One of the two answers, and shows that it lives.
+    // One of the two connections responds, which shows that it is alive.
     used[0]?.send(answer('ok'));
     await Promise.race([lost, alive]);
     expect(upstream.stats()).toMatchObject({ open: 3, idle: 2 });
@@ -211,7 +213,7 @@ describe('the time-out of an attempt', () => {
     expect(upstream.stats()).toMatchObject({ open: 1, idle: 1 });
   });
 
-  it.each(['http1', 'http2'] as const)('counts from the last byte of the request on: %s', async (protocol) => {
+  it.each(['http1', 'http2'] as const)('counts from the last byte of the request: %s', async (protocol) => {
     await using raw = await startRawOrigin(() => {});
     await using http2 = await Http2Origin.start();
     using upstreams = new TestUpstreams();
@@ -232,7 +234,7 @@ describe('the time-out of an attempt', () => {
     expect(received.failure?.code).toBe('UpstreamTimeout');
   });
 
-  it('ends a request that its client does not go on with', async () => {
+  it('ends a request whose client stops sending', async () => {
     await using origin = await startRawOrigin(() => {});
     using upstreams = new TestUpstreams();
     const received = new Answer();
@@ -244,7 +246,7 @@ describe('the time-out of an attempt', () => {
     expect([received.failure?.code, body.cancelled?.code]).toEqual(['UpstreamTimeout', 'UpstreamTimeout']);
   });
 
-  it('ends with the head: a slow body is not cut', async () => {
+  it('ends with the head, so a slow body is not cut off', async () => {
     await using origin = await startRawOrigin((connection) =>
       connection.onRequest(() => connection.send('HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n')),
     );
@@ -257,9 +259,9 @@ describe('the time-out of an attempt', () => {
     expect((await received.finished()).text).toBe('ok');
   });
 
-  it('also holds while the connection is being made, and connecting alone takes 10 s at most', async () => {
+  it('also applies while connecting, and connecting alone takes at most 10 s', async () => {
     using upstreams = new TestUpstreams();
-    // TEST-NET-1 answers nothing (RFC 5737); whatever the machine's network says instead is a failure to connect.
+    // TEST-NET-1 never responds (RFC 5737). Any other reaction of the machine's network is a failure to connect.
     const content = upstreamContentOf({ servers: [{ host: '192.0.2.1' }], content: { timeout: 1000 } });
     const first = ask(upstreams.create(content));
     upstreams.clock.advance(1000);
@@ -270,28 +272,31 @@ describe('the time-out of an attempt', () => {
   });
 });
 
-describe('a call that is cancelled', () => {
-  it.each([0, 1])('hears nothing any more and leaves nothing behind, %i connections kept before', async (kept) => {
-    let answering = true;
-    await using origin = await startRawOrigin((connection) =>
-      connection.onRequest(() => {
-        if (answering) connection.send(answer('ok'));
-      }),
-    );
-    using upstreams = new TestUpstreams();
-    const upstream = upstreamOf(upstreams, origin);
-    for (let i = 0; i < kept; i++) await ask(upstream);
-    answering = false;
-    const received = new Answer();
-    const call = upstream.send(makeRequest(), received);
-    await origin.waitForRequests(kept + 1);
-    call.cancel(new ProxyError('ClientAbort', 'gone'));
-    await origin.connections[0]?.until((each) => each.ended || each.closed);
-    expect(received.over).toBe(false);
-    expect(upstream.stats()).toEqual({ targets: 1, open: 0, idle: 0, active: 0 });
-  });
+describe('a cancelled call', () => {
+  it.each([0, 1])(
+    'gets no more callbacks and leaves nothing behind, with %i idle connections beforehand',
+    async (kept) => {
+      let answering = true;
+      await using origin = await startRawOrigin((connection) =>
+        connection.onRequest(() => {
+          if (answering) connection.send(answer('ok'));
+        }),
+      );
+      using upstreams = new TestUpstreams();
+      const upstream = upstreamOf(upstreams, origin);
+      for (let i = 0; i < kept; i++) await ask(upstream);
+      answering = false;
+      const received = new Answer();
+      const call = upstream.send(makeRequest(), received);
+      await origin.waitForRequests(kept + 1);
+      call.cancel(new ProxyError('ClientAbort', 'gone'));
+      await origin.connections[0]?.until((each) => each.ended || each.closed);
+      expect(received.over).toBe(false);
+      expect(upstream.stats()).toEqual({ targets: 1, open: 0, idle: 0, active: 0 });
+    },
+  );
 
-  it('before the connection is there makes none', async () => {
+  it('opens no connection if it is cancelled before connecting', async () => {
     await using origin = await startRawOrigin(() => {});
     using upstreams = new TestUpstreams();
     const upstream = upstreamOf(upstreams, origin);
@@ -301,7 +306,7 @@ describe('a call that is cancelled', () => {
     expect([received.over, upstream.stats().active, upstream.stats().open]).toEqual([false, 0, 0]);
   });
 
-  it('after the head breaks its body off for the origin', async () => {
+  it('aborts the body at the origin if it is cancelled after the head', async () => {
     await using origin = await startRawOrigin((connection) =>
       connection.onRequest(() => connection.send('HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\npart')),
     );
@@ -315,7 +320,7 @@ describe('a call that is cancelled', () => {
     expect([received.over, upstream.stats().active]).toEqual([false, 0]);
   });
 
-  it('does no harm after its clean end', async () => {
+  it('does no harm if it has already ended cleanly', async () => {
     await using origin = await startRawOrigin((connection) =>
       connection.onRequest(() => connection.send(answer('ok'))),
     );
@@ -329,7 +334,7 @@ describe('a call that is cancelled', () => {
   });
 });
 
-describe('a response that says that the request was not delivered', () => {
+describe('a response that states that the request was not delivered', () => {
   const ofMesh = 'endpoints/ServiceMesh/shop/stock/main';
 
   it.each([
@@ -337,7 +342,7 @@ describe('a response that says that the request was not delivered', () => {
     [ofMesh, '200 OK', '', 1],
     [ofMesh, '200 OK', 'done', 1],
     ['endpoints/shop/stock/http', '503 Service Unavailable', '', 1],
-  ])('from %s with %s and the body %j lets %i servers get a POST', async (endpoints, status, text, count) => {
+  ])('comes from %s with %s and the body %j, and %i servers get the POST', async (endpoints, status, text, count) => {
     const start = async (): Promise<RawOrigin> => {
       const origin: RawOrigin = await startRawOrigin((connection) =>
         connection.onRequest(() =>

@@ -1,6 +1,6 @@
-// One send() of an upstream: the choice of a target, a connection, at most one repetition on a fresh connection when
-// a reused one turned out to be dead, and the time-out until the head. Whether the pipeline makes another attempt is
-// not its business.
+// One send() of an upstream: chooses a target, gets a connection, retries at most once on a fresh connection if a
+// reused connection was dead, and enforces the timeout until the response head. Further attempts are up to the
+// pipeline.
 //
 //   choose ─▶ idle connection ─▶ exchange ─▶ head ─▶ (body) ─▶ over
 //     │            │ dead, nothing lost        ▲
@@ -23,12 +23,12 @@ import type { SilentEndpoints } from './silent.ts';
 import type { Target } from './target.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 
-/** What calls need of their upstream. */
+/** What calls need from their upstream. */
 export interface CallOwner {
   readonly name: string;
   readonly clock: Clock;
   now(): number;
-  /** Null = no time-out. */
+  /** Null = no timeout. */
   readonly deadlines: DeadlineQueue | null;
   /** Schedules progress checks of responses; null = no idle timeout. */
   readonly stalls: DeadlineQueue | null;
@@ -53,7 +53,7 @@ export interface CallOwner {
   left(call: Call): void;
 }
 
-/** Addresses that a call tries to connect to. */
+/** Maximum number of addresses that a call tries to connect to. */
 const maxConnects = 4;
 /** A response has stalled after this many checks without progress. */
 export const looksUntilStalled = 4;
@@ -74,14 +74,14 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   private exchange: OriginExchange | null = null;
   private cancelConnect: (() => void) | null = null;
   private cancelBodyTimer: (() => void) | null = null;
-  /** The request's body, or one made here to send that again. */
+  /** The request's body, or a repeatable wrapper created here so that it can be resent. */
   private body: RepeatableBody | null = null;
   private address = 0;
   private tried = 0;
   /** Endpoints that could not be connected to. */
   private refused: Set<string> | null = null;
   private connects = 0;
-  /** The connection in use had served before, and no fresh one was tried yet. */
+  /** The current connection is reused, and no fresh connection has been tried yet. */
   private reused = false;
   /** A new connection was opened although idle ones exist, because their server may be about to close them. */
   private spared = false;
@@ -178,7 +178,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     return this.endpoint.startsWith('[') !== this.target.pools[this.address]?.endpoint.startsWith('[');
   }
 
-  /** Lets figures, log and trace show the server that failed, although another one gets the request. */
+  /** Records the failed server for the stats, log and trace, although another server gets the request. */
   private noteAttempt(error: ProxyError): void {
     this.callbacks.repeated?.({ endpoint: this.endpoint, status: 0, error, wait: 0 });
   }
@@ -207,7 +207,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     if (!this.over) this.callbacks.inform(status, headers);
   }
 
-  /** Before that it was not the origin's turn. */
+  /** Restarts the timeout, because the origin was not expected to respond before it had the whole request. */
   requestTaken(): void {
     const { deadlines } = this.owner;
     this.taken = true;
@@ -258,7 +258,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
       if (!again) this.noteAttempt(error);
       this.repeated = true;
       this.exchange = null;
-      // Its time was over, and the next attempt has its own.
+      // The timeout has expired, and the next attempt gets its own.
       if (this.due === 0) this.owner.deadlines?.add(this);
       this.connect();
     } else {
@@ -274,7 +274,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.leave();
   }
 
-  /** The body gets the time that is left of this attempt, or of all attempts if that is less. */
+  /** The body gets the time remaining for this attempt, or for all attempts if that is less. */
   private timeBody(): void {
     const due = Math.min(this.due || Infinity, this.callbacks.dueAt || Infinity);
     const left = Math.ceil(due - this.owner.now());
@@ -313,7 +313,10 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.callbacks.error(error);
   }
 
-  /** Cheaper than a deadline that every chunk moves: a stall is noticed at most a quarter late. */
+  /**
+   * Polling is cheaper than resetting a deadline for every chunk. A stall is detected at most a quarter of the timeout
+   * late.
+   */
   private look(): void {
     const { exchange, owner } = this;
     const { stalls } = owner;
@@ -407,7 +410,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     const send = ++this.sends;
     const final = request.finalize?.(request, this.target) ?? request;
     const exchange = connection.send(final, this.body?.copy() ?? null, this.target, this);
-    // It may have failed, and another have begun, before send() returned.
+    // The exchange may have failed, and another may have started, before send() returned.
     if (send === this.sends && !this.over) this.exchange = exchange;
   }
 
@@ -422,7 +425,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   /**
    * RFC 9110 9.2.2, RFC 9112 9.3.1, RFC 9113 8.7: retry only once, and only if the origin reports that it did not
    * process the request, or a reused connection was dead and nothing can have been acted upon. A connection opened to
-   * avoid that failure gets the same retry as the ones it replaces.
+   * avoid that failure gets the same retry as the connections it replaces.
    */
   private mayRepeat(error: ProxyError): boolean {
     if (this.repeated || this.abandoned || error.retry === 'never') return false;
@@ -447,7 +450,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     return this.request.body === null || this.body?.repeatable !== false;
   }
 
-  /** One that was repeatable before may be sent again by the pipeline. */
+  /** A body that was already repeatable is kept, because the pipeline may resend it. */
   private releaseBody(cause: ProxyError | null): void {
     if (this.body !== this.request.body) this.body?.release(cause);
   }

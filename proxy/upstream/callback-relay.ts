@@ -1,4 +1,4 @@
-// The base of policies that stand between a caller and its call. It forwards everything that they do not decide.
+// The base class of policies that sit between a caller and its call. It forwards everything that they do not override.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';

@@ -15,7 +15,10 @@ const defaults: BreakerPolicy = {
   codes: [],
 };
 
-/** A breaker, and calls in a row: S succeeds, E fails, each `ms` long and begun a second after the last one. */
+/**
+ * A breaker and a sequence of calls: S succeeds and E fails. Each call lasts `ms` and starts a second after the
+ * previous one.
+ */
 class Circuit {
   now = 1_000_000;
   readonly breaker: CircuitBreaker;
@@ -28,7 +31,7 @@ class Circuit {
     this.breaker = new CircuitBreaker(this.policy, this.words);
   }
 
-  /** As another thread has it. */
+  /** The same breaker as another thread sees it. */
   other(): CircuitBreaker {
     return new CircuitBreaker(this.policy, this.words);
   }
@@ -91,7 +94,7 @@ describe('an open circuit', () => {
     return circuit;
   };
 
-  it('lets nobody through until its time is over, then so many trial calls', () => {
+  it('admits no calls until its time is up, then a limited number of trial calls', () => {
     const circuit = opened();
     circuit.now += 3000;
     expect(circuit.acquire(1)).toBe('F');
@@ -103,7 +106,7 @@ describe('an open circuit', () => {
   it.each([
     ['SSSE', 'closed'],
     ['SSEE', 'open'],
-  ])('is after the trial calls %s %s', (calls, state) => {
+  ])('follows the trial calls %s by being %s', (calls, state) => {
     const circuit = opened();
     circuit.now += 5000;
     expect(circuit.run(calls)).toBe(state);
@@ -120,7 +123,7 @@ describe('an open circuit', () => {
     expect(waits).toEqual([7500, 10_000, 5000]);
   });
 
-  it('says why it is open, and for how long', () => {
+  it('reports why it is open, and for how long', () => {
     const circuit = opened({ slowMs: 100 });
     const state = () => breakerState(circuit.other(), circuit.now);
     expect(state()).toMatchObject({ state: 'open', forMs: 5000, reason: '2 of 2 calls failed (threshold 50%)' });
@@ -133,7 +136,7 @@ describe('an open circuit', () => {
     expect(state()).toBeNull();
   });
 
-  it('takes back the permit of a trial call that says nothing', () => {
+  it('takes back the permit of a trial call that has no result', () => {
     const circuit = opened({ trials: 1 });
     circuit.now += 5000;
     const permit = circuit.breaker.acquire(circuit.now);
@@ -153,7 +156,7 @@ describe('an open circuit', () => {
     expect(circuit.acquire(1)).toBe('T');
   });
 
-  it('replaces trial calls that do not end after the time for which it was open', () => {
+  it('replaces trial calls that have not ended within the open duration', () => {
     const circuit = opened({ trials: 2 });
     circuit.now += 5000;
     expect(circuit.acquire(1)).toBe('T');

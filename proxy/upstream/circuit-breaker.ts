@@ -1,5 +1,5 @@
-// The circuit breaker of one upstream, with resilience4j's arithmetic. Its state is in memory that all data threads share,
-// so they open and close it together. A lock guards all changes; the check of a closed circuit does without.
+// The circuit breaker of one upstream, with resilience4j's arithmetic. Its state is in memory that all data threads
+// share, so they open and close it together. A lock guards all changes; checking a closed circuit needs no lock.
 //
 //   closed ── too many failures or slow calls ──▶ open ── wait is over ──▶ half-open ─┬─ trial calls are good ─▶ closed
 //                                                  ▲                                 └─ bad, or not done in time ─┐
@@ -30,12 +30,12 @@ const word = {
   window: 13,
 } as const;
 const bucketWords = 4;
-/** In longer windows a bucket stands for more than a second. */
+/** In longer windows, a bucket covers more than a second. */
 const mostBuckets = 1024;
-/** A thread that has died while it held the lock holds it no longer than this. */
+/** The lock expires after this long, in case its holder has died. */
 const lockPatienceMs = 100;
 
-/** The low bits of the id. The others change with every change of state. */
+/** The low bits of the id. The other bits change with every state transition. */
 const state = { closed: 0, open: 1, halfOpen: 2 } as const;
 type State = keyof typeof state;
 export const breakerStates: readonly State[] = ['closed', 'open', 'halfOpen'];
@@ -97,7 +97,7 @@ export class CircuitBreaker {
     return Math.max(0, this.since + Math.max(openMs, Math.min(grown, maxOpenMs)) - now);
   }
 
-  /** A permit, to be given back by record() or release(). `now` is the same in all threads. */
+  /** Returns a permit, which must be passed to record() or release(). `now` must use the same clock in all threads. */
   acquire(now: number): number {
     if (this.policy.mode === 'forcedOpen') return notPermitted;
     const id = Atomics.load(this.words, word.id);
@@ -140,7 +140,7 @@ export class CircuitBreaker {
     if (this.state === 'halfOpen') {
       if (this.at(word.permits) >= policy.trials) {
         if (now - this.since < Math.max(policy.openMs, 1000)) return notPermitted;
-        // Trial calls may never end: their server is silent, or their thread has died. Others take their place.
+        // Trial calls may never end if their server hangs or their thread has died, so new trials replace them.
         this.setSince(now);
         words[word.permits] = this.at(word.total);
       }

@@ -29,20 +29,20 @@ describe('the target of a client address', () => {
     expect(chosen(pods.toReversed())).toEqual(before);
   });
 
-  it('is any of them, in nearly equal shares', () => {
+  it('is spread over all targets in nearly equal shares', () => {
     const counts = pods.map((pod) => before.filter((each) => each === pod).length);
     expect(Math.min(...counts)).toBeGreaterThan(400);
     expect(Math.max(...counts)).toBeLessThan(600);
   });
 
-  it('stays when another one goes, and gets the share of clients that it has to when one comes', () => {
+  it('stays the same when another target is removed, and a new target gets only its share of clients', () => {
     const [gone, ...rest] = pods;
     const after = chosen(rest);
     expect(after.filter((pod, n) => pod !== before[n] && before[n] !== gone)).toEqual([]);
     expect(new Set(after.filter((_, n) => before[n] === gone)).size).toBe(rest.length);
   });
 
-  it('is the next best when it cannot be used, and none when none can', () => {
+  it('falls back to the next best target if it is unusable, and to none if all are', () => {
     const [silent] = pods;
     expect(chosen(pods, new Set([silent as Pod]))).toEqual(chosen(pods.slice(1)));
     expect(new Set(chosen(pods, new Set(pods)))).toEqual(new Set([null]));
@@ -64,8 +64,8 @@ async function askFrom(upstream: Upstream, address: string): Promise<string> {
   return (await received.finished()).text;
 }
 
-describe('an upstream whose Service keeps clients', () => {
-  it('sends each client to one endpoint, and to another one only while that refuses connections', async () => {
+describe('an upstream whose Service has session affinity', () => {
+  it('sends each client to one endpoint, and to another only while that endpoint refuses connections', async () => {
     await using a = await named('a');
     await using b = await named('b');
     using upstreams = new TestUpstreams();
@@ -80,7 +80,7 @@ describe('an upstream whose Service keeps clients', () => {
     for (const client of clients) expect(await askFrom(upstream, client)).toBe('b');
   });
 
-  it('uses the balancer of the pool where servers take part beside it', async () => {
+  it('uses the balancer of the pool if the pool also has servers', async () => {
     await using a = await named('a');
     await using b = await named('b');
     using upstreams = new TestUpstreams();

@@ -1,6 +1,6 @@
-// The one place that opens a connection to an endpoint. It judges the resolved address, connects, does the TLS
-// handshake, and gives up after the time that its deadline queue stands for. It never resolves names: addresses come
-// from the main thread. Called by the pools only.
+// The only place that opens a connection to an endpoint. It checks the resolved address, connects, does the TLS
+// handshake, and gives up after the timeout of its deadline queue. It never resolves names: addresses come from the
+// main thread. Only the pools call it.
 
 import { constants } from 'node:crypto';
 import { connect as connectTcp, type OnReadOpts, type Socket } from 'node:net';
@@ -73,12 +73,12 @@ export interface ConnectKit {
 }
 
 export interface ConnectCallbacks {
-  /** The socket is connected, TLS included. Error and close listeners are the receiver's from here on. */
+  /** The socket is connected, including TLS. The receiver must handle errors and close from here on. */
   connected(socket: Socket): void;
   failed(error: ProxyError): void;
 }
 
-/** Throws when a certificate or key cannot be used, so that the unit is rejected and the former one goes on. */
+/** Throws if a certificate or key is unusable, so that the unit is rejected and the previous version keeps serving. */
 export function tlsContext(settings: UpstreamContent['tls']): SecureContext {
   const { ca, certificate, key } = settings;
   checkAuthorities(ca);
@@ -98,7 +98,7 @@ function checkAuthorities(ca: string): void {
   if (fault !== null) throw new Error(`\`mtls.rootCertBase64\` ${fault}; use the certificate of the CA in PEM format`);
 }
 
-/** Our own certificate, which origins may ask for: with that of the key first. */
+/** Checks our client certificate, which origins may request. Returns the chain with the key's certificate first. */
 function checkClient(certificate: string, key: string): string {
   if (certificate === '' && key === '') return '';
   const read = readKeyPair(certificate, key);
@@ -107,7 +107,7 @@ function checkClient(certificate: string, key: string): string {
   throw new Error(`\`mtls.${field}\` ${read.message}; use the certificate with its unencrypted private key`);
 }
 
-/** One of the callbacks is called, later, unless the returned function was called first. */
+/** Calls one of the callbacks asynchronously, unless the returned function is called first. */
 export function connect(
   target: ConnectTarget,
   onread: OnReadOpts | null,
@@ -238,7 +238,7 @@ function keepSession(target: TlsTarget, socket: TLSSocket): void {
   else target.session = socket.getSession() ?? null;
 }
 
-/** A TLS socket that was made around another one does not read into the buffer of `onread`. */
+/** A TLS socket that wraps another socket does not read into the `onread` buffer. */
 function feed(socket: Socket, onread: OnReadOpts): void {
   const { buffer } = onread;
   socket.on('data', (data: Buffer) => {
@@ -267,7 +267,7 @@ function openTcp({ address: host, port }: ConnectTarget, onread: OnReadOpts | nu
   });
 }
 
-/** `transport` = a socket that is connected already. */
+/** `transport` is an already connected socket. */
 function openTls(target: ConnectTarget, tls: TlsTarget, onread: OnReadOpts | null, transport?: Socket): Socket {
   const { address: host, port } = target;
   const options: ConnectionOptions & { onread?: OnReadOpts; autoSelectFamily: boolean; allowHalfOpen: boolean } = {

@@ -24,7 +24,7 @@ describe('a queue of deadlines', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('forgets an entry that left, wherever it stood', () => {
+  it('forgets a removed entry, wherever it was in the queue', () => {
     const clock = new FakeClock();
     const queue = new DeadlineQueue(100, clock);
     const expired: string[] = [];
@@ -38,7 +38,7 @@ describe('a queue of deadlines', () => {
     expect(expired).toEqual(['c']);
   });
 
-  it('expires the others on time when one that expires adds another', () => {
+  it('expires the other entries on time when an expiring entry adds another', () => {
     const clock = new FakeClock();
     const queue = new DeadlineQueue(100, clock);
     const expired: string[] = [];
@@ -51,7 +51,7 @@ describe('a queue of deadlines', () => {
     expect(expired).toEqual(['b', 'c']);
   });
 
-  it('takes an entry again while it expires', () => {
+  it('accepts an entry again while it is expiring', () => {
     const clock = new FakeClock();
     const queue = new DeadlineQueue(100, clock);
     let times = 0;

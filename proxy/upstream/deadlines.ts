@@ -7,7 +7,7 @@ export interface Deadline {
   due: number;
   previous: Deadline | null;
   next: Deadline | null;
-  /** Called when the time is over; the entry has left the queue. */
+  /** Called when the deadline has passed. The entry has already left the queue. */
   expire(): void;
 }
 
@@ -18,7 +18,7 @@ export interface Clock {
   timer(ms: number, fn: () => void): () => void;
 }
 
-/** A longer timer of Node fires at once. */
+/** Node fires a longer timer immediately. */
 export const longestTimerMs = 2 ** 31 - 1;
 
 export class DeadlineQueue {
@@ -41,7 +41,7 @@ export class DeadlineQueue {
     if (this.tail === null) this.head = entry;
     else this.tail.next = entry;
     this.tail = entry;
-    // A sweep arms the timer for the first that is left, which is due earlier than this one.
+    // A sweep arms the timer for the first remaining entry, which is due before this entry.
     if (this.cancelTimer === null && !this.sweeping) this.arm(this.ms);
   }
 
@@ -61,7 +61,7 @@ export class DeadlineQueue {
     return this.clock.now();
   }
 
-  /** Cancels the timer; entries never expire any more. */
+  /** Cancels the timer; entries no longer expire. */
   dispose(): void {
     this.cancelTimer?.();
     this.cancelTimer = null;

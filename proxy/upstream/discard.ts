@@ -1,5 +1,5 @@
-// Discards a response because the request is retried. A short one is read to its end, so that the connection can be
-// reused.
+// Discards a response because the request is retried. A short response is read to the end, so that the connection can
+// be reused.
 
 import type { Body } from '#proxy/exchange/exchange.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
@@ -8,7 +8,10 @@ import type { UpstreamCall, UpstreamRequest } from './upstream.ts';
 const mostRead = 64 * 1024;
 const unwanted = new ProxyError('UpstreamCancelled', 'the request is being retried');
 
-/** With a request body the connection is given up: its rest may still be on the way, and the next attempt needs it. */
+/**
+ * If the request has a body, the connection is closed: the rest of the body may still be in transit, and the next
+ * attempt needs it.
+ */
 export function discardAnswer(call: UpstreamCall, request: UpstreamRequest, body: Body | null): void {
   if (request.body !== null || (body !== null && body.length > mostRead)) {
     call.cancel(unwanted);

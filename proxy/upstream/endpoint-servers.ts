@@ -1,4 +1,4 @@
-// The servers that the endpoints of a Service or a registry stand for.
+// Converts the endpoints of a Service or a registry to servers.
 
 import type { EndpointsContent, UpstreamContent } from '#proxy/contract/units.ts';
 
@@ -7,7 +7,7 @@ type Server = UpstreamContent['servers'][number];
 /** `host` is its address, or the name that a registry lists for it. */
 type EndpointServer = Server & { readonly ip: string };
 
-/** The servers of the spec. In a pool with a registry they are only used while no address is ready. */
+/** The servers in the spec. In a pool with a registry, they are only used while no address is ready. */
 export function statedServers({ servers }: UpstreamContent, endpoints: EndpointsContent | null): readonly Server[] {
   return endpoints?.discovery !== undefined && endpoints.addresses.some(isReady) ? [] : servers;
 }
@@ -27,7 +27,7 @@ export function endpointServers(
   let usable = addresses.filter(isReady);
   if (usable.length === 0 && !others) usable = addresses.filter((address) => address.terminating);
   if (endpoints.discovery !== undefined) {
-    // A Pod may also have registered itself, even in several registries. Its first entry counts.
+    // A Pod may also have registered itself, even in several registries. Its first entry wins.
     const seen = new Set<string>();
     usable = usable.filter(({ ip, port }) => seen.size < seen.add(`${ip} ${port}`).size);
   }

@@ -4,7 +4,7 @@
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Clock } from './deadlines.ts';
 
-/** Failures of further servers are not counted. */
+/** Failures of servers beyond this number are not counted. */
 export const mostFailingServers = 1000;
 const reportMs = 1000;
 /** A server is forgotten after this many reports without a failure. */

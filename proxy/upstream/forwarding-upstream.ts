@@ -1,6 +1,6 @@
-// An upstream for forward proxies: each request goes to the server that its own authority names. Each of these servers has
-// an upstream of its own, made when it is first needed, so requests use the same connections, limits and checks of
-// addresses as all others. CONNECT gets a TCP connection.
+// An upstream for forward proxies: each request goes to the server that its authority names. Each such server gets its
+// own upstream on first use, so these requests get the same connection handling, limits and address checks as all
+// others. CONNECT gets a TCP connection.
 
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
@@ -12,11 +12,11 @@ import type { Forwarder, ForwarderSettings, UpstreamCall, UpstreamCallbacks, Ups
 import type { UpstreamKit, UpstreamQueues } from './kit.ts';
 import { createUpstream, type UpstreamInstance } from './upstream-instance.ts';
 
-/** Upstreams beyond that are closed, the least recently used first. Requests in progress are finished. */
+/** Upstreams beyond this number are closed, least recently used first. Requests in progress still complete. */
 const mostServers = 1000;
 /** How long the addresses of a name are used. */
 const freshMs = 10_000;
-/** Names being resolved. More would hold up everything else that waits for the disk or for DNS. */
+/** Maximum concurrent lookups. More would delay everything else that waits for the disk or for DNS. */
 const mostLookups = 100;
 
 interface Names {
@@ -127,7 +127,7 @@ export class ForwardingUpstream implements Forwarder {
         },
         this.kit,
       );
-    // Last, as the most recently used one.
+    // Move it to the end, as the most recently used.
     this.servers.delete(key);
     this.servers.set(key, server);
     if (isIP(host) === 0) server.setResolved({ [host]: addresses });
@@ -176,7 +176,7 @@ class ForwardedCall implements UpstreamCall {
   }
 }
 
-/** The parser has checked it. IPv6 addresses are in brackets. */
+/** The parser has validated the authority. IPv6 addresses are in brackets. */
 function placeOf(authority: string, usual: number): { readonly host: string; readonly port: number } {
   const [, host = '', port = ''] = /^(.*?)(?::(\d*))?$/.exec(authority) ?? [];
   return { host: host.replace(/^\[(.*)\]$/, '$1').toLowerCase(), port: port === '' ? usual : Number(port) };

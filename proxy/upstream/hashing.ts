@@ -13,8 +13,8 @@ export interface NamedTarget extends BalancerTarget {
 }
 
 /**
- * Weighted rendezvous hashing: the target with the highest score for a key gets it. Only the keys of a target that leaves
- * move, or the share of one that joins. Unlike a ring it needs no table, and shares are even.
+ * Weighted rendezvous hashing: a key goes to the target with the highest score for it. When a target leaves or joins,
+ * only that target's share of the keys moves. Unlike a ring, it needs no table and gives even shares.
  */
 export class Rendezvous<T extends NamedTarget> {
   private readonly targets: readonly T[];
@@ -77,7 +77,7 @@ export function createModuloHash<T extends BalancerTarget>(
   };
 }
 
-/** Empty if all parts are. */
+/** Empty if all parts are empty. */
 function keyOf(parts: readonly KeyPart[], request: UpstreamRequest, choice?: Choice<unknown>): string {
   let key = '';
   for (const part of parts) {

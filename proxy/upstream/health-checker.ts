@@ -26,7 +26,7 @@ interface Member {
   readonly server: Server;
   readonly content: CheckedContent;
   readonly stopped: AbortController;
-  /** Checks in a row that contradict the current verdict. */
+  /** Consecutive checks that contradict the current verdict. */
   streak: number;
   cancelTimer: (() => void) | null;
 }
@@ -100,12 +100,12 @@ export class HealthChecker implements Disposable {
       failure ??= await this.probe(member, probe);
       if (member.stopped.signal.aborted) return;
     }
-    // Jitter keeps pools and proxies from checking in step.
+    // Jitter keeps pools and proxies from checking in lockstep.
     this.schedule(member, interval * (1 - this.kit.random() / 10));
     this.record(member, failure);
   }
 
-  /** Uses a new connection, because a server that no longer accepts any is not healthy. */
+  /** Uses a new connection, because a server that no longer accepts connections is not healthy. */
   private async probe({ content, server, address, stopped }: Member, probe: ProbeContent): Promise<string | null> {
     const { title, tls, proxyProtocol, health } = content;
     const upstream = createUpstream(

@@ -38,7 +38,7 @@ export async function runProbe(upstream: Upstream, probe: ProbeContent, options:
     error: (cause) => resolve(cause.message),
     head(head, body) {
       seen.head = { ...head, body: Buffer.alloc(0), trailers: null };
-      // A body that is not needed is read too, because servers log a reset connection as an error.
+      // The body is read even if it is not needed, because servers log a reset connection as an error.
       if (body === null) resolve(seen.head);
       else read(head, body, resolve);
     },

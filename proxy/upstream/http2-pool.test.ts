@@ -92,7 +92,7 @@ describe('an upstream that speaks HTTP/2', () => {
     expect([peer.goaway, upstream.stats().idle]).toEqual([0, 0]);
   });
 
-  it('GOAWAY: what was not looked at goes to a fresh connection, what was is finished', async () => {
+  it('finishes processed requests after GOAWAY, and moves unprocessed requests to a fresh connection', async () => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(http2(origin.port));
@@ -115,14 +115,14 @@ describe('an upstream that speaks HTTP/2', () => {
     ['ends', (peer: Http2Peer) => peer.socket.end()],
     ['is closed', (peer: Http2Peer) => peer.socket.destroy()],
     ['is reset', (peer: Http2Peer) => peer.socket.resetAndDestroy()],
-  ])('a POST on its way when an idle connection %s after GOAWAY is sent again', async (_, close) => {
+  ])('resends a POST that is in transit when an idle connection %s after GOAWAY', async (_, close) => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(http2(origin.port));
     const warm = ask(upstream);
     const peer = (await origin.request(0, 1)).headers(1, ok);
     await warm;
-    // By the time at which it is read the request has been sent.
+    // The request has already been sent by the time this frame is read.
     peer.frame(frameType.goaway, 0, 0, Buffer.from([0, 0, 0, 1, 0, 0, 0, 0]));
     close(peer);
     const asked = ask(upstream, makeRequest({ method: 'POST', body: textBody('x') }));
@@ -131,7 +131,7 @@ describe('an upstream that speaks HTTP/2', () => {
     expect([(await asked).status, next.text(1)]).toEqual([200, 'x']);
   });
 
-  it('REFUSED_STREAM is sent again on another connection', async () => {
+  it('resends a request on another connection after REFUSED_STREAM', async () => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(http2(origin.port));
@@ -148,7 +148,7 @@ describe('an upstream that speaks HTTP/2', () => {
   it.each([
     ['REFUSED_STREAM', (peer: Http2Peer) => peer.reset(1, errorCode.refusedStream)],
     ['GOAWAY 0', (peer: Http2Peer) => peer.frame(frameType.goaway, 0, 0, Buffer.alloc(8))],
-  ])('%s on a new connection is repeated once, with its body, and no more', async (_, refuse) => {
+  ])('retries after %s on a new connection exactly once, with the body', async (_, refuse) => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(http2(origin.port));
@@ -162,7 +162,7 @@ describe('an upstream that speaks HTTP/2', () => {
     expect(origin.connections).toHaveLength(2);
   });
 
-  it('a cancelled call resets its stream alone', async () => {
+  it('resets only the stream of a cancelled call', async () => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(http2(origin.port));
@@ -177,7 +177,7 @@ describe('an upstream that speaks HTTP/2', () => {
     expect(upstream.stats().active).toBe(0);
   });
 
-  it('clients that hang up do not cost others their connection, which origins end for that', async () => {
+  it('limits resets per connection, so that the origin does not close it for other clients when clients hang up', async () => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(http2(origin.port));
@@ -192,7 +192,7 @@ describe('an upstream that speaks HTTP/2', () => {
     expect(first.frames.filter(({ type }) => type === frameType.rstStream)).toHaveLength(100);
   });
 
-  it('holds an origin back whose answer nobody reads, and takes the rest later', async () => {
+  it('applies backpressure to an origin whose response is not read, and reads the rest later', async () => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(http2(origin.port));
@@ -213,7 +213,7 @@ describe('an upstream that speaks HTTP/2', () => {
     expect(size).toBe(16 * 16_384);
   });
 
-  it('clients that do not take their answers hold up no other client of the connection, and are counted', async () => {
+  it('counts clients that do not read their responses, and does not let them block other clients of the connection', async () => {
     const size = 250_000;
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
@@ -243,7 +243,7 @@ describe('an upstream that speaks HTTP/2', () => {
     expect(opened() - slow.length * size).toBeLessThanOrEqual(http2Limits.connectionWindow);
   });
 
-  it('a body that the origin does not read holds up no other client for long', async () => {
+  it('does not let a body that the origin does not read block other clients for long', async () => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(http2(origin.port));
@@ -252,7 +252,7 @@ describe('an upstream that speaks HTTP/2', () => {
     const peer = await origin.request(0, 1);
     stuck.push(Buffer.alloc(70_000));
     await peer.until(() => peer.text(1).length === 65_535);
-    // As it is moved on by its interval.
+    // Advances the clock as its interval timer would.
     clock.now += 1000;
     const asked = ask(upstream, makeRequest({ method: 'POST', body: textBody('x') }));
     const other = await origin.request(1, 1);
@@ -265,7 +265,7 @@ describe('an upstream that speaks HTTP/2', () => {
     await origin.request(0, 3);
   });
 
-  it('asks on another connection while nothing comes on one, and on the same when it does', async () => {
+  it('uses another connection while one is silent, and the same connection once it responds', async () => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(http2(origin.port));
@@ -284,7 +284,7 @@ describe('an upstream that speaks HTTP/2', () => {
     await origin.request(0, 5);
   });
 
-  it('gives up a connection on which nothing came when its last request does', async () => {
+  it('closes a silent connection when its last request times out', async () => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(http2(origin.port, { timeout: 6000 }));
@@ -300,7 +300,7 @@ describe('an upstream that speaks HTTP/2', () => {
     expect(upstream.stats().idle).toBe(0);
   });
 
-  it('sends a body no faster than the windows of the origin open', async () => {
+  it('sends a body no faster than the windows of the origin allow', async () => {
     await using origin = await Http2Origin.start((peer) => peer.settings([[setting.initialWindowSize, 10]]));
     using upstreams = new TestUpstreams();
     const body = new PushBody();
@@ -318,7 +318,7 @@ describe('an upstream that speaks HTTP/2', () => {
     expect((await asked).status).toBe(200);
   });
 
-  it('an answer before the whole request stops the request', async () => {
+  it('stops sending a request when the response arrives early', async () => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const body = new PushBody();
@@ -376,7 +376,7 @@ describe('an upstream that speaks HTTP/2', () => {
     ['a reset', (peer) => peer.reset(1, errorCode.internalError), 'UpstreamReset'],
     ['its end', (peer) => peer.socket.end(), 'UpstreamReset'],
   ];
-  it.each(hostile)('%s of the origin fails the call, and the next one is served', async (_, act, code) => {
+  it.each(hostile)('fails the call on %s from the origin, and serves the next call', async (_, act, code) => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(http2(origin.port));
@@ -415,7 +415,7 @@ describe('an upstream that speaks HTTP/2', () => {
         for (let i = 0; i < 100; i++) peer.data(1, Buffer.alloc(16_384));
       },
     ],
-  ])('%s breaks the body', async (title, act) => {
+  ])('fails the body on %s', async (title, act) => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(http2(origin.port));
@@ -439,7 +439,7 @@ describe('an upstream that speaks HTTP/2', () => {
     expect((await asked).bodyError?.code).toMatch(/^Upstream/);
   });
 
-  it('an origin that does not speak HTTP/2 is a failed connection', async () => {
+  it('treats an origin that does not speak HTTP/2 as a failed connection', async () => {
     await using origin = await Http2Origin.start((peer) =>
       peer.raw('HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n'),
     );
@@ -448,7 +448,7 @@ describe('an upstream that speaks HTTP/2', () => {
     expect(answer.failure?.code).toBe('UpstreamProtocol');
   });
 
-  it('HEAD, 204 and 304 have no body, also when the end comes in an empty DATA frame', async () => {
+  it('gives HEAD, 204 and 304 no body, even if the stream ends with an empty DATA frame', async () => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(http2(origin.port));

@@ -10,7 +10,7 @@ import { unwatchMemory, watchMemory } from './origin-memory.ts';
 import type { IdleBudget, IdleEntry } from './idle.ts';
 import { type ConnectionWaiter, endpointOf, type OriginConnection, type Pool } from './pool.ts';
 
-/** Calls that wait for one connection to be made before another is begun. */
+/** How many calls may wait for one connection attempt before another attempt starts. */
 const waitersPerAttempt = 100;
 
 /** A call that waits for a connection. */
@@ -29,7 +29,7 @@ export class Http2Pool implements Pool {
   budget: IdleBudget;
   private closing = false;
   private readonly usable: PooledHttp2[] = [];
-  /** Being connected, or waiting for the origin's SETTINGS. */
+  /** Connecting, or waiting for the origin's SETTINGS. */
   private readonly attempts: PooledHttp2[] = [];
 
   constructor(target: ConnectTarget, kit: ConnectKit, budget: IdleBudget) {
@@ -137,7 +137,7 @@ export class Http2Pool implements Pool {
   }
 }
 
-/** A connection's place in its pool. */
+/** A connection's entry in its pool. */
 class PooledHttp2 implements Http2ClientOwner, IdleEntry {
   due = 0;
   previous: Deadline | null = null;
@@ -146,7 +146,7 @@ class PooledHttp2 implements Http2ClientOwner, IdleEntry {
   newer: IdleEntry | null = null;
   readonly connection: Http2ClientConnection;
   tickets: Ticket[] = [];
-  /** It is among the open connections of its pool. */
+  /** True while it counts as an open connection of its pool. */
   counted = false;
   private idle = false;
   private readonly pool: Http2Pool;
@@ -181,7 +181,7 @@ class PooledHttp2 implements Http2ClientOwner, IdleEntry {
     this.pool.closed(this, cause);
   }
 
-  /** Idle for too long, or the oldest when there are too many. */
+  /** Called when it has been idle too long, or is the oldest of too many. */
   expire(): void {
     this.connection.drain();
   }

@@ -1,4 +1,4 @@
-// HTTP/2 over TLS towards origins that agree on it, that do not, and that speak something else.
+// HTTP/2 over TLS to origins that negotiate it, that do not, and that speak something else.
 
 import { createSecureServer, type Http2SecureServer, type SecureServerOptions } from 'node:http2';
 import type { AddressInfo } from 'node:net';
@@ -77,7 +77,7 @@ describe('HTTP/2 over TLS', () => {
     ['http1', { allowHTTP1: true }, 'version 1.1'],
     ['auto', { allowHTTP1: true }, 'version 2.0'],
   ] as const)(
-    '%s with an origin of %o is answered, and the connection is used again',
+    '%s gets a response from an origin with %o, and reuses the connection',
     async (protocol, options, text) => {
       await using origin = await SecureOrigin.start(options);
       let open = 0;
@@ -98,7 +98,7 @@ describe('HTTP/2 over TLS', () => {
   it.each([
     ['says HTTP/1.1', onlyHttp1],
     ['knows no ALPN', noAlpn],
-  ])('is a clean 502 with an origin that %s, and no bytes are sent', async (_title, options) => {
+  ])('results in a clean 502 with an origin that %s, and no bytes are sent', async (_title, options) => {
     await using origin = await plainOrigin(options);
     let open = -1;
     const answers = await askTwice(origin.port, 'http2', (count) => (open = count));
@@ -109,7 +109,7 @@ describe('HTTP/2 over TLS', () => {
   it.each([
     ['says HTTP/1.1', onlyHttp1],
     ['knows no ALPN', noAlpn],
-  ])('auto is HTTP/1.1 with an origin that %s, for all requests that wait for it', async (_title, options) => {
+  ])('auto uses HTTP/1.1 with an origin that %s, for all waiting requests', async (_title, options) => {
     await using origin = await plainOrigin(options);
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(contentFor(origin.port, 'auto'));
@@ -120,12 +120,12 @@ describe('HTTP/2 over TLS', () => {
     expect(origin.requests).toHaveLength(3);
   });
 
-  it('auto asks for an upgrade in HTTP/1.1, and for nothing else', async () => {
+  it('auto uses HTTP/1.1 for an upgrade, and for nothing else', async () => {
     await using origin = await SecureOrigin.start({ allowHTTP1: true });
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(contentFor(origin.port, 'auto'));
     upstream.setResolved({ 'server.test': ['127.0.0.1'] });
-    // The origin ignores it and answers, so that the connection stays.
+    // The origin ignores the upgrade and responds, so the connection stays open.
     expect(told(await ask(upstream, upgrade()))).toBe('version 1.1');
     expect(told(await ask(upstream))).toBe('version 2.0');
     expect(told(await ask(upstream, upgrade()))).toBe('version 1.1');
@@ -151,7 +151,7 @@ describe('HTTP/2 over TLS', () => {
     expect([alone.stats().active, origin.versions]).toEqual([0, []]);
   });
 
-  it('auto asks again after a while', async () => {
+  it('auto negotiates again after a while', async () => {
     const offers: string[] = [];
     const ALPNCallback = ({ protocols }: { protocols: string[] }): string => {
       offers.push(protocols.join(' '));
@@ -168,7 +168,7 @@ describe('HTTP/2 over TLS', () => {
     expect(offers).toEqual(['h2 http/1.1', 'http/1.1', 'http/1.1', 'h2 http/1.1', 'http/1.1']);
   });
 
-  it('a request that leaves while the protocol is asked for takes its connection along', async () => {
+  it('a request that is cancelled during protocol negotiation closes its connection', async () => {
     await using origin = await plainOrigin(onlyHttp1);
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(contentFor(origin.port, 'auto'));
@@ -178,13 +178,13 @@ describe('HTTP/2 over TLS', () => {
     expect(upstream.stats()).toMatchObject({ active: 0 });
   });
 
-  it('is missed by a pool of HTTP/1.1 whose origin speaks nothing else', async () => {
+  it('results in 502 for an HTTP/1.1 pool whose origin speaks only HTTP/2', async () => {
     await using origin = await SecureOrigin.start();
     const [answer] = await askTwice(origin.port, 'http1', () => {});
     expect(answer && told(answer)).toBe('502 UpstreamProtocol the upstream server does not offer HTTP/1.1');
   });
 
-  it('is verified: another name is a 502 that says so', async () => {
+  it('is verified: a wrong name results in a 502 that explains it', async () => {
     await using origin = await SecureOrigin.start();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(contentFor(origin.port, 'http2', 'other.test'));
@@ -192,13 +192,13 @@ describe('HTTP/2 over TLS', () => {
     expect(told(await ask(upstream))).toMatch(/^502 TlsFailed ERR_TLS_CERT_ALTNAME_INVALID/);
   });
 
-  it('with plain text on the port is a 502', async () => {
+  it('results in 502 if the port speaks plain text', async () => {
     await using origin = await Http2Origin.start();
     const [answer] = await askTwice(origin.port, 'http2', () => {});
     expect(answer && told(answer)).toMatch(/^502 TlsFailed ERR_SSL_/);
   });
 
-  it('with an origin that agrees on h2 and then speaks HTTP/1.1 is a 502', async () => {
+  it('results in 502 if the origin negotiates h2 and then speaks HTTP/1.1', async () => {
     const server = createTls({ cert, key, ALPNProtocols: ['h2'] }, (socket) => {
       socket.on('error', () => {}).resume();
       socket.end('HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n');
@@ -213,7 +213,7 @@ describe('HTTP/2 over TLS', () => {
 });
 
 describe('an HTTP/2 connection over TLS that breaks', () => {
-  it('in the middle of an answer ends that answer, and the next request has a new one', async () => {
+  it('ends the response in progress, and the next request gets a new connection', async () => {
     let breakOff = true;
     const server = createSecureServer({ cert, key }, (_, response) => {
       response.write('half');

@@ -35,7 +35,7 @@ function world(bounds: { freely: number; most: number }): {
 }
 
 describe('idle connections of a thread', () => {
-  it('go when they have rested and there are many, those of the upstream used longest ago first', () => {
+  it('are closed when there are many and they have been idle for a while, least recently used upstream first', () => {
     const { clock, thread, upstream, rest, closed, counted } = world({ freely: 2, most: 100 });
     const [a, b, c] = [upstream(), upstream(), upstream()];
     rest(a, 'a1');
@@ -48,7 +48,7 @@ describe('idle connections of a thread', () => {
     expect(counted()).toBe(2);
   });
 
-  it('stay while they are in use now and then, and go at any age over the hard bound', () => {
+  it('stay open if they are used occasionally, but are closed at any age above the hard limit', () => {
     const { upstream, rest, closed } = world({ freely: 1, most: 3 });
     const budgets = [upstream(), upstream(), upstream(), upstream()];
     for (const [index, budget] of budgets.slice(0, 3).entries()) rest(budget, `c${index}`);

@@ -32,7 +32,7 @@ export class IdleConnections {
   total = 0;
   private readonly counted: IdleCount;
   private readonly bounds: IdleBounds;
-  /** The least recently used upstream. Those without idle connections are not in the list. */
+  /** The least recently used upstream. Upstreams without idle connections are not in the list. */
   private first: IdleBudget | null = null;
   private last: IdleBudget | null = null;
 
@@ -124,7 +124,7 @@ export class IdleBudget {
     this.ofThread?.added(this, entry);
   }
 
-  /** To be called once for each that was added. */
+  /** Must be called once for each added entry. */
   remove(entry: IdleEntry): void {
     this.total--;
     this.queue.remove(entry);

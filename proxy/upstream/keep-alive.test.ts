@@ -4,7 +4,7 @@ import { TestUpstreams } from '#test/support/test-upstream.ts';
 import { Answer, ask, makeRequest, textBody } from '#test/support/upstream-call.ts';
 import { upstreamContentOf } from '#test/support/upstream-content.ts';
 
-/** Each answer has the fields that `terms` gives for the count of requests on its connection. */
+/** Each response has the fields that `terms` returns for the number of requests on its connection. */
 function startOrigin(terms: (served: number) => string): Promise<RawOrigin> {
   return startRawOrigin((connection) => {
     let served = 0;
@@ -14,7 +14,7 @@ function startOrigin(terms: (served: number) => string): Promise<RawOrigin> {
 
 const post = () => makeRequest({ method: 'POST', body: textBody('x') });
 
-describe('an idle connection whose server says when it closes it', () => {
+describe('an idle connection whose server announces a keep-alive timeout', () => {
   it.each([
     ['Keep-Alive: timeout=5', 4000],
     ['Keep-Alive: max=100, Timeout="5"', 4000],
@@ -23,7 +23,7 @@ describe('an idle connection whose server says when it closes it', () => {
     ['Keep-Alive: timeout=0', 0],
     ['Keep-Alive: 5', 90_000],
     ['X: timeout=5', 90_000],
-  ])('%s: takes requests for less than %i ms', async (field, usableMs) => {
+  ])('%s: accepts requests for less than %i ms', async (field, usableMs) => {
     await using origin = await startOrigin(() => `\r\n${field}`);
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port }));
@@ -39,7 +39,7 @@ describe('an idle connection whose server says when it closes it', () => {
     expect(upstream.stats()).toMatchObject({ open: 1, idle: 1 });
   });
 
-  it('has been idle for as long under the next version of its upstream', async () => {
+  it('keeps its idle time under the next version of its upstream', async () => {
     await using origin = await startOrigin(() => '\r\nKeep-Alive: timeout=5');
     using upstreams = new TestUpstreams();
     const content = upstreamContentOf({ port: origin.port });
@@ -55,7 +55,7 @@ describe('an idle connection whose server says when it closes it', () => {
     expect(origin.connections).toHaveLength(2);
   });
 
-  it('counts as idle while a slow client takes what its server has sent', async () => {
+  it('counts as idle while a slow client reads what its server has sent', async () => {
     await using origin = await startOrigin(() => '\r\nKeep-Alive: timeout=5');
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port }));
@@ -70,8 +70,8 @@ describe('an idle connection whose server says when it closes it', () => {
   });
 });
 
-describe('idle connections whose server says nothing', () => {
-  /** Answers requests, and closes when the test says so. */
+describe('idle connections whose server announces no timeout', () => {
+  /** Responds to requests, and closes when the test tells it to. */
   async function place(upstreams: TestUpstreams) {
     const origin = await startOrigin(() => '');
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port }));
@@ -88,7 +88,7 @@ describe('idle connections whose server says nothing', () => {
     return { origin, upstream, close, used };
   }
 
-  it('are not used near the time after which it closed one', async () => {
+  it('are not used near the idle time at which the server closed an earlier connection', async () => {
     using upstreams = new TestUpstreams();
     const { origin, upstream, close, used } = await place(upstreams);
     await using _ = origin;
@@ -109,25 +109,28 @@ describe('idle connections whose server says nothing', () => {
     ['GET', null, '200'],
     ['PUT', 'x', '200'],
     ['POST', 'x', 'UpstreamReset'],
-  ])('near that time a %s whose fresh connection dies has the outcome of theirs', async (method, text, outcome) => {
-    await using origin = await startRawOrigin((connection) => {
-      const dies = origin.connections.length === 3;
-      connection.onRequest(() => (dies ? connection.reset() : connection.send(answer('ok'))));
-    });
-    using upstreams = new TestUpstreams();
-    const upstream = upstreams.create(upstreamContentOf({ port: origin.port }));
-    await ask(upstream);
-    upstreams.clock.advance(10);
-    origin.connections[0]?.end();
-    while (upstream.stats().open > 0) await new Promise((resolve) => setImmediate(resolve));
-    await ask(upstream);
-    upstreams.clock.advance(8);
-    const { status, failure } = await ask(upstream, { method, body: text === null ? null : textBody(text) });
-    expect(failure?.code ?? `${status}`).toBe(outcome);
-    expect(origin.connections).toHaveLength(method === 'POST' ? 3 : 4);
-  });
+  ])(
+    'give way to a fresh connection near that time, and a %s has the same outcome if that dies',
+    async (method, text, outcome) => {
+      await using origin = await startRawOrigin((connection) => {
+        const dies = origin.connections.length === 3;
+        connection.onRequest(() => (dies ? connection.reset() : connection.send(answer('ok'))));
+      });
+      using upstreams = new TestUpstreams();
+      const upstream = upstreams.create(upstreamContentOf({ port: origin.port }));
+      await ask(upstream);
+      upstreams.clock.advance(10);
+      origin.connections[0]?.end();
+      while (upstream.stats().open > 0) await new Promise((resolve) => setImmediate(resolve));
+      await ask(upstream);
+      upstreams.clock.advance(8);
+      const { status, failure } = await ask(upstream, { method, body: text === null ? null : textBody(text) });
+      expect(failure?.code ?? `${status}`).toBe(outcome);
+      expect(origin.connections).toHaveLength(method === 'POST' ? 3 : 4);
+    },
+  );
 
-  it('are used again when one outlives that time: it was a restart', async () => {
+  it('are reused once a connection outlives that time, because the earlier close was a restart', async () => {
     using upstreams = new TestUpstreams();
     const { origin, close, used } = await place(upstreams);
     await using _ = origin;
@@ -143,7 +146,7 @@ describe('idle connections whose server says nothing', () => {
     expect(await used()).toBe(0);
   });
 
-  it('that the gateway closed itself teach nothing', async () => {
+  it('do not affect the learned timeout if the gateway closed them itself', async () => {
     using upstreams = new TestUpstreams();
     const { origin, upstream, used } = await place(upstreams);
     await using _ = origin;
@@ -156,11 +159,11 @@ describe('idle connections whose server says nothing', () => {
   });
 });
 
-describe('a connection whose server says how many requests it takes', () => {
+describe('a connection whose server announces a request limit', () => {
   it.each([
     ['states the whole', () => 3, 3],
     ['counts down', (served: number) => 3 - served, 2],
-  ])('takes no more when the server %s', async (_, max, most) => {
+  ])('takes no more requests when the server %s', async (_, max, most) => {
     await using origin = await startOrigin((served) => `\r\nKeep-Alive: timeout=5, max=${max(served)}`);
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port }));

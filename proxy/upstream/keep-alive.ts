@@ -1,18 +1,19 @@
-// When servers close idle connections: a request that is on its way at that moment is lost. Some say it in every answer,
-// `Keep-Alive: timeout=5, max=100` (RFC 2068 19.7.1): after so many seconds, or requests. Of others it is learnt.
+// Predicts when servers close idle connections, because a request in flight at that moment is lost. Some servers
+// announce their limits in seconds and requests in every response: `Keep-Alive: timeout=5, max=100` (RFC 2068 19.7.1).
+// For other servers, the timeout is learnt.
 
 export interface KeepAliveTerms {
-  /** Milliseconds after which an idle connection is not used any more. */
+  /** Milliseconds after which an idle connection is no longer used. */
   readonly idleMs: number;
-  /** Requests that it takes. Some servers count down, others always state the whole. */
+  /** The number of requests that the connection accepts. Some servers count down; others always send the total. */
   readonly requests: number;
 }
 
-/** The server closes this long after we stop using the connection: a request needs time to get there. */
+/** Stop using a connection this long before the server closes it, because a request needs time to arrive. */
 const marginMs = 1000;
 const parameter = /(?:^|[\s,;])(timeout|max)\s*=\s*"?(\d{1,9})/gi;
 
-/** Most answers of a server say the same. */
+/** Cached, because most responses from a server have the same value. */
 let lastText = '';
 let last: KeepAliveTerms = { idleMs: Infinity, requests: Infinity };
 
@@ -29,18 +30,19 @@ export function readKeepAlive(text: string): KeepAliveTerms {
   return last;
 }
 
-/** The time limit of a server that says nothing of it, by what it did. */
+/** The idle timeout of a server that does not announce it, inferred from when it closes connections. */
 export class LearntTimeout {
   private timeoutMs = Infinity;
 
-  /** It has closed a connection that had been idle for so long. */
+  /** Records that the server closed a connection after this idle time. */
   closed(idleMs: number): void {
     if (idleMs < this.timeoutMs) this.timeoutMs = idleMs;
   }
 
   /**
-   * Whether it may be about to close one that has been idle for `idleMs`. `longestMs` is the same of its oldest one: when
-   * that has outlived the limit, there is none, and the server had another reason, such as a restart.
+   * Whether the server may be about to close a connection that has been idle for `idleMs`. `longestMs` is the idle time
+   * of its oldest connection. If that has outlived the learnt timeout, the timeout is discarded: the server had another
+   * reason to close, such as a restart.
    */
   isNear(idleMs: number, longestMs: number): boolean {
     if (idleMs < usableMs(this.timeoutMs)) return false;
@@ -50,7 +52,7 @@ export class LearntTimeout {
   }
 }
 
-/** How long a connection may be idle that its server closes after `timeoutMs`. */
+/** How long a connection may stay idle if its server closes it after `timeoutMs`. */
 function usableMs(timeoutMs: number): number {
   return Math.max(timeoutMs - marginMs, timeoutMs / 2);
 }

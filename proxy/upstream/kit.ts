@@ -1,4 +1,4 @@
-// What the upstreams of a thread get from their surroundings, and the deadline queues that they share.
+// The dependencies of a thread's upstreams, and the deadline queues that they share.
 
 import { withdrawalMs } from './awaited.ts';
 import { looksUntilStalled } from './call.ts';
@@ -40,13 +40,13 @@ export interface UpstreamKit extends Clock {
   readonly shared?: UpstreamQueues;
 }
 
-/** Shared by the upstreams of a thread. Each queue holds deadlines of one length. */
+/** Shared by the upstreams of a thread. Each queue holds deadlines of one duration. */
 export interface UpstreamQueues {
   readonly connect: ConnectKit;
   readonly stalls: DeadlineQueue | null;
   readonly withdrawals: DeadlineQueue | null;
   readonly idle: DeadlineQueue;
-  /** Timeouts that pools set, by milliseconds. Most pools use the same ones. */
+  /** Queues for the timeouts that pools set, by milliseconds. Most pools use the same timeouts. */
   readonly byLength: Map<number, DeadlineQueue>;
   readonly silent: SilentEndpoints;
   readonly failures: FailureTally | null;

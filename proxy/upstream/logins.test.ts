@@ -9,7 +9,7 @@ import { Answer, makeRequest } from '#test/support/upstream-call.ts';
 import { upstreamContentOf } from '#test/support/upstream-content.ts';
 import type { ClientLink, Upstream } from './upstream.ts';
 
-/** Logs in as NTLM does: in two steps on one connection, which speaks for the user from then on. */
+/** Logs in as NTLM does: in two steps on one connection, which is authenticated as that user from then on. */
 function startOrigin(name = ''): Promise<RawOrigin> {
   return startRawOrigin((connection) => {
     let challenged = false;
@@ -29,7 +29,7 @@ async function logIn(client: KeptConnection, user: string, scheme = 'NTLM'): Pro
   return (await client.ask(get('/', 'a.test', `authorization: ${scheme} ${user}`))).body;
 }
 
-/** A client whose connection closes when the test says so. */
+/** A client whose connection closes when the test tells it to. */
 class Client implements ClientLink {
   close: () => void = () => {};
 
@@ -45,8 +45,8 @@ class Client implements ClientLink {
   }
 }
 
-describe('a login that belongs to the connection', () => {
-  it.each(['NTLM', 'ntlm', 'Negotiate', 'NEGOTIATE'])('by %s stays with its client', async (scheme) => {
+describe('a connection-bound login', () => {
+  it.each(['NTLM', 'ntlm', 'Negotiate', 'NEGOTIATE'])('stays with its client when using %s', async (scheme) => {
     await using open = new AsyncDisposableStack();
     const origin = open.use(await startOrigin());
     const { port } = await startGateway(open, { server: { port: origin.port } });
@@ -98,7 +98,7 @@ describe('a login that belongs to the connection', () => {
     expect(upstream.stats()).toMatchObject({ open: 0, idle: 0 });
   });
 
-  it('stays at one of several servers, also when the upstream changes', async () => {
+  it('stays at one of several servers, even when the upstream changes', async () => {
     await using a = await startOrigin('@a');
     await using b = await startOrigin('@b');
     using upstreams = new TestUpstreams();
@@ -130,7 +130,7 @@ describe('a login that belongs to the connection', () => {
     expect(await client.ask(upstream)).toBe('alice@b');
   });
 
-  it('of nobody in particular is used for one request', async () => {
+  it('is used for one request only if it belongs to no client connection', async () => {
     await using origin = await startOrigin();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port }));

@@ -1,6 +1,7 @@
 // Connection-based authentication: NTLM, and Negotiate (RFC 4559) on most servers. Later requests on the connection run
 // as the authenticated user, with or without credentials. A client that logs in therefore gets private connections to
-// one endpoint until its own connection closes. The login takes several requests, and later ones need not repeat it.
+// one endpoint until its own connection closes. The login takes several requests, and later requests need not repeat
+// it.
 
 import { type HeaderList, sameName } from '#proxy/exchange/headers.ts';
 import type { Pool } from './pool.ts';
@@ -8,13 +9,13 @@ import type { Target } from './target.ts';
 import type { ClientLink, UpstreamRequest } from './upstream.ts';
 
 interface Login {
-  /** Connections of the client alone. */
+  /** The client's private connections. */
   own: Pool;
-  /** Those of everybody to the same endpoint. */
+  /** The shared connections to the same endpoint. */
   shared: Pool;
-  /** Null when the endpoint has gone. */
+  /** Null once the endpoint is removed. */
   target: Target | null;
-  /** The latest of the client. */
+  /** The client's latest request. */
   request: UpstreamRequest;
 }
 
@@ -29,7 +30,7 @@ export class Logins {
     return Array.from(this.clients.values(), ({ own }) => own);
   }
 
-  /** Where the client is logged in; null = nowhere, or its endpoint has gone. */
+  /** The target where the client is logged in; null if there is none or its endpoint was removed. */
   targetOf(client: ClientLink, request: UpstreamRequest): Target | null {
     const login = this.clients.get(client);
     if (login === undefined) return null;
@@ -37,13 +38,15 @@ export class Logins {
     return login.target;
   }
 
-  /** Whose latest request it is. */
+  /** Finds the client whose latest request this is. */
   clientOf(request: UpstreamRequest): ClientLink | null {
     for (const [client, login] of this.clients) if (login.request === request) return client;
     return null;
   }
 
-  /** Gives the client connections of its own to one address of `target`; without a client, for this request alone. */
+  /**
+   * Gives the client private connections to one address of `target`. Without a client, they serve only this request.
+   */
   begin(request: UpstreamRequest, client: ClientLink | null, { target, now }: { target: Target; now: number }): Target {
     const shared = target.pools[target.next(0, now)] as Pool;
     const own = shared.apart();
@@ -56,7 +59,7 @@ export class Logins {
     return login.target as Target;
   }
 
-  /** The upstream has other targets now. */
+  /** Called when the upstream's targets change. */
   follow(targets: readonly Target[]): void {
     const byPool = new Map(targets.flatMap((target) => target.pools.map((pool) => [pool, target])));
     for (const login of this.clients.values()) {
@@ -73,11 +76,11 @@ export class Logins {
 
 const scheme = /^\s*(?:ntlm|negotiate)\b/i;
 
-/** The request has credentials that may log in its connection. */
+/** Whether the request has credentials that may authenticate its connection. */
 export function logsIn({ names, values }: HeaderList): boolean {
   for (let i = 0; i < names.length; i++) {
     const name = names[i] as string;
-    // Cache-Control is as long.
+    // Cache-Control has the same length.
     if (name.length !== 13 || (name.charCodeAt(0) | 0x20) !== 0x61 || !sameName(name, 'authorization')) continue;
     if (scheme.test(values[i] as string)) return true;
   }

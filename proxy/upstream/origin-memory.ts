@@ -6,7 +6,7 @@ import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
 import { type Swept, unwatchClock, watchClock } from '#proxy/http/clock.ts';
 
 export interface MemoryHolder {
-  /** Bytes kept in memory for it. */
+  /** Bytes buffered for the connection. */
   readonly buffered: number;
 }
 

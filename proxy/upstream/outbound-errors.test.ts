@@ -46,7 +46,7 @@ it('sends a User-Agent and drops a byte order mark', async () => {
   expect(await outbound.fetch({ url, signal })).toBe('easegress');
 });
 
-it('repeats only lookups when an idle connection turns out to be closed', async () => {
+it('retries only lookups when an idle connection turns out to be closed', async () => {
   const used = new Set<unknown>();
   const url = await serve(({ socket }, response) => {
     if (used.has(socket)) socket.destroy();

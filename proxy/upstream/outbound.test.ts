@@ -43,7 +43,7 @@ afterAll(() => {
   server.close();
 });
 
-describe('a call of a filter', () => {
+describe('an outbound call of a filter', () => {
   const { signal } = new AbortController();
   const url = (host: string, path = '/'): string => `http://${host}:${port}${path}`;
 
@@ -67,7 +67,7 @@ describe('a call of a filter', () => {
     },
   );
 
-  it('of a tenant stays out of the cluster but for hosts that he may reach, whatever connections others have', async () => {
+  it('reaches only the permitted hosts in the cluster for a tenant, whatever connections others have', async () => {
     const policy = tenantConnectPolicy(allowAll, { allowed: [], inside: ['127.0.0.0/8', '::1/128'] });
     const all = new Outbound(policy);
     const [granted, other] = [all.within(['localhost']), all.within(['elsewhere.test'])];
@@ -78,7 +78,7 @@ describe('a call of a filter', () => {
     expect(asked).toEqual([]);
   });
 
-  it('follows no redirect, which may lead anywhere', async () => {
+  it('follows no redirect, because a redirect may lead anywhere', async () => {
     const call = new Outbound(allowAll).fetch({ url: url('127.0.0.1', '/moved'), signal });
     await expect(call).rejects.toThrow('the server responds with 302');
   });
@@ -90,16 +90,16 @@ describe('a call of a filter', () => {
   it.each([
     ['/x-gzip', 'the response is longer than 1048576 bytes when decompressed'],
     ['/Gzip', 'the response is not valid Gzip'],
-  ])('says why it cannot decompress %s', async (path, message) => {
+  ])('explains why it cannot decompress %s', async (path, message) => {
     await expect(new Outbound(allowAll).fetch({ url: url('127.0.0.1', path), signal })).rejects.toThrow(message);
   });
 
-  it('ends when it is given up', async () => {
+  it('ends when it is aborted', async () => {
     const call = new Outbound(allowAll).fetch({ url: url('127.0.0.1'), signal: AbortSignal.abort() });
     await expect(call).rejects.toThrow('aborted');
   });
 
-  it('is one for all that read the same URL at the same time, and none waits for the patience of another', async () => {
+  it('is shared by all concurrent readers of a URL, and does not depend on the timeout of any one reader', async () => {
     const outbound = new Outbound(allowAll);
     asked.length = 0;
     const impatient = new AbortController();

@@ -1,6 +1,6 @@
-// Calls of filters to servers that they depend on, such as a login server or a directory. They carry no traffic of clients, so
-// they use Node's own client and resolve names here; what they share with upstreams is the policy, which judges every address
-// at the moment of connecting.
+// Calls from filters to servers that they depend on, such as a login server or a directory. They carry no client
+// traffic, so they use Node's own client and resolve names here. They share only the connect policy with upstreams,
+// which checks every address at connect time.
 
 import { lookup } from 'node:dns';
 import { Agent as HttpAgent, type IncomingMessage, request as requestPlainly } from 'node:http';
@@ -10,19 +10,19 @@ import type { ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { contentDecoders, isGzip } from '#proxy/primitives/content-codings.ts';
 import { explained, statusError } from '#proxy/primitives/outbound-errors.ts';
 
-/** Bytes. Key sets and verdicts have a few KB. */
+/** Bytes. Key sets and verdicts are a few KB. */
 const longestBody = 1024 * 1024;
 const longestReadMs = 10_000;
 const maxRedirects = 5;
-/** Kept for the next call. */
+/** Idle connections are kept for the next call. */
 const idleConnections = { keepAlive: true, maxSockets: 32, maxFreeSockets: 4, timeout: 30_000 };
 
 export interface OutboundCall {
   readonly url: string;
-  /** With a body it is a POST. */
+  /** A call with a body is a POST. */
   readonly body?: string | Buffer;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Takes any certificate. */
+  /** Accepts any certificate. */
   readonly insecure?: boolean;
   /** Sends the call again if the server has just closed the idle connection. Always set by `fetch`. */
   readonly repeatable?: boolean;
@@ -51,14 +51,14 @@ export class Outbound {
   }
 
   /**
-   * The same for a filter of a tenant. It has connections of its own: one that another tenant may open must not be there
-   * for the taking.
+   * Returns a variant for a tenant's filter. It has its own connections, so that it cannot reuse a connection that only
+   * another tenant may open.
    */
   within(inside: readonly string[]): Outbound {
     return new Outbound(this.policy, new Set(inside));
   }
 
-  /** For `net.connect` and whatever hands its options there. Names resolve to addresses that may be connected to. */
+  /** For `net.connect` and APIs that pass their options to it. Resolves names to allowed addresses only. */
   readonly lookup: LookupFunction = (host, options, done) => {
     lookup(host, { ...options, all: true }, (error, found) => {
       if (error !== null) return done(error, '', 0);
@@ -70,7 +70,7 @@ export class Outbound {
     });
   };
 
-  /** Throws for an address that may not be connected to: `net.connect` looks up names only. */
+  /** Throws for a forbidden address. Needed because `net.connect` only calls `lookup` for names. */
   checkHost(host: string): void {
     const address = host.replace(/^\[(.*)\]$/, '$1');
     if (isIP(address) !== 0 && !this.allows(address, address)) throw new Error(forbidden(address));
@@ -85,7 +85,7 @@ export class Outbound {
     return this.policy.allows(address, this.inside?.has(host.toLowerCase()) === false);
   }
 
-  /** As `fetch`, but filters that read the same URL at the same time share one request. */
+  /** Like `fetch`, but filters that read the same URL at the same time share one request. */
   read(url: string, signal: AbortSignal): Promise<string> {
     // Once a caller gives up, enough time has passed for the next one to start afresh. The others keep waiting.
     signal.addEventListener('abort', () => this.reading.delete(url), { once: true });
@@ -107,7 +107,7 @@ export class Outbound {
     return body.replace(/^\uFEFF/, '');
   }
 
-  /** A file, with redirects followed. They may lead anywhere that is allowed, so the caller must check a digest. */
+  /** Downloads a file, following redirects. They may lead to any allowed address, so the caller must check a digest. */
   async download(
     url: string,
     { maxBytes, signal }: { readonly maxBytes: number; readonly signal: AbortSignal },
@@ -127,7 +127,7 @@ export class Outbound {
     }
   }
 
-  /** For servers whose errors say something. */
+  /** For servers whose error responses are meaningful. */
   async ask(call: OutboundCall): Promise<OutboundAnswer> {
     const response = await this.send(call);
     const { statusCode: status = 0, headers: fields } = response;
@@ -171,7 +171,10 @@ async function readBody(response: IncomingMessage, maxBytes: number): Promise<Bu
   return Buffer.concat(chunks);
 }
 
-/** Calls ask for no compression, but object stores and CDNs send files as they were stored, even without saying so. */
+/**
+ * Calls do not request compression, but object stores and CDNs send files as they were stored, even without declaring
+ * the coding.
+ */
 function decompressed(body: Buffer, stated = ''): Buffer {
   const coding = isGzip(body) ? 'gzip' : stated;
   const decode = contentDecoders.get(coding.toLowerCase());

@@ -7,7 +7,7 @@ import type { OutliersContent } from '#proxy/contract/balancing.ts';
 
 interface History {
   failures: number;
-  /** What the failures were, in the plural. */
+  /** Describes the failures, in the plural. */
   kind: string;
   /** Recent ejections. */
   times: number;
@@ -31,7 +31,7 @@ export class Outliers {
     return this.histories.get(endpoint)?.suspect === true;
   }
 
-  /** When the next ejection ends; infinite without one. */
+  /** When the next ejection ends; infinite if there is none. */
   nextReturn(now: number): number {
     let next = Number.POSITIVE_INFINITY;
     for (const { until } of this.histories.values()) if (until > now) next = Math.min(next, until);
@@ -78,6 +78,6 @@ export interface Ejection {
   /** Recent ejections of the endpoint, including this one. */
   readonly times: number;
   readonly reason: string;
-  /** The last failure was a timeout, so requests that still wait there are unlikely to get a response. */
+  /** The last failure was a timeout, so requests that are still waiting there are unlikely to get a response. */
   readonly hangs?: boolean;
 }

@@ -28,7 +28,7 @@ function answering(text: string | null): Promise<RawOrigin> {
 }
 
 describe('the circuit breaker of an upstream', () => {
-  it('refuses requests without asking a server, and closes after a trial call', async () => {
+  it('refuses requests without contacting a server, and closes after a trial call', async () => {
     let text = answer('no', 'HTTP/1.1 503 Busy');
     await using origin = await startRawOrigin((connection) => connection.onRequest(() => connection.send(text)));
     using upstreams = new TestUpstreams();
@@ -61,7 +61,7 @@ describe('the circuit breaker of an upstream', () => {
   it.each([
     ['14', 'CircuitOpen'],
     ['5', undefined],
-  ])('after gRPC status %s in the head is %s', async (status, code) => {
+  ])('reacts to gRPC status %s in the head with %s', async (status, code) => {
     await using origin = await answering(answer('', `HTTP/1.1 200 OK\r\ngrpc-status: ${status}`));
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port, content: { breaker } }));
@@ -69,7 +69,7 @@ describe('the circuit breaker of an upstream', () => {
     expect((await ask(upstream)).failure?.code).toBe(code);
   });
 
-  it('counts a request that a filter gave up, but none that its client gave up', async () => {
+  it('counts a request that a filter aborted, but not a request that its client aborted', async () => {
     await using origin = await answering(null);
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port, content: { breaker } }));
@@ -91,7 +91,7 @@ describe('the circuit breaker of an upstream', () => {
 describe('a slow upload', () => {
   const touchy = { ...breaker, size: 1, minimum: 1, slowMs: 400 };
 
-  it.each([{ timeout: 500 }, { timeLimit: 500 }])('that ends with %j does not open the circuit', async (limit) => {
+  it.each([{ timeout: 500 }, { timeLimit: 500 }])('does not open the circuit if it ends with %j', async (limit) => {
     await using origin = await startRawOrigin(() => {});
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port, content: { ...limit, breaker: touchy } }));
@@ -106,7 +106,7 @@ describe('a slow upload', () => {
   it.each([
     [0, []],
     [400, [{ state: 'open' }]],
-  ])('is judged by the %i ms that the server takes afterwards', async (ms, states) => {
+  ])('is rated by the %i ms that the server takes afterwards', async (ms, states) => {
     await using origin = await startRawOrigin(() => {});
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port, content: { breaker: touchy } }));
@@ -127,7 +127,7 @@ describe('a slow upload', () => {
 });
 
 describe('the time limit of an upstream', () => {
-  it('ends a request that has no answer, which counts as a failure', async () => {
+  it('ends a request that has no response, which counts as a failure', async () => {
     await using origin = await answering(null);
     using upstreams = new TestUpstreams();
     const content = { timeLimit: 500, breaker: { ...breaker, size: 1, minimum: 1 } };
@@ -139,7 +139,7 @@ describe('the time limit of an upstream', () => {
     expect((await ask(upstream)).failure?.code).toBe('CircuitOpen');
   });
 
-  it('includes what a request has waited before, without blaming a server that had little time', async () => {
+  it('includes the time that a request has already waited, without blaming a server that had little time', async () => {
     await using origin = await answering(null);
     using upstreams = new TestUpstreams();
     const content = { timeLimit: 500, breaker: { ...breaker, size: 1, minimum: 1 } };
@@ -153,7 +153,7 @@ describe('the time limit of an upstream', () => {
     }
   });
 
-  it('leaves an answer alone that has begun', async () => {
+  it('does not affect a response that has begun', async () => {
     await using origin = await answering('HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nab');
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port, content: { timeLimit: 500 } }));

@@ -19,10 +19,10 @@ import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstrea
 export interface SharedCounters {
   /** Milliseconds, the same in all threads. */
   now(): number;
-  /** The same ones for the same key. */
+  /** Returns the same counters for the same key. */
   counters(key: string, slots: number): Int32Array;
   count?(upstream: string, event: UpstreamEvent): void;
-  /** A closed circuit has opened for this reason, or has closed again (null). */
+  /** Called with the reason when a closed circuit opens, and with null when it closes again. */
   breakerChanged?(upstream: string, reason: string | null): void;
 }
 
@@ -93,7 +93,7 @@ export class Policies {
     return new GuardedCall(this, permit, callbacks).begin(request, now, waited);
   }
 
-  /** Counts a request whose time limit is over, and returns its error. */
+  /** Counts a request that exceeded its time limit, and returns its error. */
   exceeded(): ProxyError {
     this.count('time_limit_exceeded');
     return new ProxyError('UpstreamTimeout', `no response within the limit of ${this.limits?.ms ?? 0} ms`);
@@ -119,7 +119,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   private readonly permit: number;
   private startedAt = 0;
   private over = false;
-  /** Only for a request that has waited before, because all entries of the queue have the full time. */
+  /** A separate timer for a request that has already waited, because all entries of the queue get the full time. */
   private rest: { readonly due: number; readonly isShort: boolean; cancel(): void } | null = null;
 
   constructor(policies: Policies, permit: number, callbacks: UpstreamCallbacks) {
@@ -144,7 +144,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
     return this;
   }
 
-  /** A timeout of a filter counts as a failure; a client that disconnects does not. */
+  /** A filter's timeout counts as a failure; a client disconnect does not. */
   cancel(cause: ProxyError): void {
     this.endWith(cause);
     this.call?.cancel(cause);
@@ -160,7 +160,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
     this.callbacks.error(cause);
   }
 
-  /** The time limit is over. */
+  /** Called when the time limit expires. */
   expire(): void {
     const error = this.policies.exceeded();
     // A server that had less than half of the time has not failed.
@@ -192,7 +192,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   }
 }
 
-/** UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE and DATA_LOSS. Others are the client's doing. */
+/** UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE and DATA_LOSS. Other codes are caused by the client. */
 const grpcFailures: ReadonlySet<string> = new Set(['2', '4', '13', '14', '15']);
 
 const noCall: UpstreamCall = { endpoint: '', cancel() {} };

@@ -1,4 +1,4 @@
-// What decides whether the connections of one version of an upstream can serve the next.
+// The keys that decide whether one version of an upstream can reuse the connections of the previous version.
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 import type { Pool } from './pool.ts';

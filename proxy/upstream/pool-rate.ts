@@ -13,7 +13,7 @@ export interface PoolRateKit extends LimitKit {
   count(event: 'refused' | 'delayed' | 'crowded'): void;
 }
 
-/** What is behind the limit. */
+/** The upstream behind the rate limit. */
 export interface Forwarding {
   /** 0 = none. */
   readonly timeLimit: number;
@@ -36,7 +36,7 @@ export class PoolRate {
     const wait = this.limit.take('', now);
     if (wait === 0) return next.forward(request, callbacks, waited);
     if (wait !== refused) {
-      // If the time limit ends first, the upstream fails the request then, without sending it.
+      // If the time limit expires first, the upstream fails the request at that point without sending it.
       const ms = Math.min(wait, (next.timeLimit || Infinity) - waited);
       const limit = next.timeLimit;
       return this.delay(ms, () => next.forward(request, callbacks, ms < wait ? limit : waited + wait));

@@ -5,7 +5,7 @@ import { TestUpstreams } from '#test/support/test-upstream.ts';
 import { Answer, ask, makeRequest, PushBody } from '#test/support/upstream-call.ts';
 import { upstreamContentOf } from '#test/support/upstream-content.ts';
 
-it('starts TLS to endpoints if the pool says so, and gives up after its connect timeout', async () => {
+it('uses TLS to endpoints if the pool requires it, and gives up after its connect timeout', async () => {
   await using origin = await startRawOrigin(() => {});
   using upstreams = new TestUpstreams();
   const upstream = upstreams.create(

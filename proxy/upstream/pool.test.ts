@@ -4,13 +4,13 @@ import { TestUpstreams } from '#test/support/test-upstream.ts';
 import { Answer, ask, makeRequest } from '#test/support/upstream-call.ts';
 import { upstreamContentOf } from '#test/support/upstream-content.ts';
 
-/** Answers when the test says so. */
+/** Responds when the test tells it to. */
 function waitingOrigin(): Promise<RawOrigin> {
   return startRawOrigin((connection) => connection.onRequest(() => {}));
 }
 
 describe('idle connections', () => {
-  it('are used again, the one that was used last first', async () => {
+  it('are reused, most recently used first', async () => {
     await using origin = await waitingOrigin();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port }));
@@ -29,7 +29,7 @@ describe('idle connections', () => {
     expect(origin.connections.length).toBe(3);
   });
 
-  it('close after 90 s, those in use do not', async () => {
+  it('close after 90 s, unlike connections in use', async () => {
     await using origin = await waitingOrigin();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port }));
@@ -47,7 +47,7 @@ describe('idle connections', () => {
   it.each([
     ['per endpoint', { maxIdleConnsPerHost: 1 }],
     ['in all', { maxIdleConns: 1 }],
-  ])('are bounded %s', async (_title, content) => {
+  ])('are limited %s', async (_title, content) => {
     await using origin = await waitingOrigin();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port, content }));
@@ -58,7 +58,7 @@ describe('idle connections', () => {
     expect(upstream.stats()).toMatchObject({ open: 1, idle: 1 });
   });
 
-  it('are none at all with a limit of 0', async () => {
+  it('are not kept with a limit of 0', async () => {
     await using origin = await startRawOrigin((connection) =>
       connection.onRequest(() => connection.send(answer('ok'))),
     );
@@ -69,7 +69,7 @@ describe('idle connections', () => {
     expect(origin.connections.length).toBe(2);
   });
 
-  it('that the origin closes leave the pool', async () => {
+  it('leave the pool when the origin closes them', async () => {
     await using origin = await startRawOrigin((connection) =>
       connection.onRequest(() => connection.send(answer('ok'))),
     );
@@ -84,7 +84,7 @@ describe('idle connections', () => {
 });
 
 describe('a disposed upstream', () => {
-  it('closes idle connections at once, those in use when they are done, and leaves no timer', async () => {
+  it('closes idle connections at once and busy connections when they are done, and leaves no timer', async () => {
     await using origin = await waitingOrigin();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port, content: { timeout: 1000 } }));

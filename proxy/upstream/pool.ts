@@ -1,9 +1,9 @@
-// Connections to one endpoint with one protocol. Idle ones are taken last in, first out, so that warm ones work and
-// superfluous ones age; each is closed after 90 s of idleness, or when there are more than the limits allow. A pool
-// does not balance or retry: a call takes a connection, or has one opened, and uses it.
+// Connections to one endpoint with one protocol. Idle connections are reused last in, first out, so that warm
+// connections stay busy and surplus connections expire. A connection is closed after 90 s of idleness, or when there
+// are more than the limits allow. A pool does not balance or retry: a call takes or opens a connection and uses it.
 //
-// Servers close idle connections too, and a request that is on its way then may be lost. None is used whose time is nearly
-// over, by what its server says or does.
+// Servers close idle connections too, and a request in flight at that moment may be lost. A connection is therefore not
+// used when it is close to the server's announced or observed timeout.
 
 import type { Socket } from 'node:net';
 import { ClientConnection, type ConnectionOwner } from '#proxy/http1/client.ts';
@@ -45,21 +45,21 @@ export interface Pool {
   /** Connected, idle or in use. */
   readonly open: number;
   readonly idleCount: number;
-  /** It has connections for requests that ask for an upgrade: HTTP/2 has none (RFC 9113 8.6). */
+  /** Whether it can serve upgrade requests. HTTP/2 cannot (RFC 9113 8.6). */
   readonly upgrades: boolean;
   /** With the PROXY protocol: the pool of one client's connections. */
   of?(client: RelayedClient | null): Pool;
   /** A private pool for the same endpoint, using HTTP/1.1 where there is a choice. */
   apart(): Pool;
-  /** A connection that takes a request, or null. `upgrade`: that asks for one. */
+  /** A connection that can take a request, or null. `upgrade`: the request asks for an upgrade. */
   take(upgrade: boolean): OriginConnection | null;
   /** Opens a connection for `waiter`. The returned function cancels the attempt. */
   connect(waiter: ConnectionWaiter, upgrade: boolean): () => void;
-  /** Another upstream, and its limits, owns the pool from here on. */
+  /** Transfers the pool to another upstream and its limits. */
   move(kit: ConnectKit, budget: IdleBudget): void;
   /** A reused connection timed out, so those idle since before `since` may be dead too. */
   doubt?(since: number): void;
-  /** Closes what is idle; what is in use closes when it is done. */
+  /** Closes idle connections. Connections in use close when they are done. */
   drain(): void;
 }
 
@@ -96,7 +96,7 @@ export class EndpointPool implements Pool {
     const latest = this.idle.at(-1);
     if (latest === undefined) return null;
     const now = this.budget.now();
-    // They stay, so that it shows whether their server does close them.
+    // Keep the connections open, to observe whether the server really closes them.
     if (this.timeout.isNear(now - latest.idleSince, now - (this.idle[0] ?? latest).idleSince)) return null;
     for (let pooled = this.idle.pop(); pooled !== undefined; pooled = this.idle.pop()) {
       this.leaveIdle(pooled);
@@ -121,7 +121,7 @@ export class EndpointPool implements Pool {
     });
   }
 
-  /** Another upstream, and its limits, owns the pool from here on. */
+  /** Transfers the pool to another upstream and its limits. */
   move(kit: ConnectKit, budget: IdleBudget): void {
     this.kit = kit;
     const moved = this.idle.splice(0);
@@ -131,7 +131,7 @@ export class EndpointPool implements Pool {
     for (const pooled of moved) this.put(pooled);
   }
 
-  /** Closes what is idle; what is in use closes when it is done. */
+  /** Closes idle connections. Connections in use close when they are done. */
   drain(): void {
     this.closing = true;
     for (const pooled of this.idle.slice()) this.discard(pooled);
@@ -152,7 +152,7 @@ export class EndpointPool implements Pool {
     budget.add(pooled);
   }
 
-  /** Closes one that is idle. */
+  /** Closes an idle connection. */
   discard(pooled: PooledConnection): void {
     this.idle.splice(this.idle.lastIndexOf(pooled), 1);
     this.leaveIdle(pooled);
@@ -163,7 +163,7 @@ export class EndpointPool implements Pool {
     this.open--;
     unwatchMemory(pooled.connection);
     if (!pooled.waiting) return;
-    // Its server did it.
+    // The server closed the idle connection.
     this.idle.splice(this.idle.lastIndexOf(pooled), 1);
     this.leaveIdle(pooled);
     this.timeout.closed(this.budget.now() - pooled.idleSince);
@@ -179,7 +179,7 @@ export function endpointOf({ address, port }: Pick<ConnectTarget, 'address' | 'p
   return `${address.includes(':') ? `[${address}]` : address}:${port}`;
 }
 
-/** A connection's place in its pool. */
+/** A connection's entry in its pool. */
 class PooledConnection implements ConnectionOwner, IdleEntry {
   due = 0;
   previous: Deadline | null = null;
@@ -187,7 +187,7 @@ class PooledConnection implements ConnectionOwner, IdleEntry {
   older: IdleEntry | null = null;
   newer: IdleEntry | null = null;
   waiting = false;
-  /** How long it may be idle, and what it still serves, as its server says. */
+  /** The idle timeout and the remaining requests that the server has announced. */
   private idleMs = Infinity;
   private requestsLeft = Infinity;
   /** When the server may have started its idle timeout; 0 = the response is still being received. */
@@ -200,7 +200,7 @@ class PooledConnection implements ConnectionOwner, IdleEntry {
     this.connection = new ClientConnection(this);
   }
 
-  /** False when it is closed, or its server is about to do so. */
+  /** False if the connection is closed, or its server is about to close it. */
   take(now: number): boolean {
     const late = now - this.idleSince >= this.idleMs;
     this.idleSince = 0;
@@ -228,7 +228,7 @@ class PooledConnection implements ConnectionOwner, IdleEntry {
     this.pool.closed(this);
   }
 
-  /** Idle for too long, or the oldest when there are too many. */
+  /** Called when it has been idle too long, or is the oldest of too many. */
   expire(): void {
     this.pool.discard(this);
   }

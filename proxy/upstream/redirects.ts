@@ -1,5 +1,6 @@
-// Follows redirects for a pool with `maxRedirection`. Only redirects to the pool's own servers are followed, so a server
-// cannot make the gateway connect to another address. All others, and the one that exceeds the limit, go to the client.
+// Follows redirects for a pool with `maxRedirection`. Only redirects to the pool's own servers are followed, so a
+// server cannot make the gateway connect to another address. All other redirects, and the redirect that exceeds the
+// limit, go to the client.
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 import type { UpstreamEvent } from '#proxy/contract/upstream-events.ts';

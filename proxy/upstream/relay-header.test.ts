@@ -14,28 +14,31 @@ describe('a PROXY header', () => {
     ],
     ['an address that nobody knows', { ...client, address: '' }, 'PROXY UNKNOWN\r\n'],
     ['nobody', null, 'PROXY UNKNOWN\r\n'],
-  ])('of version 1 for %s is a line', (_, relayed, text) => {
+  ])('is a line of text in version 1 for %s', (_, relayed, text) => {
     expect(relayHeader('v1', relayed).toString('latin1')).toBe(text);
   });
 
-  it('of version 2 is a block', () => {
+  it('is a binary block in version 2', () => {
     expect(relayHeader('v2', client).toString('hex')).toBe(
       '0d0a0d0a000d0a515549540a' + '2111000c' + 'c0000207' + '0a000001' + '1267' + '1f90',
     );
     expect(relayHeader('v2', null).toString('hex')).toBe('0d0a0d0a000d0a515549540a' + '20000000');
   });
 
-  it.each(['v1', 'v2'] as const)('of version %s is read as it was meant, whatever families meet', (version) => {
-    const cases = [
-      [client, '192.0.2.7'],
-      [{ ...client, address: '2001:db8::7', localAddress: '2001:db8::1' }, '2001:db8::7'],
-      [{ ...client, localAddress: '::1' }, '192.0.2.7'],
-      [{ ...client, address: 'fe80::1%eth0' }, 'fe80::1'],
-      [{ ...client, address: '::ffff:192.0.2.7', port: 0 }, '192.0.2.7'],
-    ] as const;
-    for (const [relayed, address] of cases) {
-      const header = relayHeader(version, relayed);
-      expect(readProxyHeader(header)).toEqual({ size: header.length, relayed: { address, port: relayed.port } });
-    }
-  });
+  it.each(['v1', 'v2'] as const)(
+    'is parsed back correctly in version %s, for any mix of address families',
+    (version) => {
+      const cases = [
+        [client, '192.0.2.7'],
+        [{ ...client, address: '2001:db8::7', localAddress: '2001:db8::1' }, '2001:db8::7'],
+        [{ ...client, localAddress: '::1' }, '192.0.2.7'],
+        [{ ...client, address: 'fe80::1%eth0' }, 'fe80::1'],
+        [{ ...client, address: '::ffff:192.0.2.7', port: 0 }, '192.0.2.7'],
+      ] as const;
+      for (const [relayed, address] of cases) {
+        const header = relayHeader(version, relayed);
+        expect(readProxyHeader(header)).toEqual({ size: header.length, relayed: { address, port: relayed.port } });
+      }
+    },
+  );
 });

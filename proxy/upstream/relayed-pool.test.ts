@@ -37,8 +37,8 @@ function origin(): Promise<RawOrigin> {
   return startRawOrigin((connection) => connection.onRequest(() => connection.send(answer('ok'))));
 }
 
-describe('connections whose origin is told the client', () => {
-  it('are used again for the same client, and for no other', async () => {
+describe('connections that send a PROXY header to their origin', () => {
+  it('are reused only for the same client', async () => {
     await using up = await origin();
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: up.port, content: { proxyProtocol: 'v1' } }));
@@ -54,7 +54,7 @@ describe('connections whose origin is told the client', () => {
     expect(upstream.stats()).toMatchObject({ open: 2, idle: 2 });
   });
 
-  it('are not taken over by a version of the upstream that tells in another way', async () => {
+  it('are not inherited by a version of the upstream that sends the header differently', async () => {
     await using up = await origin();
     using upstreams = new TestUpstreams();
     const content = upstreamContentOf({ port: up.port, content: { proxyProtocol: 'v1' } });
@@ -71,7 +71,7 @@ describe('connections whose origin is told the client', () => {
     expect(up.connections[1]?.received).toMatch(/^GET /);
   });
 
-  it('say so before the preface of HTTP/2', async () => {
+  it('send the header before the HTTP/2 preface', async () => {
     await using up = await startRawOrigin(() => {});
     using upstreams = new TestUpstreams();
     const servers = [{ port: up.port, protocol: 'http2' as const }];
@@ -83,7 +83,7 @@ describe('connections whose origin is told the client', () => {
     expect(up.connections[0]?.received).toMatch(/^PROXY TCP4 192\.0\.2\.1 10\.0\.0\.1 1111 80\r\nPRI \* HTTP\/2\.0/);
   });
 
-  it('say so before TLS', async () => {
+  it('send the header before TLS', async () => {
     const authority = testAuthority('relayed');
     const { certificate: cert, key } = authority.server('server.test');
     const headers: unknown[] = [];
@@ -118,7 +118,7 @@ describe('connections whose origin is told the client', () => {
   });
 });
 
-it('clients without connections are forgotten', () => {
+it('forgets clients without connections', () => {
   const clock = { now: () => 0, timer: () => () => {} };
   const kit = { policy: allowAll, deadlines: new DeadlineQueue(1000, clock) };
   const budget = new IdleBudget(10, 10, new DeadlineQueue(1000, clock));

@@ -64,7 +64,7 @@ export class RelayedPool implements Pool {
     return idle;
   }
 
-  /** Clients that are remembered. */
+  /** Number of clients tracked. */
   get size(): number {
     return this.clients.size;
   }
@@ -105,7 +105,7 @@ export class RelayedPool implements Pool {
 class ClientPool implements Pool {
   readonly endpoint: string;
   private readonly pool: Pool;
-  /** Calls that wait for a connection. */
+  /** Number of calls waiting for a connection. */
   private waiting = 0;
 
   constructor(pool: Pool) {

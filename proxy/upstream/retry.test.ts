@@ -10,7 +10,7 @@ import { type RetryPolicy, waitBefore } from './retry.ts';
 const policy: RetryPolicy = { attempts: 3, wait: 0, growth: 1, jitter: 0, codes: [] };
 const failure = answer('no', 'HTTP/1.1 503 Busy');
 
-/** An origin that gives these answers in turn, the last one for ever; null = it resets the connection. */
+/** An origin that gives these responses in order and then repeats the last one. Null resets the connection. */
 function answering(...answers: (string | null)[]): Promise<RawOrigin> {
   let at = 0;
   return startRawOrigin((connection) =>
@@ -29,7 +29,7 @@ async function outcome(origin: RawOrigin, method = 'GET', change: Partial<RetryP
   const sent = new Answer();
   const request = makeRequest({ method, body: body === '' ? null : repeatable(textBody(body)) });
   sent.call = upstream.send(request, sent);
-  // Back-offs of 0 ms run when the clock is told to go on.
+  // Back-offs of 0 ms only run when the clock is advanced.
   while (!sent.over) {
     await new Promise((resolve) => setImmediate(resolve));
     upstreams.clock.advance(0);
@@ -38,25 +38,25 @@ async function outcome(origin: RawOrigin, method = 'GET', change: Partial<RetryP
 }
 
 describe('a request with a Retry policy', () => {
-  it('is repeated until an answer is no failure, on the connection that was there', async () => {
+  it('is retried on the existing connection until a response is not a failure', async () => {
     await using origin = await answering(failure, failure, answer('yes'));
     expect(await outcome(origin)).toEqual([200, 'yes', 3]);
     expect(origin.connections.length).toBe(1);
   });
 
-  it('ends with the last answer when all attempts are made', async () => {
+  it('ends with the last response when all attempts are used', async () => {
     await using origin = await answering(failure);
     expect(await outcome(origin)).toEqual([503, 'no', 3]);
   });
 
-  it('takes the codes of the pool for failures, and no others', async () => {
+  it('treats only the codes of the pool as failures', async () => {
     await using missing = await answering(answer('no', 'HTTP/1.1 404 Not Found'), answer('yes'));
     expect(await outcome(missing, 'GET', { codes: [404] })).toEqual([200, 'yes', 2]);
     await using busy = await answering(failure, answer('yes'));
     expect(await outcome(busy, 'GET', { codes: [404] })).toEqual([503, 'no', 1]);
   });
 
-  it('is not repeated after it was sent with a method that is not idempotent, unless the policy allows it', async () => {
+  it('is not retried once sent if its method is not idempotent, unless the policy allows it', async () => {
     await using once = await answering(failure, answer('yes'));
     expect(await outcome(once, 'POST', {}, 'body')).toEqual([503, 'no', 1]);
     await using again = await answering(failure, null, answer('yes'));
@@ -64,12 +64,12 @@ describe('a request with a Retry policy', () => {
     expect(again.requests.map((request) => request.slice(-4))).toEqual(['body', 'body', 'body']);
   });
 
-  it('is not repeated when its body is too long to be kept', async () => {
+  it('is not retried when its body is too long to buffer', async () => {
     await using origin = await answering(failure, answer('yes'));
     expect(await outcome(origin, 'PUT', {}, 'x'.repeat(100_000))).toEqual([503, 'no', 1]);
   });
 
-  it('goes to another server than the one that failed', async () => {
+  it('goes to a different server from the one that failed', async () => {
     await using bad = await answering(failure);
     await using good = await answering(answer('yes'));
     using upstreams = new TestUpstreams();
@@ -87,7 +87,7 @@ describe('a request with a Retry policy', () => {
     expect(bad.requests.length).toBe(1);
   });
 
-  it('is not repeated any more when its client has left during the back-off', async () => {
+  it('is not retried when its client has left during the back-off', async () => {
     await using origin = await answering(failure);
     using upstreams = new TestUpstreams();
     const retry = { ...policy, wait: 100 };
@@ -111,7 +111,7 @@ describe('the back-off', () => {
     expect([1, 2, 3, 1000].map((attempt) => waitBefore(growing, attempt, 0.5))).toEqual([500, 750, 1125, 60_000]);
   });
 
-  it('differs by the stated fraction at most', () => {
+  it('varies by at most the stated fraction', () => {
     const shaky = { ...policy, wait: 1000, jitter: 0.2 };
     expect([0, 0.5, 1].map((random) => waitBefore(shaky, 1, random))).toEqual([800, 1000, 1200]);
   });
@@ -121,13 +121,13 @@ describe('the budget', () => {
   it.each([
     [1000, 1000],
     [0, 100],
-  ])('after 5,000 requests, of which %i still wait for a server that hangs, allows %i retries', (waiting, retries) => {
+  ])('allows, after 5,000 requests of which %i still wait for a hanging server, %i retries', (waiting, retries) => {
     const budget = new RetryBudget();
     for (let i = 0; i < 5000; i++) budget.request(Math.floor((i * waiting) / 5000));
     expect(Array.from({ length: 1000 }, () => budget.take(0)).filter(Boolean)).toHaveLength(retries);
   });
 
-  it('lets all of few requests be repeated, and half of many', () => {
+  it('allows retries for all requests at low traffic, and for half of them at high traffic', () => {
     const budget = new RetryBudget();
     const repeated = (requests: number, apart: number, from: number): number => {
       let count = 0;

@@ -1,5 +1,6 @@
-// One request of a pool with a Retry policy: attempts one after another until one succeeds, the policy or the budget ends
-// them, or the client leaves. An attempt is a whole call, with a time-out of its own. The callbacks get one outcome.
+// One request to a pool with a Retry policy. It makes attempts in sequence until one succeeds, the policy or the budget
+// stops them, or the client disconnects. An attempt is a whole call with its own timeout. The callbacks get one
+// outcome.
 //
 //   attempt ─┬─▶ success ─────────────▶ outcome
 //      ▲     └─▶ failure ─┬─ no more ─▶ outcome
@@ -23,7 +24,7 @@ export interface RetryOwner {
   readonly retryBudget: RetryBudget;
   /** Attempts in progress. */
   readonly active: number;
-  /** One attempt, to none of the endpoints that `failed` unless there is no other. */
+  /** Makes one attempt, avoiding the endpoints in `failed` unless there is no other. */
   attempt(request: UpstreamRequest, callbacks: UpstreamCallbacks, failed: ReadonlySet<string> | null): UpstreamCall;
 }
 
@@ -32,7 +33,7 @@ interface RetryKit {
   count(event: UpstreamEvent): void;
 }
 
-/** Exponential delays end here, unless the base is longer. */
+/** Caps exponential delays, unless the base delay is longer. */
 const longestWaitMs = 60_000;
 
 /** Another attempt would end the same way. */
@@ -121,7 +122,7 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
   }
 }
 
-/** Milliseconds after the attempt of that number, from 1. `random` is in [0, 1). */
+/** Milliseconds to wait after the given attempt, counted from 1. `random` is in [0, 1). */
 export function waitBefore({ wait, growth, jitter }: RetryPolicy, attempt: number, random: number): number {
   const base = Math.min(wait * growth ** (attempt - 1), Math.max(wait, longestWaitMs));
   return Math.round(base * (1 + jitter * (2 * random - 1)));

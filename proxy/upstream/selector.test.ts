@@ -73,7 +73,7 @@ describe('outlier detection', () => {
     [1, 3],
     [50, 2],
     [100, 1],
-  ])('with at most %i percent keeps %i of four broken servers', async (maxPercent, kept) => {
+  ])('ejects at most %i percent, which keeps %i of four broken servers', async (maxPercent, kept) => {
     const { reached, upstream } = await start([500, 500, 500, 500], { outliers: { ...outliers, maxPercent } });
     await reached(30);
     expect(upstream.selector?.usable).toHaveLength(kept);

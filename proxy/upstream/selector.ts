@@ -29,7 +29,7 @@ interface Members {
   readonly awaited: AwaitedCalls | null;
 }
 
-/** Share of its requests with which a server begins a slow start. */
+/** The fraction of its normal traffic that a server gets at the beginning of a slow start. */
 const initialShare = 0.1;
 const mostSkips = 16;
 
@@ -51,7 +51,7 @@ export function needsSelector({ selection, sticky, slowStart, outliers, health }
 }
 
 export class Selector implements Balancer<Target> {
-  /** Targets that may get requests, with only those addresses that may. */
+  /** Targets that may get requests, each reduced to its usable addresses. */
   usable: readonly Target[] = [];
   private readonly name: string;
   private readonly kit: SelectorKit;
@@ -64,7 +64,7 @@ export class Selector implements Balancer<Target> {
   /** When the slow start of a target began, by its id. */
   private readonly warming = new Map<string, number>();
   private nextReturn = Number.POSITIVE_INFINITY;
-  /** Targets that are there before the first request need no slow start. */
+  /** Targets that exist before the first request need no slow start. */
   private used = false;
 
   constructor(name: string, content: UpstreamContent, kit: SelectorKit) {
@@ -130,7 +130,9 @@ export class Selector implements Balancer<Target> {
     if (kind !== undefined) this.count(endpoint, kind, code === 'UpstreamTimeout');
   }
 
-  /** Also takes the ejections of other threads. Returns false if the endpoint is out already, or the pool needs it. */
+  /**
+   * Also applies ejections from other threads. Returns false if the endpoint is already ejected, or the pool needs it.
+   */
   eject(ejection: Ejection): boolean {
     const { endpoint } = ejection;
     const { content, awaited } = this.members;
@@ -155,7 +157,7 @@ export class Selector implements Balancer<Target> {
     if (this.eject(ejection)) this.kit.onEjected?.(this.name, ejection);
   }
 
-  /** A server that is back from an ejection gets one request at a time, and one in slow start a growing share. */
+  /** A server that is back from an ejection gets one request at a time. A server in slow start gets a growing share. */
   private admits(target: Target): boolean {
     const { outliers, warming } = this;
     const busy = outliers.some && (target.load?.active ?? 0) > 0;
@@ -172,7 +174,7 @@ export class Selector implements Balancer<Target> {
     const now = this.kit.now();
     const healthy = without(targets, (endpoint) => this.unhealthy.has(endpoint));
     const left = without(healthy, (endpoint) => this.outliers.isEjected(endpoint, now));
-    // The other servers may have gone since the ejection.
+    // The other servers may have been removed since the ejection.
     const usable = left.length > 0 ? left : healthy;
     this.trackSlowStarts(usable, now);
     this.usable = usable;

@@ -8,14 +8,14 @@ import type { UpstreamInstance } from './upstream-instance.ts';
 
 const connectMs = 10_000;
 
-/** Texts of so many answers, one after the other. */
+/** The bodies of `count` consecutive responses. */
 async function texts(upstream: UpstreamInstance, count: number): Promise<string> {
   let all = '';
   for (let i = 0; i < count; i++) all += (await ask(upstream)).text;
   return all;
 }
 
-it('an endpoint that accepts no connection costs one request ten seconds, and is asked again later', async () => {
+it('delays one request by ten seconds at an endpoint that accepts no connection, and tries that endpoint again later', async () => {
   const dead = await startDeafPort();
   await using rest = new AsyncDisposableStack();
   const alive = rest.use(
@@ -32,7 +32,7 @@ it('an endpoint that accepts no connection costs one request ten seconds, and is
   upstreams.clock.advance(connectMs - 1);
   upstream.send(makeRequest(), later);
   upstreams.clock.advance(1);
-  // The second has waited for a millisecond only.
+  // The second request has waited for only a millisecond.
   expect([(await first.finished()).text, (await later.finished()).text]).toEqual(['b', 'b']);
   expect(await texts(upstream, 6)).toBe('bbbbbb');
 

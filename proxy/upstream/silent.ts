@@ -1,6 +1,7 @@
-// Endpoints to which no connection came about in time, as when their node has died: until Kubernetes notices, which takes
-// 40 s and more, every request sent there would wait for ten. They are left alone for a while, as long as there is another;
-// then one request finds out whether they are back. A refusal is no silence: it costs nothing to ask again.
+// Tracks endpoints whose connection attempts timed out, for example because their node has died. Kubernetes takes 40 s
+// or more to notice, and until then every request sent there would wait for ten seconds. Such endpoints are avoided for
+// a while if there is an alternative; then one request probes whether they are back. A refused connection does not
+// count, because trying again costs nothing.
 
 const restMs = 5000;
 /** Older endpoints have been withdrawn or are no longer used. */

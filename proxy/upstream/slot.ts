@@ -1,5 +1,5 @@
-// The stable handle of an upstream that pipelines hold. A change of the upstream swaps `current` in place, so that
-// pipelines which refer to it need not be built again; calls under way stay with the instance that took them.
+// The stable handle of an upstream that pipelines hold. A change to the upstream swaps `current` in place, so pipelines
+// that refer to it need no rebuild. Calls in progress stay with the instance that took them.
 
 import { ProxyError } from '#proxy/exchange/error.ts';
 import type { PoolRate } from './pool-rate.ts';
@@ -10,7 +10,7 @@ import type { UpstreamInstance } from './upstream-instance.ts';
 export class UpstreamSlot implements Upstream {
   readonly name: string;
   current: UpstreamInstance | null = null;
-  /** It is kept here so that requests which have waited go to the instance that is current by then. */
+  /** Kept in the slot, so that delayed requests go to the instance that is current when their wait ends. */
   rate: PoolRate | null = null;
   private watchers: Set<() => void> | null = null;
 
@@ -31,7 +31,7 @@ export class UpstreamSlot implements Upstream {
     return () => void this.watchers?.delete(fn);
   }
 
-  /** Its servers may have changed. */
+  /** Called when its servers may have changed. */
   changed(): void {
     if (this.watchers !== null) for (const fn of this.watchers) fn();
   }
@@ -50,7 +50,7 @@ export class UpstreamSlot implements Upstream {
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited = 0): UpstreamCall {
     const { rate } = this;
-    // A request without time left must not use up the rate.
+    // A request with no time left must not count against the rate limit.
     if (rate === null || (waited > 0 && waited >= (this.timeLimit || Infinity)))
       return this.forward(request, callbacks, waited);
     return rate.send(request, callbacks, this, waited);

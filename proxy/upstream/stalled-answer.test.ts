@@ -10,12 +10,12 @@ const chunkedHead = 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n';
 const chunk = '2\r\nok\r\n';
 const idle = 1000;
 
-describe('an answer that stands still after its head', () => {
+describe('a response that stalls after its head', () => {
   it.each([
     ['without a byte of its body', chunkedHead],
     ['in the middle of its body', chunkedHead + chunk],
     ['one byte before its end', 'HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nok'],
-  ])('is broken off: %s', async (_, text) => {
+  ])('is aborted: %s', async (_, text) => {
     await using origin = await startRawOrigin((connection) => connection.onRequest(() => connection.send(text)));
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port }), { bodyIdleMs: idle });
@@ -35,7 +35,7 @@ describe('an answer that stands still after its head', () => {
     expect(upstream.stats()).toMatchObject({ active: 0, open: 0 });
   });
 
-  it('goes on for as long as something comes now and then, as server-sent events do', async () => {
+  it('continues as long as data arrives occasionally, as with server-sent events', async () => {
     await using origin = await startRawOrigin((connection) => connection.onRequest(() => connection.send(chunkedHead)));
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port }), { bodyIdleMs: idle });
@@ -54,7 +54,7 @@ describe('an answer that stands still after its head', () => {
     expect(upstream.stats().idle).toBe(1);
   });
 
-  it('goes on while the client is the one that takes nothing, or still sends', async () => {
+  it('continues while it is the client that does not read, or is still sending', async () => {
     await using origin = await startRawOrigin((connection) => {
       connection.socket.once('data', () => connection.send(chunkedHead));
     });
@@ -75,7 +75,7 @@ describe('an answer that stands still after its head', () => {
     expect(slow.bodyError?.code).toBe('UpstreamTimeout');
   });
 
-  it('is broken off in HTTP/2 alone, and the others on its connection go on', async () => {
+  it('is aborted alone in HTTP/2, and other streams on its connection continue', async () => {
     await using origin = await Http2Origin.start();
     using upstreams = new TestUpstreams();
     const content = upstreamContentOf({ port: origin.port });
@@ -98,7 +98,7 @@ describe('an answer that stands still after its head', () => {
     expect([lively.bodyError, upstreams.stalled, upstream.stats().open]).toEqual([null, 1, 1]);
   });
 
-  it('is broken off when only the client says that it is a call of gRPC', async () => {
+  it('is aborted when only the client claims that it is a gRPC call', async () => {
     await using origin = await startRawOrigin((connection) => connection.onRequest(() => connection.send(chunkedHead)));
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port }), { bodyIdleMs: idle });
@@ -114,7 +114,7 @@ describe('an answer that stands still after its head', () => {
   });
 
   it.each(['http1', 'http2'] as const)(
-    'ends an upload that nobody takes behind a whole answer: %s',
+    'ends an upload that is no longer read after a complete response: %s',
     async (protocol) => {
       await using raw = await startRawOrigin((connection) => {
         connection.socket.once('data', () => connection.send('HTTP/1.1 204 No Content\r\n\r\n'));
@@ -137,7 +137,7 @@ describe('an answer that stands still after its head', () => {
     },
   );
 
-  it('is no matter of tunnels', async () => {
+  it('is not aborted if it is a tunnel', async () => {
     const switched = 'HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n';
     await using origin = await startRawOrigin((connection) => connection.onRequest(() => connection.send(switched)));
     using upstreams = new TestUpstreams();

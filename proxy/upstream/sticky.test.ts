@@ -64,7 +64,7 @@ describe.each(['server', 'key'] as const)('a cookie that holds a %s', (holds) =>
     expect(['ba', 'yx'].map((ids) => pool(ids, { holds })(second.cookie).id)).toEqual([first.id, second.id]);
   });
 
-  it('never repeats unsafe text of the client', () => {
+  it('never echoes unsafe text from the client', () => {
     const ask = pool('ab', { holds, refresh: true });
     fc.assert(
       fc.property(fc.constantFrom('s=', `${ask().cookie}.`), fc.string({ size: 'large' }), (start, text) => {

@@ -1,7 +1,8 @@
-// Sticky sessions. The cookie holds all the state, so every thread and proxy finds the same server, also after a restart.
+// Sticky sessions. The cookie holds all the state, so every thread and proxy finds the same server, even after a
+// restart.
 //
-// A cookie that names servers holds digests of their addresses, joined by dots, newest first. It keeps those of other pools,
-// because pools behind one host share the cookie and would otherwise end each other's sessions.
+// A cookie that names servers holds digests of their addresses, joined by dots, newest first. It keeps the digests of
+// other pools, because pools behind one host share the cookie and would otherwise end each other's sessions.
 
 import type { StickyContent } from '#proxy/contract/balancing.ts';
 import { cookieOf } from '#proxy/exchange/cookies.ts';
@@ -16,7 +17,7 @@ const keyAttempts = 64;
 const digestForm = /^[0-9a-f]{16}$/;
 /** Other values are never sent back to the client. */
 const keyForm = /^[\w.|-]{1,128}$/;
-/** The values that the gateway makes: digests, or a random key. */
+/** The values that the gateway generates: digests, or a random key. */
 const ownForm = /^(?:[0-9a-f]{16}(?:\.[0-9a-f]{16})*|[0-9a-f]{9,13})(?:;|$)/;
 
 interface Servers<T> {
@@ -49,7 +50,7 @@ export class StickySessions<T extends NamedTarget> {
     return this.assignment.find(cookieOf(request.headers, this.spec.cookie), request, passed);
   }
 
-  /** Adds the cookie to a response of `target`, if it needs one. */
+  /** Adds the cookie to a response from `target`, if necessary. */
   mark(request: UpstreamRequest, target: T, response: HeaderList): void {
     const { holds, cookie, startsWith, refresh, secure = request.scheme === 'https' } = this.spec;
     if (holds === 'application') return;
@@ -74,7 +75,7 @@ export class StickySessions<T extends NamedTarget> {
   }
 }
 
-/** The name is not enough, because people also give this cookie the name of their application's login cookie. */
+/** The name is not enough, because users sometimes give this cookie the name of their application's login cookie. */
 export function isOwnCookie(spec: StickyContent | undefined, pair: string): boolean {
   if (spec === undefined || spec.holds === 'application') return false;
   return pair.startsWith(`${spec.cookie}=`) && ownForm.test(pair.slice(spec.cookie.length + 1));

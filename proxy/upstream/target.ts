@@ -1,6 +1,6 @@
-// One target of an upstream: what the balancer chooses among. A server from a spec is one target, whatever number of
-// addresses its name has; an address of an endpoints unit is one. A target takes its addresses in turn and leaves one
-// that refused a connection alone for a while, as long as there is another.
+// One target of an upstream: the unit that the balancer chooses. A server from a spec is one target, however many
+// addresses its name has. Each address of an endpoints unit is also one target. A target uses its addresses in turn,
+// and temporarily avoids an address that refused a connection if there is an alternative.
 
 import { isIP } from 'node:net';
 import type { UpstreamContent } from '#proxy/contract/units.ts';
@@ -11,7 +11,7 @@ import type { Pool } from './pool.ts';
 
 type Server = UpstreamContent['servers'][number];
 
-/** How long an address that could not be connected to comes last. */
+/** How long an address is tried last after a failed connection. */
 const avoidMs = 5_000;
 
 export class Target implements Destination, BalancerTarget {
@@ -24,14 +24,14 @@ export class Target implements Destination, BalancerTarget {
   /** The Host header to send if the client sent none. */
   readonly ownHost: string;
   readonly pools: readonly Pool[];
-  /** Requests that ask for an upgrade may go there. */
+  /** Whether it can serve upgrade requests. */
   readonly upgrades: boolean;
   /** Requests in progress. Only pools with a selector count them. */
   load: { active: number } | null = null;
-  /** Stands for one address of a name. */
+  /** True if it represents a single address of a name. */
   private isAddress = false;
   private turn = 0;
-  /** By index of the pool; null = none has refused yet. */
+  /** By pool index; null = no address has refused a connection yet. */
   private avoidUntil: number[] | null = null;
 
   constructor(server: Server, content: UpstreamContent, pools: readonly Pool[]) {
@@ -65,13 +65,16 @@ export class Target implements Destination, BalancerTarget {
       });
   }
 
-  /** The same server with other connections. */
+  /** Returns the same server with different pools. */
   with(...pools: Pool[]): Target {
     const copy = Object.create(Target.prototype) as Target;
     return Object.assign(copy, this, { pools, upgrades: pools[0]?.upgrades === true, avoidUntil: null });
   }
 
-  /** The pool for an attempt; `tried` is a bit set of those that failed in this call already. -1 when none is left. */
+  /**
+   * The pool index for an attempt, or -1 if none is left. `tried` is a bit set of the pools that have already failed in
+   * this call.
+   */
   next(tried: number, now: number): number {
     const { pools } = this;
     if (pools.length === 1) return tried === 0 ? 0 : -1;
@@ -93,7 +96,7 @@ export class Target implements Destination, BalancerTarget {
   }
 }
 
-/** As in Easegress: keepHost, then setUpstreamHost, then by whether the server is stated by address or by name. */
+/** As in Easegress: keepHost, then setUpstreamHost, then whether the server is given by address or by name. */
 function chooseHost(server: Server, setUpstreamHost: boolean, ownHost: string): string | null {
   if (server.keepHost) return null;
   if (setUpstreamHost) return ownHost;

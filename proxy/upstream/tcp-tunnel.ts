@@ -1,5 +1,5 @@
-// A TCP connection for a client that asked for one with CONNECT. As a Body it is what the server says; what the client says
-// comes from the request's tunnel.
+// The TCP connection for a client's CONNECT request. As a Body it yields the server's bytes; the client's bytes come
+// from the request's tunnel.
 
 import type { Socket } from 'node:net';
 import { ProxyError } from '#proxy/exchange/error.ts';
@@ -25,7 +25,7 @@ export class TcpTunnel implements Body, SocketOwner {
     socket.pause();
   }
 
-  /** Status 101 stands for an accepted tunnel, whatever the client's protocol calls it. */
+  /** Status 101 represents an accepted tunnel, whichever status the client's protocol uses. */
   open(callbacks: Pick<UpstreamCallbacks, 'head'>): void {
     callbacks.head({ status: 101, reason: '', headers: new HeaderList() }, this);
     if (this.over) return;

@@ -23,7 +23,7 @@ async function deadPort(): Promise<number> {
 }
 
 describe('targets', () => {
-  it('take requests in turn, the first one first', async () => {
+  it('take requests in turn, starting with the first', async () => {
     await using a = await named('a');
     await using b = await named('b');
     using upstreams = new TestUpstreams();
@@ -33,7 +33,7 @@ describe('targets', () => {
     expect(got).toEqual(['a', 'b', 'a', 'b']);
   });
 
-  it('are absent while names do not resolve, and say so at once', async () => {
+  it('are absent while names do not resolve, which is reported at once', async () => {
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ servers: [{ host: 'a.test' }, { host: 'constructor' }] }));
     expect((await ask(upstream)).failure?.code).toBe('NoEndpoint');
@@ -41,7 +41,7 @@ describe('targets', () => {
     expect((await ask(upstream)).failure?.code).toBe('NoEndpoint');
   });
 
-  it('appear when a name resolves, keep it while nothing is said about it, and follow its changes', async () => {
+  it('appear when a name resolves, stay while updates do not mention the name, and follow its changes', async () => {
     await using a = await named('a');
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ servers: [{ host: 'a.test', port: a.port }] }));
@@ -54,7 +54,7 @@ describe('targets', () => {
     expect([(await ask(upstream)).text, (await ask(upstream)).text]).toEqual(['a', 'a']);
   });
 
-  it('with several addresses go on to the next when one refuses, and leave it alone for a while', async () => {
+  it('move on to their next address when one refuses, and avoid that address for a while', async () => {
     await using a = await named('a', '127.0.0.2');
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ servers: [{ host: 'a.test', port: a.port }] }));
@@ -62,7 +62,7 @@ describe('targets', () => {
     for (let i = 0; i < 4; i++) expect((await ask(upstream)).text).toBe('a');
   });
 
-  it('that refuse leave the request to another one, as nothing of it was sent', async () => {
+  it('pass the request to another target if they refuse, because nothing was sent', async () => {
     await using a = await named('a');
     using upstreams = new TestUpstreams();
     const servers = [{ port: await deadPort() }, { port: await deadPort() }, { port: a.port }];
@@ -74,7 +74,7 @@ describe('targets', () => {
     expect((await ask(upstream)).failure?.code).toBe('ConnectFailed');
   });
 
-  it('that are down are 503 and may be tried again', async () => {
+  it('cause a retryable 503 when they are down', async () => {
     using upstreams = new TestUpstreams();
     const answer_ = await ask(upstreams.create(upstreamContentOf({ port: await deadPort() })));
     expect([answer_.failure?.code, answer_.failure?.status, answer_.failure?.retry]).toEqual([
@@ -84,7 +84,7 @@ describe('targets', () => {
     ]);
   });
 
-  it('that may not be connected to are refused', async () => {
+  it('are refused if the connect policy forbids them', async () => {
     await using a = await named('a');
     using upstreams = new TestUpstreams();
     const content = upstreamContentOf({ port: a.port });
@@ -96,7 +96,7 @@ describe('targets', () => {
     expect(allowed.text).toBe('a');
   });
 
-  it('that a tenant states do not lead into the cluster, where endpoints of the same pool do', async () => {
+  it('cannot lead into the cluster if a tenant states them, although endpoints of the same pool can', async () => {
     await using a = await named('a');
     using upstreams = new TestUpstreams();
     const policy = tenantConnectPolicy(allowAll, { allowed: [], inside: ['127.0.0.0/8'] });
@@ -112,7 +112,7 @@ describe('targets', () => {
     expect(answers.toSorted()).toEqual(['ConnectForbidden', 'a']);
   });
 
-  it('that become ones that may not be connected to are refused from then on', async () => {
+  it('are refused from the moment they become forbidden', async () => {
     await using outside = await named('outside', '127.0.0.2');
     await using inside = await startRawOrigin(() => {}, { port: outside.port });
     using upstreams = new TestUpstreams();
@@ -135,7 +135,7 @@ describe('Host', () => {
     ['but for keepHost', { host: 'server.test', keepHost: true }, false, 'a.test'],
     ['setUpstreamHost states the address too', { host: '127.0.0.1' }, true, '127.0.0.1:PORT'],
     ['keepHost comes before setUpstreamHost', { host: '127.0.0.1', keepHost: true }, true, 'a.test'],
-  ])('by the server: %s', async (_title, server, setUpstreamHost, expected) => {
+  ])('depends on the server: %s', async (_title, server, setUpstreamHost, expected) => {
     await using a = await named('a');
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(
@@ -148,7 +148,7 @@ describe('Host', () => {
     );
   });
 
-  it('of an endpoint is the client’s', async () => {
+  it('is the client’s for an endpoint', async () => {
     await using a = await named('a');
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ content: { endpoints: 'e' } }));
@@ -164,7 +164,7 @@ describe('Host', () => {
 describe('live endpoints', () => {
   const at = (port: number, ready = true, terminating = false) => ({ ip: '127.0.0.1', port, ready, terminating });
 
-  it('serve when they are ready, beside the servers, and leave at once', async () => {
+  it('serve alongside the servers when they are ready, and are removed at once', async () => {
     await using a = await named('a');
     await using b = await named('b');
     await using c = await named('c');
@@ -177,7 +177,7 @@ describe('live endpoints', () => {
     await b.connections[0]?.until((connection) => connection.ended || connection.closed);
   });
 
-  it('that terminate serve only when nothing else can', async () => {
+  it('serve while terminating only when nothing else can', async () => {
     await using a = await named('a');
     await using b = await named('b');
     using upstreams = new TestUpstreams();
@@ -191,7 +191,7 @@ describe('live endpoints', () => {
   });
 });
 
-describe('TLS towards servers', () => {
+describe('TLS to servers', () => {
   const validity = { from: new Date(Date.now() - 60_000), to: new Date(Date.now() + 86_400_000) };
   const authority = createAuthority('upstream authority', validity);
   const leaf = issueServer(authority, 'upstream authority', ['server.test', '127.0.0.1'], validity);
@@ -221,12 +221,12 @@ describe('TLS towards servers', () => {
     ['another name', 'other.test', {}, 'TlsFailed'],
     ['an authority that the system does not know', 'server.test', { ca: '' }, 'TlsFailed'],
     ['no verification', 'other.test', { verify: false, ca: '' }, 'secret'],
-  ])('is judged by default: %s', async (_title, host, change, expected) => {
+  ])('is verified by default: %s', async (_title, host, change, expected) => {
     await using raw = await secure();
     expect(await outcome(raw, host, change)).toBe(expected);
   });
 
-  it('shows the client certificate and names the server', async () => {
+  it('presents the client certificate and sends the server name', async () => {
     const client = issueServer(authority, 'upstream authority', ['client'], validity);
     let servername: string | false | null = null;
     let subject: unknown;
@@ -240,12 +240,12 @@ describe('TLS towards servers', () => {
     expect([servername, subject]).toEqual(['server.test', 'DNS:client']);
   });
 
-  it('fails with a server that speaks no TLS', async () => {
+  it('fails with a server that does not speak TLS', async () => {
     await using raw = await startRawOrigin((connection) => connection.send('220 plain\r\n'));
     expect(await outcome(raw, 'server.test', {})).toBe('TlsFailed');
   });
 
-  it('passes a long body over one kept connection', async () => {
+  it('passes a long body over one keep-alive connection', async () => {
     const long = 'x'.repeat(2 * 1024 * 1024);
     await using raw = await startRawOrigin((connection) => connection.onRequest(() => connection.send(answer(long))), {
       tls: { cert: leaf.certificate, key: leaf.key },
@@ -258,7 +258,7 @@ describe('TLS towards servers', () => {
     expect(raw.connections.length).toBe(1);
   });
 
-  it('with an unreadable certificate is refused before it serves', () => {
+  it('is refused before it serves if a certificate is unreadable', () => {
     const content = upstreamContentOf({ port: 1, content: { tls: { ...tls, certificate: 'x', key: 'y' } } });
     const kit = { now: () => 0, random: () => 0, timer: () => () => {}, connectPolicy: { allows: () => true } };
     expect(() => createUpstream('u', content, kit)).toThrow();
@@ -299,7 +299,7 @@ describe('a change of the unit', () => {
     expect(a.connections.length).toBe(2);
   });
 
-  it('lets calls under way finish, with their time-out, and goes on in turn', async () => {
+  it('lets calls in flight finish with their own timeout, and continues the rotation', async () => {
     await using a = await startRawOrigin(() => {});
     await using b = await named('b');
     using upstreams = new TestUpstreams();
@@ -317,7 +317,7 @@ describe('a change of the unit', () => {
     expect(first.stats().active).toBe(0);
   });
 
-  it('keeps addresses and endpoints until it is told others', async () => {
+  it('keeps addresses and endpoints until it receives new ones', async () => {
     await using a = await named('a');
     using upstreams = new TestUpstreams();
     const content = upstreamContentOf({ servers: [{ host: 'a.test', port: a.port }] });
@@ -329,7 +329,7 @@ describe('a change of the unit', () => {
     expect((await ask(second)).text).toBe('a');
   });
 
-  it('that removes it answers 503', async () => {
+  it('causes 503 if it removes the unit', async () => {
     expect((await ask(new UpstreamSlot('u'))).failure?.code).toBe('NoEndpoint');
   });
 });

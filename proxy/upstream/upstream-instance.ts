@@ -40,10 +40,10 @@ import type { ClientLink, Upstream, UpstreamCall, UpstreamCallbacks, UpstreamReq
 
 export interface UpstreamStats {
   readonly targets: number;
-  /** Connections, idle ones included. */
+  /** Connections, including idle connections. */
   readonly open: number;
   readonly idle: number;
-  /** Calls under way. */
+  /** Calls in progress. */
   readonly active: number;
 }
 
@@ -70,12 +70,12 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   /** Null until a name is resolved. */
   private resolved: Map<string, readonly string[]> | null = null;
   private endpoints: EndpointsContent | null = null;
-  /** Shared with the versions before and after that have the same endpoints. */
+  /** Shared with earlier and later versions that have the same endpoints. */
   awaited: AwaitedCalls | null;
   /** The version that has taken over. */
   private successor: UpstreamInstance | null = null;
   private targets: readonly Target[] = [];
-  /** Null until it is asked for. */
+  /** Null until first used. */
   private ready: readonly string[] | null = null;
   private balancer: Balancer<Target>;
   /** If there is one, it is also the balancer. */
@@ -83,7 +83,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   private readonly concurrency: Concurrency | null;
   /** Null until a client logs in. */
   private logins: Logins | null = null;
-  /** Null without any. */
+  /** Null if the pool has no policies. */
   private readonly policies: Policies | null;
   /** Null until a request may be repeated. */
   private budgetOfRetries: RetryBudget | null = null;
@@ -225,12 +225,12 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   another(request: UpstreamRequest, callbacks: UpstreamCallbacks, refused: ReadonlySet<string>): Target | null {
     if (callbacks.server !== undefined) return null;
-    // What this one knows of endpoints is out of date.
+    // This version's endpoints are out of date.
     if (this.successor !== null) return this.successor.another(request, callbacks, refused);
     const upgrade = asksUpgrade(request);
     const fits = ({ pools, upgrades }: Target): boolean =>
       (upgrades || !upgrade) && pools.some(({ endpoint }) => !refused.has(endpoint));
-    // A random choice may miss the only one that is left.
+    // A random choice may miss the only remaining target.
     const left = (): Target | undefined => this.usable.find((target) => target.weight !== 0 && fits(target));
     const target = this.pickAwake(request, callbacks, fits) ?? left() ?? null;
     if (target === null) return null;
@@ -238,7 +238,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     return client === null && !logsIn(request.headers) ? target : this.logIn(request, client, target);
   }
 
-  /** One that `fits`, and that is silent only when there is no other. */
+  /** Picks a target that `fits`. A silent target is picked only if there is no other. */
   private pickAwake(
     request: UpstreamRequest,
     { client }: UpstreamCallbacks,
@@ -254,7 +254,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
       passed.add(target);
       if (!fits(target)) continue;
       const [pool, ...others] = target.pools;
-      // Of several addresses the target takes those that answer.
+      // A target with several addresses chooses a responsive address itself.
       if (!silent.some || pool === undefined || others.length > 0) return target;
       if (!silent.rests(pool.endpoint, now)) {
         silent.asked(pool.endpoint, now, this.connectKit.deadlines.ms);
@@ -270,7 +270,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (this.targets.length > 1) this.awaited?.endpointSilent(endpoint);
   }
 
-  /** Where only some servers speak HTTP/1.1; null = none does. */
+  /** For pools where only some servers speak HTTP/1.1; null = none does. */
   private upgradingTarget(): Target | null {
     const able = this.usable.filter(({ upgrades, weight }) => upgrades && weight !== 0);
     return able[Math.floor(this.kit.random() * able.length)] ?? null;
@@ -284,7 +284,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     );
   }
 
-  /** For a client that has logged in, or does so now. */
+  /** For a client that has logged in or is logging in. */
   private tiedTarget(request: UpstreamRequest, callbacks: UpstreamCallbacks): Target | null {
     const client = callbacks.link ?? null;
     const known = client === null ? null : (this.logins?.targetOf(client, request) ?? null);
@@ -298,7 +298,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     return this.logins.begin(request, client, { target, now: this.now() });
   }
 
-  /** Addresses of names in server URLs; names that are missing keep what they had. */
+  /** Sets the addresses of the names in server URLs. Missing names keep their previous addresses. */
   setResolved(names: Addresses): void {
     const known = pick(names, this.content.servers);
     if (known.size === 0) return;
@@ -358,7 +358,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (sameEndpoints) this.tellAwaited(previous.endpoints);
   }
 
-  /** Idle connections close now, those in use when they are done. */
+  /** Idle connections close immediately, and connections in use when they are done. */
   dispose(): void {
     this.disposed = true;
     for (const pool of this.allPools()) pool.drain();
@@ -397,7 +397,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (this.active === 0 && this.queues !== this.kit.shared) disposeQueues(this.queues);
   }
 
-  /** Targets, and pools for exactly their addresses. */
+  /** Rebuilds the targets, with pools for exactly their addresses. */
   private rebuild(position = this.balancer.position): void {
     this.meshGeneration = this.kit.mesh?.generation ?? 0;
     const former = byKey(this.pools);
@@ -420,7 +420,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     this.targets = splits ? targets.flatMap((target) => target.split()) : targets.slice();
     this.ready = null;
     this.logins?.follow(this.targets);
-    // Where others take part beside the Service, the balancer of the pool decides.
+    // If the pool has other servers besides the Service, the pool's balancer decides.
     const byClient = this.endpoints?.affinity === 'client' && this.content.servers.length === 0;
     const { selector, content, awaited } = this;
     if (selector !== null) this.balancer = selector.update({ content, targets: this.targets, byClient, awaited });

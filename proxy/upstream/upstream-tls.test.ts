@@ -1,5 +1,5 @@
-// TLS towards servers: what is wrong with one is told and gets no request, and sessions never stand for a certificate
-// that was not looked at.
+// TLS to servers: a faulty server is reported and gets no request, and a resumed session never stands in for a
+// certificate that was not verified.
 
 import type { TLSSocket, TlsOptions } from 'node:tls';
 import { describe, expect, it } from 'vitest';
@@ -29,7 +29,7 @@ function secure(options: TlsOptions = {}): Promise<RawOrigin> {
   });
 }
 
-/** Keeps no connection, so that each request makes a handshake. */
+/** Keeps no idle connection, so that each request needs a handshake. */
 function upstreamFor(upstreams: TestUpstreams, port: number, tls: Partial<Tls> = {}, host = 'server.test') {
   const content = upstreamContentOf({
     servers: [{ scheme: 'https', host, port }],
@@ -55,16 +55,19 @@ describe('a server over TLS', () => {
     ['whose certificate has expired', expired, 'server.test', /^502 TlsFailed CERT_HAS_EXPIRED$/],
     ['of another authority', strange, 'server.test', /^502 TlsFailed UNABLE_TO_VERIFY_LEAF_SIGNATURE$/],
     ['that brings its authority along', unknown, 'server.test', /^502 TlsFailed SELF_SIGNED_CERT_IN_CHAIN$/],
-  ])('%s is a 502 that says so, again and again, and gets no request', async (_, { certificate, key }, host, text) => {
-    for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
-      await using raw = await secure({ cert: certificate, key, maxVersion });
-      using upstreams = new TestUpstreams();
-      const upstream = upstreamFor(upstreams, raw.port, {}, host);
-      for (let i = 0; i < 3; i++) expect(await told(upstream)).toMatch(text);
-      expect(raw.requests).toEqual([]);
-      expect(upstream.stats()).toMatchObject({ open: 0, idle: 0, active: 0 });
-    }
-  });
+  ])(
+    '%s results in a 502 that explains it, every time, and gets no request',
+    async (_, { certificate, key }, host, text) => {
+      for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
+        await using raw = await secure({ cert: certificate, key, maxVersion });
+        using upstreams = new TestUpstreams();
+        const upstream = upstreamFor(upstreams, raw.port, {}, host);
+        for (let i = 0; i < 3; i++) expect(await told(upstream)).toMatch(text);
+        expect(raw.requests).toEqual([]);
+        expect(upstream.stats()).toMatchObject({ open: 0, idle: 0, active: 0 });
+      }
+    },
+  );
 
   it.each([
     ['plain text', (raw: RawConnection) => raw.send('220 plain\r\n'), /^502 TlsFailed ERR_SSL_/],
@@ -74,7 +77,7 @@ describe('a server over TLS', () => {
       (raw: RawConnection) => void raw.until(({ received }) => received !== '').then(() => raw.reset()),
       /^502 TlsFailed ECONNRESET$/,
     ],
-  ])('that says %s is a 502', async (_, act, text) => {
+  ])('causes a 502 if it responds with %s', async (_, act, text) => {
     await using raw = await startRawOrigin((connection) => act(connection));
     using upstreams = new TestUpstreams();
     const upstream = upstreamFor(upstreams, raw.port);
@@ -82,7 +85,7 @@ describe('a server over TLS', () => {
     expect(upstream.stats()).toMatchObject({ open: 0, active: 0 });
   });
 
-  it('that never ends its handshake is given up', async () => {
+  it('is abandoned if it never completes its handshake', async () => {
     await using raw = await startRawOrigin(() => {});
     using upstreams = new TestUpstreams();
     const upstream = upstreamFor(upstreams, raw.port);
@@ -95,7 +98,7 @@ describe('a server over TLS', () => {
   });
 
   it.each(['TLSv1.2', 'TLSv1.3'] as const)(
-    'that asks for a certificate gets ours, and is a 502 without one (%s)',
+    'gets our certificate if it requests one, and causes a 502 if we have none (%s)',
     async (maxVersion) => {
       await using raw = await secure({
         maxVersion,
@@ -112,7 +115,7 @@ describe('a server over TLS', () => {
     },
   );
 
-  it('is asked for the name that the policy states, whatever it is called', async () => {
+  it('is sent the server name that the policy states, whatever its host is', async () => {
     await using raw = await secure();
     using upstreams = new TestUpstreams();
     expect(await told(upstreamFor(upstreams, raw.port, { serverName: 'server.test' }, '127.0.0.1'))).toBe('secret');
@@ -121,9 +124,9 @@ describe('a server over TLS', () => {
   });
 });
 
-describe('sessions towards a server', () => {
+describe('TLS sessions with a server', () => {
   it.each(['TLSv1.2', 'TLSv1.3'] as const)(
-    'are taken up under the policy that they were made under (%s)',
+    'are resumed under the policy that they were created under (%s)',
     async (maxVersion) => {
       await using raw = await secure({ maxVersion });
       using upstreams = new TestUpstreams();
@@ -140,7 +143,7 @@ describe('sessions towards a server', () => {
     },
   );
 
-  it('are not taken up by a policy that verifies from one that does not', async () => {
+  it('are not passed from a policy that does not verify to one that does', async () => {
     await using raw = await secure({ cert: strange.certificate, key: strange.key });
     using upstreams = new TestUpstreams();
     const lax = upstreamFor(upstreams, raw.port, { verify: false });
@@ -151,7 +154,7 @@ describe('sessions towards a server', () => {
     expect(await told(strict)).toMatch(/^502 TlsFailed/);
   });
 
-  it('that the server has forgotten cost nothing but a whole handshake', async () => {
+  it('only cost a full handshake if the server has forgotten them', async () => {
     await using raw = await secure();
     using upstreams = new TestUpstreams();
     const upstream = upstreamFor(upstreams, raw.port);
@@ -183,7 +186,7 @@ describe('a policy that cannot be used', () => {
       { certificate: own.certificate, key: own.key.replaceAll('PRIVATE', 'ENCRYPTED PRIVATE') },
       'is encrypted',
     ],
-  ])('is refused before it serves, by the name of its field: %s', (field, change, text) => {
+  ])('is refused before it serves, with the name of its field: %s', (field, change, text) => {
     using upstreams = new TestUpstreams();
     let message = '';
     try {
@@ -210,7 +213,7 @@ describe('a server that is identified by subject alternative names', () => {
     [['server.test'], [id], refused],
     [['other.test', `${id}2`], [id], refused],
     [['other.test', `spiffe://evil.test/, URI:${id}`], [id], refused],
-  ])('with %j, where %j is expected, answers %s', async (names, subjectAltNames, text) => {
+  ])('has %j where %j is expected, and the result is %s', async (names, subjectAltNames, text) => {
     const { certificate: cert, key } = issueServer(authority, 'origins', names, validFor(9));
     await using raw = await secure({ cert, key });
     using upstreams = new TestUpstreams();
@@ -219,7 +222,7 @@ describe('a server that is identified by subject alternative names', () => {
     expect(raw.requests).toHaveLength(text === refused ? 0 : 2);
   });
 
-  it('still needs a trusted authority', async () => {
+  it('still needs a trusted CA', async () => {
     await using raw = await secure({ cert: strange.certificate, key: strange.key });
     using upstreams = new TestUpstreams();
     const upstream = upstreamFor(upstreams, raw.port, { subjectAltNames: ['server.test'] });

@@ -15,7 +15,7 @@ export interface UpstreamRequest extends RequestHead {
   tunnel: Body | null;
   /** A gRPC call's deadline on the now() clock; the origin receives the remaining time. Absent = none. */
   deadline?: number | undefined;
-  /** Gives the request to send in its place, once the server is chosen. It must not change its argument. */
+  /** Returns the request to send instead, once the server is chosen. It must not change its argument. */
   finalize?: ((request: UpstreamRequest, to: Destination) => UpstreamRequest) | undefined;
 }
 
@@ -30,17 +30,17 @@ export interface RelayedClient {
 
 /** A client's connection. */
 export interface ClientLink {
-  /** At once when it has closed already. */
+  /** Calls `fn` immediately if the connection is already closed. */
   onClosed(fn: () => void): void;
 }
 
-/** An attempt after which a Retry policy, or the switch to another server, makes another one. */
+/** A failed attempt that is followed by another, because of a Retry policy or a switch to another server. */
 export interface FailedAttempt {
   readonly endpoint: string;
   /** 0 = no response. */
   readonly status: number;
   readonly error: ProxyError | null;
-  /** Milliseconds until the next one. */
+  /** Milliseconds until the next attempt. */
   readonly wait: number;
 }
 
@@ -51,30 +51,40 @@ export interface UpstreamCallbacks {
   readonly client?: RelayedClient | undefined;
   /** The account charged for response data until it is read. */
   readonly account?: BodyAccount | null;
-  /** One of `readyServers`. The request then goes to no other. Like `sent` and `released`, only for pools without policies or a cache. */
+  /**
+   * Pins the request to one of `readyServers`. Like `sent` and `released`, only for pools without policies or a cache.
+   */
   readonly server?: string | undefined;
   /** When the time limit over all attempts ends, on the upstream's clock; 0 or absent = never. */
   readonly dueAt?: number;
   /** There is a connection, and the request is being written to it. */
   sent?(): void;
-  /** The call is over, with its response body or tunnel. After a failure, this comes before error(). */
+  /** The call has ended, including its response body or tunnel. After a failure, this is called before error(). */
   released?(): void;
   /** Interim responses, except 100, which the HTTP client consumes, and 101, which is final. */
   inform(status: number, headers: HeaderList): void;
   /** The final head. `body` is null if the response has none; otherwise the receiver owns it. */
   head(head: ResponseHead, body: Body | null): void;
-  /** An attempt has failed, and there will be another one, which inform(), head() and error() then tell of. */
+  /**
+   * An attempt has failed and another follows. Later calls to inform(), head() and error() refer to the new attempt.
+   */
   repeated?(attempt: FailedAttempt): void;
   /** Called instead of head(), as the last callback. A failure after head() is reported through the body. */
   error(cause: ProxyError): void;
 }
 
 export interface UpstreamCall {
-  /** `host:port` it went to, `` while none was chosen. For log and metrics. */
+  /** The call's destination as `host:port`; `` until one is chosen. For log and metrics. */
   readonly endpoint: string;
-  /** When the request body had been sent, on the upstream's clock. Infinite during the upload, null before it or without one. */
+  /**
+   * When the request body finished sending, on the upstream's clock. Infinite during the upload; null before it or
+   * without a body.
+   */
   readonly uploadedAt?: number | null;
-  /** Gives up: the connection is closed unless the exchange had ended cleanly. Never counts against the upstream. */
+  /**
+   * Cancels the call. The connection is closed unless the exchange had ended cleanly. Counts against the upstream only
+   * if the cause is an upstream timeout.
+   */
   cancel(cause: ProxyError): void;
 }
 
@@ -89,9 +99,9 @@ export interface Upstream {
   watch?(fn: () => void): () => void;
   /** Milliseconds of its TimeLimiter; 0 or absent = none. */
   readonly timeLimit?: number;
-  /** The same, if the limit is that of a route and so covers the whole request. */
+  /** Like `timeLimit`, if the limit is a route's and therefore covers the whole request. */
   readonly requestTimeout?: number;
-  /** Callbacks may be called before send() returns. `waited`: milliseconds of the time limit that are used up. */
+  /** Callbacks may be called before send() returns. `waited`: milliseconds of the time limit already used. */
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited?: number): UpstreamCall;
 }
 
@@ -102,9 +112,9 @@ export interface Forwarder extends Upstream {
 
 export interface ForwarderSettings extends Pick<UpstreamContent, 'retry' | 'connectTimeout'> {
   readonly title: string;
-  /** Milliseconds until a response starts; 0 = any time. */
+  /** Milliseconds until a response must start; 0 = no limit. */
   readonly timeout: number;
-  /** Bytes of a response body; negative = any. */
+  /** Maximum size of a response body in bytes; negative = no limit. */
   readonly serverMaxBodySize: number;
   readonly maxIdleConns: number;
   readonly maxIdleConnsPerHost: number;

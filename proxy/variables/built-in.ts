@@ -13,7 +13,7 @@ const args: Getter = ({ request }) => rawQueryOf(request.target).slice(1);
 const protocol: Getter = ({ request: { version = '1.1' } }) => `HTTP/${version === '2' ? '2.0' : version}`;
 const host: Getter = ({ authority }) => authority.replace(/\.?(:\d*)?$/, '').toLowerCase();
 
-/** Each with all of its names. */
+/** Each getter with all of its names. */
 const fixed: readonly (readonly [names: string, get: Getter])[] = [
   ['uri document_uri', ({ path }) => path],
   ['request_uri', ({ target }) => target],
@@ -112,7 +112,7 @@ function joined(headers: HeaderList, lower: string): string {
   return headers.getAll(lower).join(lower === 'cookie' ? '; ' : ', ');
 }
 
-/** The first value of that name, in any case, as it was sent. */
+/** The first value with that name (case-insensitive), as it was sent. */
 function pairValue(text: string, separator: string, lower: string): string {
   for (const pair of text.split(separator)) {
     const equals = pair.indexOf('=');

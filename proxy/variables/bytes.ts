@@ -26,7 +26,7 @@ export function forMarkup(bytes: string): string {
   return bytes.replaceAll(/[&<>"']/g, (byte) => `&#${byte.charCodeAt(0)};`);
 }
 
-/** For the inside of a string. */
+/** For the inside of a JSON string. */
 export function forJson(bytes: string): string {
   return JSON.stringify(bytes).slice(1, -1);
 }

@@ -1,5 +1,5 @@
-// The `$ssl_client_*` variables, in the formats of nginx. As there, they also describe a certificate that is not valid;
-// `$ssl_client_verify` tells.
+// The `$ssl_client_*` variables, in nginx's formats. As in nginx, they also describe an invalid certificate;
+// `$ssl_client_verify` shows whether it is valid.
 
 import type { PeerCertificate, PeerTls } from '#proxy/exchange/exchange.ts';
 import type { Variables } from './variables.ts';
@@ -18,7 +18,7 @@ export const clientCertificateVariables: readonly (readonly [name: string, get: 
   ['ssl_client_v_end', perConnection(({ validTo }) => validTo)],
 ];
 
-/** Texts of OpenSSL by the codes of Node, where they are not the same words. */
+/** OpenSSL's messages by Node's error code, where their wording differs. */
 const reasons: Readonly<Record<string, string>> = {
   DEPTH_ZERO_SELF_SIGNED_CERT: 'self-signed certificate',
   SELF_SIGNED_CERT_IN_CHAIN: 'self-signed certificate in certificate chain',

@@ -20,7 +20,7 @@ export function isBuiltIn(name: string): boolean {
   return builtIn(name) !== null;
 }
 
-/** A text that stands for itself. */
+/** Escapes a text so that it is taken literally. */
 export function literal(text: string): string {
   return text.replaceAll('$', () => '$$');
 }

@@ -12,15 +12,15 @@ const noGroups: readonly string[] = [];
 export class Variables {
   readonly ctx: RequestContext;
   readonly request: PipelineRequest;
-  /** These three are as the first filter with variables found them. */
+  /** These three hold the values that the first filter with variables saw. */
   readonly method: string;
   readonly target: string;
   readonly authority: string;
-  /** The response whose status and headers are meant, if it is not that of the context. */
+  /** The response that status and header variables refer to, if it is not the context's. */
   response: Pick<PipelineResponse, 'status' | 'headers' | 'upstream'> | null = null;
   /** The groups of the last regular expression that matched. */
   groups: readonly (string | undefined)[] = noGroups;
-  /** The groups are parts of the decoded path. */
+  /** True if the groups come from the decoded path. */
   hasDecodedGroups = false;
   private own: Map<string, string> | null = null;
   private pathSource = '';
@@ -60,7 +60,7 @@ export class Variables {
     this.decoded = plain ?? nginxPathOf(target);
   }
 
-  /** With another `$host` and `$request_uri`. Variables that are set later are shared. */
+  /** Returns a view with a different `$host` and `$request_uri`. Variables that are set later are shared. */
   withUrl(authority: string, target: string): Variables {
     const other = new Variables(this.ctx, this.request, { method: this.method, target, authority });
     other.own = this.own ??= new Map();

@@ -1,4 +1,4 @@
-// Reads and writes the binary format of WebAssembly, as far as it takes to inspect a module and to add to it.
+// Reads and writes just enough of the WebAssembly binary format to inspect a module and add to it.
 //
 // https://webassembly.github.io/spec/core/binary/index.html
 
@@ -16,7 +16,7 @@ export const sectionIds = {
   start: 8,
   code: 10,
 } as const;
-/** Sections stand in this order; later proposals have put two between others. */
+/** The required order of sections. Later proposals inserted two sections between existing ones. */
 const order = [1, 2, 3, 4, 5, 13, 6, 7, 8, 9, 12, 10, 11];
 const headerBytes = 8;
 
@@ -139,7 +139,7 @@ export class Reader {
     return items;
   }
 
-  /** Of a memory or a table. */
+  /** The limits of a memory or a table. */
   limits(): Limits {
     const flags = this.byte();
     if (flags > 1)
@@ -152,7 +152,7 @@ export function unsigned(value: number): number[] {
   return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...unsigned(Math.floor(value / 0x80))];
 }
 
-/** For values that are not negative. */
+/** For non-negative values only. */
 export function signed(value: number): number[] {
   return value < 0x40 ? [value] : [(value & 0x7f) | 0x80, ...signed(Math.floor(value / 0x80))];
 }

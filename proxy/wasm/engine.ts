@@ -4,7 +4,7 @@ export type Module = object;
 
 export interface Memory {
   readonly buffer: ArrayBuffer;
-  /** Returns the former number of pages. Throws a RangeError at the limit. */
+  /** Returns the previous number of pages. Throws a RangeError at the limit. */
   grow(pages: number): number;
 }
 

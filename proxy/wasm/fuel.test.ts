@@ -17,7 +17,7 @@ const { WebAssembly } = globalThis as unknown as {
 const head = [0x00, 0x61, 0x73, 0x6d, 0x01, 0x00, 0x00, 0x00];
 const section = (id: number, ...body: number[]): number[] => [id, body.length, ...body];
 
-/** With one function `f`, of a type and a body in binary form. */
+/** A module with one function `f`, whose type and body are given in binary form. */
 function moduleOf(type: readonly number[], body: readonly number[], more: readonly number[] = []): Uint8Array {
   return Uint8Array.from([
     ...head,
@@ -32,7 +32,7 @@ const open = (module: Uint8Array): Exports =>
   new WebAssembly.Instance(new WebAssembly.Module(withFuel(module, 100))).exports;
 
 const nothing = [0, 0];
-/** The sum of all numbers up to the one that is given, in a loop. */
+/** Sums all numbers up to its argument, in a loop. */
 const sum = moduleOf(
   [1, 0x7f, 1, 0x7f],
   [
@@ -42,14 +42,14 @@ const sum = moduleOf(
 );
 
 describe('a module with fuel', () => {
-  it('computes what it did before, and takes a step for each call and each round', () => {
+  it('computes the same result, and uses one step for each call and each iteration', () => {
     const { f, [fuelName]: fuel } = open(sum);
     expect([f(10), fuel.value]).toEqual([55, 89]);
     fuel.value = 1000;
     expect([f(100), fuel.value]).toEqual([5050, 899]);
   });
 
-  it('traps when it has used it up, and works again with more', () => {
+  it('traps when its fuel is used up, and works again with more', () => {
     const { f, [fuelName]: fuel } = open(sum);
     expect(() => f(100)).toThrow('unreachable');
     fuel.value = 200;
@@ -104,11 +104,11 @@ describe('a module with limits', () => {
     ['a load of a vector', [0x41, 0, 0xfd, 92, 0, 3, 0x1a]],
     ['a typed select', [0x41, 0, 0x41, 0, 0x41, 0, 0x1c, 1, 0x7f, 0x1a]],
     ['a copy', [0x41, 0, 0x41, 0, 0x41, 3, 0xfc, 10, 0, 0]],
-  ])('is stopped in a loop behind %s', (_, code) => {
+  ])('is stopped in a loop that follows %s', (_, code) => {
     expect(limited(nothing, [0, ...code, ...loops, 0x0b])).toThrow(TimeLimitError);
   });
 
-  it('fills as many bytes as it did before', () => {
+  it('fills the same number of bytes as without limits', () => {
     const fill = [0x41, 0, 0x41, 7, 0x41, 2, 0xfc, 11, 0];
     expect(limited([0, 1, 0x7f], [0, ...fill, 0x41, 0, 0x28, 0, 0, 0x0b])()).toBe(0x0707);
   });

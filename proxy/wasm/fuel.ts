@@ -1,10 +1,11 @@
-// Puts a limit to what a WebAssembly module can compute: each function and each round of a loop takes fuel from a counter.
-// Nothing else ends an endless loop in the thread that runs it, and this costs next to nothing.
+// Limits how much a WebAssembly module can compute: each function call and each loop iteration takes fuel from a
+// counter. Nothing else can end an endless loop in the thread that runs it, and the overhead is negligible.
 //
 //   loop …                →  loop (global.set $fuel (i32.sub (global.get $fuel) (i32.const 1)))
 //                                 (if (i32.lt_s (global.get $fuel) (i32.const 0)) (then …)) …
 //
-// Without fuel the module either traps (withFuel) or asks its host for more (withLimits), which then looks at the clock.
+// When the fuel runs out, the module either traps (withFuel) or asks its host for more (withLimits), and the host then
+// checks the clock.
 
 import { externalKinds, ModuleError, Reader, sectionIds, Sections, signed, unsigned } from './binary.ts';
 import { skipInstruction, skipType, unsupported } from './instructions.ts';
@@ -26,9 +27,9 @@ const maxTableEntries = 200_000;
 interface Metering {
   /** The module's own globals. The counter follows them. */
   readonly globals: number;
-  /** Code that runs in a function of that size on entry and in each round of a loop. */
+  /** Code that runs on entry to a function of that size, and in each loop iteration. */
   readonly step: (functionBytes: number) => Uint8Array;
-  /** Code that runs before such instructions. Null refuses them. */
+  /** Code that runs before bulk instructions. Null refuses them. */
   readonly bulk: Uint8Array | null;
   readonly grow: Uint8Array | null;
 }
@@ -53,7 +54,7 @@ export function withLimits(module: Uint8Array, maxPages: number): Uint8Array<Arr
   limitSizes(sections, outline, maxPages);
   const fuel = addGlobal(sections, outline, 0);
   const length = unsigned(addGlobal(sections, outline, 0));
-  // An imported function would shift the indexes of all others.
+  // An imported function would shift the indexes of all other functions.
   const type = sections.append(sectionIds.type, [0x60, 0, 1, 0x7f]);
   const table = sections.append(sectionIds.table, [0x70, 1, 1, 1]);
   sections.export(refuelName, externalKinds.table, table);
@@ -65,7 +66,7 @@ export function withLimits(module: Uint8Array, maxPages: number): Uint8Array<Arr
   const perLength = [0x23, ...length, ...constant(4), 0x76];
   meterCode(sections, {
     globals: fuel,
-    // A large function can do much between two steps.
+    // A large function can do a lot of work between two steps.
     step: (bytes) => Uint8Array.from(take(fuel, constant(1 + (bytes >> 8)), refuel)),
     bulk: Uint8Array.of(0x24, ...length, ...take(fuel, perLength, refuel), 0x23, ...length),
     grow: Uint8Array.from(take(fuel, constant(1000), refuel)),

@@ -3,10 +3,10 @@
 
 import { ModuleError, type Reader } from './binary.ts';
 
-/** `bulk` takes a length from the top of the stack, and time in proportion to it. */
+/** A `bulk` instruction takes a length from the top of the stack and runs in time proportional to it. */
 export type Instruction = 'plain' | 'loop' | 'bulk' | 'grow';
 
-/** Numbers that follow an instruction, by the first and last instruction that have as many. */
+/** How many numbers follow an instruction, for each range of opcodes. */
 type Operands = readonly (readonly [first: number, last: number, count: number])[];
 
 const numbersOf = tableOf([
@@ -30,7 +30,7 @@ const numbersOf = tableOf([
   [0xd2, 0xd2, 1],
 ]);
 
-/** Behind the prefix 0xfc: conversions of numbers, then operations on ranges of memories and tables. */
+/** After the prefix 0xfc: numeric conversions, then operations on ranges of memories and tables. */
 const prefixedNumbersOf = tableOf([
   [0, 7, 0],
   [8, 8, 2],
@@ -44,7 +44,7 @@ const prefixedNumbersOf = tableOf([
 ]);
 const takesLength: ReadonlySet<number> = new Set([8, 10, 11, 12, 14, 15, 17]);
 
-/** The module itself has `globals` of them. */
+/** `globals` is the number of the module's own globals. */
 export function skipInstruction(reader: Reader, globals: number): Instruction {
   const code = reader.byte();
   const numbers = numbersOf[code] ?? -1;
@@ -53,7 +53,7 @@ export function skipInstruction(reader: Reader, globals: number): Instruction {
     return code === 0x03 ? 'loop' : code === 0x40 ? 'grow' : 'plain';
   }
   if (code === 0x23 || code === 0x24) {
-    // It would be the counter.
+    // The next index would be the fuel counter.
     if (reader.unsigned() >= globals) throw new ModuleError('the module uses a global variable that it does not have');
   } else if (code >= 0x28 && code <= 0x3e) skipAddress(reader);
   else if (code === 0x0e) for (let i = reader.unsigned() + 1; i > 0; i--) reader.skipNumber();
@@ -69,7 +69,7 @@ export function skipInstruction(reader: Reader, globals: number): Instruction {
 /** Skips a value type or a block type, and returns its first byte. */
 export function skipType(reader: Reader): number {
   const first = reader.byte();
-  // Typed references have a second part. Reading it as an instruction would put the walk out of step.
+  // Typed references have a second part. Reading it as an instruction would desynchronise the decoder.
   if (first === 0x63 || first === 0x64) throw unsupported(first);
   if (first >= 0x80) reader.skipNumber();
   return first;
@@ -88,7 +88,7 @@ function skipImmediates(reader: Reader, code: number, numbers: number): void {
   } else for (let i = 0; i < numbers; i++) reader.skipNumber();
 }
 
-/** Alignment, perhaps the number of a memory, and offset. */
+/** Alignment, an optional memory index, and offset. */
 function skipAddress(reader: Reader): void {
   if ((reader.unsigned() & 0x40) !== 0) reader.skipNumber();
   reader.skipNumber();

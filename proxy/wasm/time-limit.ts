@@ -1,17 +1,17 @@
-// Ends a call into a module that takes too long. The module checks in whenever it has used up a portion of fuel, and host
-// functions check in too. The limit counts the CPU time of the thread, so a busy machine does not fail innocent calls. Most
-// calls are over before a clock is read.
+// Aborts a call into a module if it takes too long. The time is checked whenever the module has used up a portion of
+// fuel, and in host functions. The limit counts the thread's CPU time, so a busy machine does not fail well-behaved
+// calls. Most calls end before a clock is read.
 
 import { engine } from './engine.ts';
 
 export class TimeLimitError extends Error {}
 
-/** Lasts for some 50 µs, and a few milliseconds at worst. */
+/** Lasts about 50 µs, and a few milliseconds at worst. */
 const portion = 20_000;
 /** Reading the CPU time takes a system call, so it only starts after this many milliseconds. */
 const unmeasuredMs = 1;
 
-/** Imports a function `() -> i32` and exports it. Tables only take functions of modules. */
+/** Imports a function `() -> i32` and exports it, because tables only accept functions from modules. */
 const wrapper = Buffer.from('0061736d010000000105016000017f02070101610166000007050101660000', 'hex');
 let wrapperModule: object | null = null;
 
@@ -37,7 +37,7 @@ export class TimeLimit {
     this.startCpuMs = -1;
   }
 
-  /** About the CPU time since start(). Before that is measured, one long instruction may have passed. */
+  /** The approximate CPU time since start(). One long instruction may run before measurement begins. */
   get usedMs(): number {
     if (this.startCpuMs !== -1) return cpuMs() - this.startCpuMs + unmeasuredMs;
     return this.startedAt === -1 ? 0 : Math.min(performance.now() - this.startedAt, this.limitMs);

@@ -6,7 +6,7 @@
 import { randomFillSync } from 'node:crypto';
 
 export interface ToolchainHost {
-  /** The memory of the module as it is now. */
+  /** The module's current memory. */
   memory(): Buffer;
   print(text: string, isError: boolean): void;
 }
@@ -16,10 +16,10 @@ export type HostFunction = (...args: never[]) => unknown;
 const wasi = 'wasi_snapshot_preview1.';
 const errno = { success: 0, badDescriptor: 8, invalid: 28, notImplemented: 52 } as const;
 const maxPrintedBytes = 4096;
-/** Of the lists that one call takes, so that it stays short. */
+/** Limits the lists that one call accepts, so that the call stays short. */
 const maxEntries = 1024;
 
-/** `name` is `module.name`. Other functions of WASI exist too, and return "not implemented". */
+/** `name` is `module.name`. The other WASI functions exist too, and return "not implemented". */
 export function isToolchainImport(name: string): boolean {
   return name.startsWith(wasi) || Object.hasOwn(assemblyScript, name);
 }
@@ -42,7 +42,7 @@ const assemblyScript: Readonly<Record<string, Maker>> = {
   'env.Date.now': () => () => Date.now(),
 };
 
-/** The length of a string in bytes stands in front of it. */
+/** A string is preceded by its length in bytes. */
 function utf16At(host: ToolchainHost, address: number): string {
   if (address === 0) return '';
   const memory = host.memory();

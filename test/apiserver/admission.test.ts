@@ -1,5 +1,5 @@
-// The webhook as the API server asks it: registered with a URL, as one without a cluster has to be, and by a Service, as
-// the chart has it; its authority and its path written by the operator.
+// The webhook as the API server calls it. It is registered by URL, as it must be outside a cluster, and by Service, as
+// in the chart. The operator writes its CA and its path.
 
 import { mkdtempDisposable, readFile } from 'node:fs/promises';
 import { request } from 'node:https';
@@ -33,7 +33,7 @@ beforeAll(async () => {
   await registerWebhook(client, { name: `${release}-webhook`, port, namespace });
   operator = await gateway.fleet.startOperator();
   await until('updated the certificate authority of the webhook', async () => (await bundle()) !== '');
-  // The API server takes up a configuration a moment after it is stored.
+  // The API server applies a configuration shortly after it is stored.
   await until('it is asked', async () => (await create('HTTPServer', 'probe', { port: 80, ruels: [] })).status === 422);
 });
 
@@ -64,7 +64,9 @@ interface Answer {
   readonly warnings: readonly string[];
 }
 
-/** The API server's answer with its warnings, which travel in header fields. Unknown fields are left to the webhook. */
+/**
+ * The API server's response with its warnings, which are sent in header fields. Unknown fields are left to the webhook.
+ */
 async function ask(method: string, path: string, body: unknown, type = 'application/json'): Promise<Answer> {
   const cluster = await clusterFromKubeconfig(inject('apiServer').kubeconfig, Date.now);
   const { ca, token } = await cluster.access();
@@ -109,8 +111,8 @@ function patch(kind: string, name: string, change: unknown): Promise<Answer> {
   return ask('PATCH', `${pathOf(kind)}/${name}`, change, 'application/merge-patch+json');
 }
 
-describe('the admission webhook, asked by an API server', () => {
-  it('has the authority of the operator in its configuration, and again when somebody takes it out', async () => {
+describe('the admission webhook, called by an API server', () => {
+  it('has the CA of the operator in its configuration, and gets it back when it is removed', async () => {
     const wanted = await readFile(join(gateway.fleet.manifests, '..', 'operator', 'ca.pem'), 'utf8');
     expect(await bundle()).toBe(wanted);
     const path = `${webhookConfigurations}/${release}-webhook`;
@@ -122,7 +124,7 @@ describe('the admission webhook, asked by an API server', () => {
     expect(clientConfig?.url).toMatch(new RegExp(`^https://127.0.0.1:${port}/validate/[0-9a-f]{64}$`));
   });
 
-  it('refuses a misspelt field and names the right one, all findings in one answer', async () => {
+  it('refuses a misspelt field and names the right one, with all findings in one response', async () => {
     const { status, message, causes } = await create('HTTPServer', 'web', { port: 80, ruels: [], hotss: 1 });
     expect(status).toBe(422);
     expect(message).toContain('admission webhook "objects.easegress.megaease.com" denied the request');
@@ -182,7 +184,7 @@ describe('the admission webhook, asked by an API server', () => {
     }
   });
 
-  it('admits what is legal and suspicious, with warnings', async () => {
+  it('admits what is valid but suspicious, with warnings', async () => {
     const rules = [{ paths: [{ pathPrefix: '/', backend: 'nobody' }] }];
     const { status, warnings } = await create('HTTPServer', 'suspicious', { port: 81, rules });
     expect(status).toBe(201);
@@ -190,7 +192,7 @@ describe('the admission webhook, asked by an API server', () => {
     expect(warnings.join('\n')).toContain(`Pipeline ${gateway.namespace.name}/nobody does not exist yet`);
   });
 
-  it('never refuses an Ingress, and tells annotations of other controllers', async () => {
+  it('never refuses an Ingress, and warns about annotations of other controllers', async () => {
     const path = { path: '/', pathType: 'Prefix', backend: { service: { name: 'shop', port: { number: 80 } } } };
     const rules = [{ host: 'a.test', http: { paths: [path] } }];
     const annotations = { 'higress.io/auth-url': 'https://auth.test' };
@@ -201,7 +203,7 @@ describe('the admission webhook, asked by an API server', () => {
     expect([theirs.status, theirs.warnings]).toEqual([201, []]);
   });
 
-  it('lets an object that is wrong already be edited, and refuses what makes it worse', async () => {
+  it('allows edits to an object that is already invalid, but refuses edits that make it worse', async () => {
     const labels = { unjudged: 'yes' };
     expect((await create('HTTPServer', 'old', { port: 80, ruels: [] }, { labels })).status).toBe(201);
     const labelled = await patch('HTTPServer', 'old', { metadata: { labels: { unjudged: null } } });
@@ -215,13 +217,13 @@ describe('the admission webhook, asked by an API server', () => {
     expect((await ask('DELETE', `${pathOf('HTTPServer')}/old`, {})).status).toBe(200);
   });
 
-  it('judges an object without a name, and one of another class not at all', async () => {
+  it('validates an object without a name, but not an object of another class', async () => {
     const generated = await create('HTTPServer', '', { port: 80, ruels: [] }, { generateName: 'web-' });
     expect(generated.status).toBe(422);
     expect((await create('HTTPServer', 'other', { port: 80, className: 'other', ruels: [] })).status).toBe(201);
   });
 
-  it('keeps nobody from applying objects while it is down', async () => {
+  it('does not prevent objects from being applied while it is down', async () => {
     expect(await gateway.fleet.stop(operator)).toBe(0);
     expect((await create('HTTPServer', 'meanwhile', { port: 80, ruels: [] })).status).toBe(201);
     operator = await gateway.fleet.startOperator();
@@ -232,8 +234,8 @@ describe('the admission webhook, asked by an API server', () => {
   });
 });
 
-describe('the authority in the configuration', () => {
-  it('is written by the leader alone, and follows the authority', async () => {
+describe('the CA in the configuration', () => {
+  it('is written only by the leader, and follows changes of the CA', async () => {
     const name = `${release}-other`;
     const { client } = gateway.namespace;
     const webhooks = ['a', 'b'].map((each) => ({
@@ -266,7 +268,7 @@ describe('the authority in the configuration', () => {
       client: {
         ...client,
         request: (asked) => client.request(asked),
-        // When it watches, it has seen what it would act on.
+        // Once it starts to watch, it has seen everything that it would act on.
         stream: (...asked) => {
           seen.resolve();
           return client.stream(...asked);
@@ -290,7 +292,7 @@ describe('the authority in the configuration', () => {
     current = 1;
     bundle.look();
     await until('both have the second', () => bundleIs(name, authorities[1] ?? ''));
-    // The API server shows a change before who made it has the answer.
+    // The API server shows a change before its author has received the response.
     await until('both answers have come', () => bundle.written >= 2);
     expect(bundle.written).toBe(2);
     await client.request({ method: 'DELETE', path: `${webhookConfigurations}/${name}` });
@@ -298,7 +300,7 @@ describe('the authority in the configuration', () => {
 });
 
 describe('a webhook behind a Service', () => {
-  it('is asked at its secret path, by the name of the Service in its certificate', async () => {
+  it('is called at its secret path, with the name of the Service in its certificate', async () => {
     await using run = new AsyncDisposableStack();
     const { client, name: namespace } = gateway.namespace;
     const service = 'behind';
@@ -318,7 +320,7 @@ describe('a webhook behind a Service', () => {
         log: logTo(() => undefined),
       }),
     );
-    // There are no Pods behind a lone API server, and no proxy of Services either: a name stands for both.
+    // A standalone API server has neither Pods nor a Service proxy, so an ExternalName stands in for both.
     await client.request({
       method: 'POST',
       path: `/api/v1/namespaces/${namespace}/services`,
@@ -370,7 +372,7 @@ describe('a webhook behind a Service', () => {
   });
 });
 
-/** Of every webhook in it. */
+/** Whether every webhook in the configuration has this certificate. */
 async function bundleIs(name: string, certificate: string): Promise<boolean> {
   const object = await configuration(name);
   const wanted = Buffer.from(certificate).toString('base64');

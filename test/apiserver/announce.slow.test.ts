@@ -1,4 +1,4 @@
-// A Service on a real API server is announced in a real etcd, by an operator that is a process of its own.
+// An operator in its own process announces a Service of a real API server in a real etcd.
 
 import { expect, it } from 'vitest';
 import { Gateway } from '#test/support/cluster-gateway.ts';
@@ -6,7 +6,7 @@ import { startEtcd } from '#test/support/registries/etcd-server.ts';
 
 const announce = 'easegress.megaease.com/announce';
 
-it('announces a Service through an outage of the operator, and tells why it refuses one (D7)', async () => {
+it('announces a Service through an outage of the operator, and reports why it refuses another', async () => {
   await using etcd = await startEtcd();
   await using gateway = await Gateway.create({ flags: ['--registries'] });
   const { namespace, fleet } = gateway;

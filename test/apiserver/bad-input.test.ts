@@ -1,5 +1,5 @@
-// What people get wrong, applied to a real API server without the webhook: either it is refused there, by the types,
-// bounds and rules of the CRD, or it is taken and its condition says why it is not served, with field and remedy.
+// Common mistakes, applied to a real API server without the webhook. Either the types, bounds and rules of the CRD
+// refuse the object, or it is accepted and its condition explains why it is not served, with field and remedy.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ApiError } from '#operator/kubernetes/client.ts';
@@ -8,7 +8,7 @@ import { until } from '#test/support/fleet.ts';
 import { conditionOf, conditionsOf, type WrittenCondition } from '#test/support/written-status.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
-/** `refused`, or `Type Reason`; then words of the message. */
+/** The verdict is `refused` or `Type Reason`, followed by words that the message must contain. */
 type Case = [title: string, spec: Fields, verdict: string, ...words: string[]];
 
 const mock = { name: 'm', kind: 'Mock', rules: [{ match: {}, code: 200 }] };
@@ -171,14 +171,14 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
 };
 
 let gateway: Gateway;
-/** By `kind title`: how the API server refused it, or null. */
+/** Key: `kind title`. How the API server refused the object, or null. */
 const answers = new Map<string, string | null>();
 
 function nameOf(title: string): string {
   return title.toLowerCase().replace(/[^a-z0-9]+/g, '-');
 }
 
-/** The ports that the table has are those of the fleet. */
+/** Replaces the ports in the table with those of the fleet. */
 function placed(spec: Fields): Fields {
   const ports = new Map<unknown, number>([
     [8080, gateway.port],
@@ -222,7 +222,7 @@ async function conditions(kind: string, title: string): Promise<readonly Written
   return found;
 }
 
-describe.each(Object.keys(cases))('of %s', (kind) => {
+describe.each(Object.keys(cases))('bad input for %s', (kind) => {
   it.each(cases[kind] ?? [])('%s', async (title, _spec, verdict, ...words) => {
     const refusal = answers.get(`${kind} ${title}`);
     if (verdict === 'refused') {
@@ -242,8 +242,8 @@ describe.each(Object.keys(cases))('of %s', (kind) => {
   });
 });
 
-describe('an operator that was given all of that', () => {
-  it('serves what is right beside it', async () => {
+describe('an operator that was given all of this bad input', () => {
+  it('still serves the valid objects', async () => {
     const right = rule({ host: 'right.test' });
     await gateway.namespace.put('HTTPServer', 'right', placed(right));
     await until('it is accepted', async () => {

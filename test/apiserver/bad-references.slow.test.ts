@@ -1,5 +1,5 @@
-// Objects that are right by themselves and lead to something that is not, in a gateway of real processes: Secrets,
-// Services, upstreams, grants and classes, before, during and after.
+// Objects that are valid themselves but refer to something invalid, in a gateway of real processes: Secrets, Services,
+// upstreams, grants and classes, before, during and after the fault.
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -18,7 +18,7 @@ import { conditionOf } from '#test/support/written-status.ts';
 const authority = testAuthority('bad-references');
 const encoded = (pem: string): string => Buffer.from(pem).toString('base64');
 
-/** Of a condition, with the reason behind it unless it is true. */
+/** The status of a condition, followed by the reason unless it is true. */
 async function condition(namespace: TestNamespace, place: string, type: string): Promise<string> {
   const [kind = '', name = ''] = place.split('/');
   const { status, reason } = conditionOf(await namespace.get(kind, name), type) ?? {};
@@ -34,7 +34,7 @@ function secret(...data: readonly [string, string][]) {
 }
 
 describe('a Secret that an HTTPServer names', () => {
-  it('missing, spoilt and deleted in use is told each time, and what was served goes on', async () => {
+  it('is reported when it is missing, corrupt or deleted in use, and what was served keeps being served', async () => {
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
     await gateway.serve('hello');
@@ -79,7 +79,7 @@ describe('a Secret that an HTTPServer names', () => {
 });
 
 describe('a Service that a pool names', () => {
-  it('without endpoints answers 503, with a port that it has not as well, and says which it has', async () => {
+  it('causes 503 without endpoints or without the port, and the ports that it has are listed', async () => {
     await using pod = await PodServer.start('pod');
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
@@ -107,7 +107,7 @@ describe('a Service that a pool names', () => {
   });
 });
 
-describe('an upstream that is this machine, or its link', () => {
+describe('an upstream on this machine or on a link-local address', () => {
   it('is never connected to, however it is written', async () => {
     let hits = 0;
     const inner = createServer((_request, response) => {
@@ -171,7 +171,7 @@ describe('an upstream that is this machine, or its link', () => {
     expect(hits).toBe(0);
   });
 
-  it('is no endpoint that the API server takes', async () => {
+  it('is not accepted as an endpoint by the API server', async () => {
     using namespace = await TestNamespace.create();
     for (const address of ['127.0.0.1', '169.254.169.254', '0.0.0.0']) {
       await expect(applyEndpoints(namespace, [address]), address).rejects.toThrow(ApiError);
@@ -207,7 +207,7 @@ const grantCrd = {
 };
 
 describe('a Service of another namespace', () => {
-  it('is refused without the kind, served by a grant as soon as there is one, and not a moment longer', async () => {
+  it('is refused without the kind, and served exactly as long as a grant exists', async () => {
     await using pod = await PodServer.start('pod');
     using shared = await TestNamespace.create();
     await using gateway = await Gateway.create({ also: [shared.name] });
@@ -247,8 +247,8 @@ describe('a Service of another namespace', () => {
   });
 });
 
-describe('an HTTPServer that goes to another class', () => {
-  it('is served until then and no longer, and again when it comes back', async () => {
+describe('an HTTPServer that moves to another class', () => {
+  it('is served only until then, and again when it comes back', async () => {
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
     await gateway.serve('hello');
@@ -259,7 +259,7 @@ describe('an HTTPServer that goes to another class', () => {
     await gateway.fleet.startOperator();
     await gateway.fleet.startProxy(1);
     await until('it is served', async () => (await status()) === 200);
-    // Not even what is wrong with it is ours to tell.
+    // Even its errors are not ours to report.
     await put({ className: 'other', keepAliveTimeout: 'long' });
     await until('it is not', async () => (await status()) === 404);
     await put({ className: 'easegress' });

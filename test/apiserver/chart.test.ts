@@ -1,5 +1,5 @@
-// The chart's objects as a real API server takes them: field by field, with nothing stored; and its Pods as the admission
-// of Pod security judges them.
+// A real API server validates the chart's objects field by field, without storing them, and Pod Security admission
+// checks its Pods.
 
 import { beforeAll, describe, expect, inject, it } from 'vitest';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
@@ -11,7 +11,7 @@ import { ClusterCatalogue } from '#test/support/cluster-catalogue.ts';
 let client: ApiClient;
 let catalogue: ClusterCatalogue;
 
-/** The level of Pod security that each enforces. */
+/** The Pod Security level that each namespace enforces. */
 const namespaces: Readonly<Record<string, string>> = {
   'chart-restricted': 'restricted',
   'chart-privileged': 'privileged',
@@ -35,7 +35,7 @@ beforeAll(async () => {
 const onNode = (values: Values): boolean =>
   at(values, 'proxy.hostPort.enabled') === true || at(values, 'proxy.hostNetwork.enabled') === true;
 
-/** What a controller would make of the workload. */
+/** The Pod that a controller would create from the workload. */
 function podOf(rendering: Rendering, component: 'operator' | 'proxy'): ChartObject {
   const { object } = rendering.workload(component);
   const { namespace = '' } = object.metadata;
@@ -48,7 +48,7 @@ const allOf = { ...combinations, CRDs: { crds: { install: true } } };
 describe.each(Object.entries(allOf))('%s', (_name, values) => {
   const namespace = onNode(values) ? 'chart-privileged' : 'chart-restricted';
 
-  it('is taken by the API server, field by field', async () => {
+  it('is accepted by the API server, field by field', async () => {
     const { objects } = await render(values, { namespace, flags: ['--no-hooks'] });
     for (const object of objects) {
       const { name } = object.metadata;
@@ -60,7 +60,7 @@ describe.each(Object.entries(allOf))('%s', (_name, values) => {
     }
   });
 
-  it('has Pods that its namespace takes', async () => {
+  it('has Pods that its namespace admits', async () => {
     const rendering = await render(values, { namespace });
     for (const component of ['operator', 'proxy'] as const) {
       const pod = podOf(rendering, component);
@@ -70,15 +70,15 @@ describe.each(Object.entries(allOf))('%s', (_name, values) => {
   });
 });
 
-describe('Pods that take ports of nodes', () => {
-  it('are refused by a restricted namespace, so that the exception shows', async () => {
+describe('Pods that use host ports', () => {
+  it('are refused by a restricted namespace, which shows that they need the exception', async () => {
     const rendering = await render({ proxy: { hostPort: { enabled: true } } }, { namespace: 'chart-restricted' });
     await expect(catalogue.apply(podOf(rendering, 'proxy'), { dryRun: true })).rejects.toThrow('hostPort');
   });
 });
 
-describe('a field that there is not', () => {
-  it('would be found', async () => {
+describe('an unknown field', () => {
+  it('would be detected', async () => {
     const { objects } = await render({}, { namespace: 'chart-restricted' });
     const [service] = objects.filter(({ kind }) => kind === 'Service');
     const wrong = {

@@ -1,5 +1,5 @@
-// Replicas whose clocks are hours away from the API server's and from each other: who leads is decided by what changes
-// before their eyes, never by a time that somebody has written down.
+// Replicas whose clocks are hours off from the API server's and from each other. Leadership depends on the changes that
+// a replica observes, never on a recorded timestamp.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ask, get } from '#test/support/answers.ts';
@@ -14,7 +14,7 @@ beforeAll(async () => {
 });
 afterAll(() => server[Symbol.asyncDispose]());
 
-/** For a process whose wall clock is off by so many hours. */
+/** Makes the wall clock of a process wrong by `hours`. */
 function clockOff(hours: number): string {
   const script = `const D = Date, off = ${hours * 3_600_000};
     globalThis.Date = class extends D {
@@ -29,7 +29,7 @@ interface StoredLease {
 }
 
 describe('replicas with wrong clocks', () => {
-  it('have one leader that stays, and another when it has gone', async () => {
+  it('keep one stable leader, and elect another when it is gone', async () => {
     const nodeFlags: string[] = [];
     await using fleet = await ClusterFleet.create(server.access.kubeconfig, 2, [], { processes: { nodeFlags } });
     const path = `/apis/coordination.k8s.io/v1/namespaces/${fleet.namespace.name}/leases/${release}-leader`;
@@ -43,7 +43,8 @@ describe('replicas with wrong clocks', () => {
     await until('the first leads', () => led(1));
     nodeFlags.splice(0, 1, clockOff(7));
     await fleet.startOperator(2);
-    // To the second each renewal is twelve hours old, and it has been looking for longer than a lease lasts.
+    // To the second replica each renewal looks twelve hours old, and it has been watching for longer than a lease
+    // lasts.
     const renewals = new Set<string | undefined>();
     await until('many renewals have passed', async () => renewals.add((await lease()).renewTime).size > 9, 60);
     expect([await led(2), (await lease()).leaseTransitions]).toEqual([false, 0]);
@@ -62,7 +63,7 @@ describe('replicas with wrong clocks', () => {
     await fleet.fleet.stop(first, 'SIGKILL');
     await until('the second leads', () => led(2), 60);
     expect((await lease()).leaseTransitions).toBe(1);
-    // To the proxy its certificate is from the future but for a day's leeway.
+    // Without a day's leeway, the proxy would see this replica's certificate as not yet valid.
     rules[0] = { match: {}, code: 200, body: 'served by the second' };
     await namespace.put('Pipeline', 'hello', { filters: [{ name: 'mock', kind: 'Mock', rules }] });
     await until('the proxy takes from the second', async () => (await ask(port, get('/'))).body === rules[0]?.body);

@@ -1,4 +1,4 @@
-// The commands over a cluster: what they read of it, and what they say of a fleet that runs.
+// The commands against a cluster: what they read from it, and what they report about a running fleet.
 
 import { execFile } from 'node:child_process';
 import { mkdtempDisposable } from 'node:fs/promises';
@@ -39,7 +39,7 @@ const server = (port: number, backend: string) => ({
 });
 
 describe('explain', () => {
-  it('answers as the operator of the cluster would, and what a file would change', async () => {
+  it('answers as the operator of the cluster would, and shows what a file would change', async () => {
     await using gateway = await Gateway.create();
     const { namespace, port } = gateway;
     await gateway.serve('hello');
@@ -72,14 +72,14 @@ spec: ${JSON.stringify(server(port, 'gone'))}
     });
     expect(after.out).toContain('503: the path matches, but its pipeline cannot be used');
     expect(after.out).toContain(`Pipeline ${namespace.name}/gone does not exist`);
-    // What the cluster has is known, and only what is in the file is judged.
+    // The objects of the cluster are known, but only those in the file are validated.
     const judged = await easegress(['validate', '--kubernetes', '-f', '-', ...release, '-o', 'json'], {
       stdin: changed,
     });
     expect(JSON.parse(judged.out)).toMatchObject({ objects: 1, errors: 1, findings: [{ code: 'PipelineNotFound' }] });
   });
 
-  it('knows that a file would be applied later than what the cluster has', async () => {
+  it('treats a file as newer than the objects in the cluster', async () => {
     using namespace = await TestNamespace.create();
     const rules = [{ host: `${namespace.name}.test` }];
     await namespace.put('HTTPServer', 'web', { port: 80, rules });
@@ -101,7 +101,7 @@ spec: ${JSON.stringify(server(port, 'gone'))}
     expect(await easegress(argv, { stdin: file(namespace.name) })).toMatchObject({ code: 0 });
   });
 
-  it('says which release is missing, and what may not be read', async () => {
+  it('reports which release is missing, and what may not be read', async () => {
     using namespace = await TestNamespace.create();
     const unknown = await easegress(['explain', 'a.test', '--release', `${namespace.name}/nobody`]);
     expect(unknown).toMatchObject({ code: 1, out: '' });
@@ -123,7 +123,7 @@ spec: ${JSON.stringify(server(port, 'gone'))}
 });
 
 describe('status', () => {
-  it('says what is not told about yet, then what runs and on which proxies', async () => {
+  it('reports objects that are not processed yet, then what runs and on which proxies', async () => {
     await using gateway = await Gateway.create();
     const { namespace, fleet } = gateway;
     await gateway.serve('hello');
@@ -151,7 +151,7 @@ describe('status', () => {
     expect(alone.code).toBe(0);
   });
 
-  it('ends with 2 for a namespace that is not there, and says what its operator does not read', async () => {
+  it('exits with 2 for a namespace that does not exist, and reports what its operator does not read', async () => {
     const gone = await easegress(['status', '-n', 'nope']);
     expect(gone).toMatchObject({ code: 2, out: '' });
     expect(gone.err).toContain('there is no namespace nope; correct --namespace');
@@ -164,7 +164,7 @@ describe('status', () => {
     expect(unknown).toMatchObject({ code: 1, out: '' });
   });
 
-  it('says where an operator is looked for that does not answer', async () => {
+  it('reports where it looked for an operator that does not respond', async () => {
     const { code, err } = await easegress(['status', '--debug', '127.0.0.1:1']);
     expect(err).toMatch(/^easegress status: http:\/\/127\.0\.0\.1:1\/debug\/\w+ cannot be reached .*--debug-port/);
     expect(code).toBe(1);

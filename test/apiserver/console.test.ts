@@ -109,7 +109,7 @@ it('shows an administrator everything', async () => {
   expect(new Set(hosts)).toEqual(new Set(['mine.test', 'theirs.test', 'nobody.test']));
 });
 
-it('shows a tenant nothing of another one, and no live requests without httpservers/traffic', async () => {
+it('shows a tenant nothing of another tenant, and no live requests without httpservers/traffic', async () => {
   const tenant = await personWith([reader]);
   const pages = {
     objects: await tenant.get('/api/objects'),

@@ -46,7 +46,7 @@ async function call(name: string, delay = 0): Promise<string> {
 const calls = (count: number, name: string, delay = 0): Promise<string[]> =>
   Promise.all(Array.from({ length: count }, () => call(name, delay)));
 
-/** Resolves with the status once a condition of the present generation reads as in `Ready=True Ready`. */
+/** Resolves with the status once a condition of the current generation matches `wanted`, such as `Ready=True Ready`. */
 async function reaches(name: string, wanted: string): Promise<Readonly<Record<string, unknown>>> {
   let object = await gateway.namespace.get('FunctionSpec', name);
   const holds = async (): Promise<boolean> => {
@@ -150,7 +150,7 @@ describe.concurrent('a container function', { timeout: 90_000 }, () => {
     expect(await reaches('escaped', 'Ready=True Ready')).toMatchObject({ latestReadyRevision: 'escaped-00001' });
   });
 
-  it('leaves a Service of the same name alone, and says so', async () => {
+  it('leaves a Service of the same name alone, and reports that', async () => {
     const spec = { clusterIP: 'None', selector: { app: 'other' }, ports: [{ name: 'http', port: 80 }] };
     const other = await gateway.namespace.apply({
       apiVersion: 'v1',
@@ -178,7 +178,7 @@ describe.concurrent('a container function', { timeout: 90_000 }, () => {
     });
   });
 
-  it('with runtime knative is a Knative Service, whose conditions it mirrors', async () => {
+  it('becomes a Knative Service with runtime knative, and mirrors its conditions', async () => {
     const service = ['/apis/serving.knative.dev/v1', 'services/native'] as const;
     const spec = { runtime: 'knative', scale: { metric: 'rps', target: 150, min: 1, max: 4 } };
     const report = async (generation: number, ready: object, revision: string): Promise<void> => {

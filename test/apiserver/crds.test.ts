@@ -1,5 +1,5 @@
-// The CRDs on the API server that will judge by them: whether they are structural and cost what it allows, what
-// `kubectl get` and `kubectl explain` show, and that nothing is dropped or filled in on the way.
+// The CRDs on the API server that validates with them: whether they are structural and within its cost limit, what
+// `kubectl get` and `kubectl explain` show, and that nothing is pruned or defaulted.
 
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -36,12 +36,12 @@ describe('the CRDs', () => {
     expect(told.filter((text) => text.startsWith('NonStructuralSchema'))).toEqual([]);
   });
 
-  it.each(files)('%s is taken with all its rules', async (file) => {
+  it.each(files)('%s is accepted with all its rules', async (file) => {
     using client = await clientFor(kubeconfig);
     await dryRun(client, elsewhere(await read(file)));
   });
 
-  it('would not be taken with a rule that costs too much, as one below the paths of a rule does', async () => {
+  it('would be refused with a rule that costs too much, such as one below the paths of a rule', async () => {
     using client = await clientFor(kubeconfig);
     const crd = elsewhere(await read('easegress.megaease.com_httpservers.yaml'));
     const [version] = crd.spec['versions'] as readonly { schema: { openAPIV3Schema: Json } }[];
@@ -51,7 +51,7 @@ describe('the CRDs', () => {
     await expect(dryRun(client, crd)).rejects.toThrow(/cost/i);
   });
 
-  it('say of every field what it is, for `kubectl explain`', async () => {
+  it('describe every field, for `kubectl explain`', async () => {
     using client = await clientFor(kubeconfig);
     const openapi = (await client.request({ path: '/openapi/v3/apis/easegress.megaease.com/v1alpha1' })) as Json;
     const { schemas } = openapi['components'] as { schemas: Record<string, Json> };
@@ -72,7 +72,7 @@ describe('the CRDs', () => {
     expect(kinds.flatMap(([name, schema]) => [...undescribed(schema, name)])).toEqual([]);
   });
 
-  it('are all of category easegress and have short names', async () => {
+  it('are all in the category easegress and have short names', async () => {
     using client = await clientFor(kubeconfig);
     const list = (await client.request({ path: '/apis/easegress.megaease.com/v1alpha1' })) as {
       resources: readonly { name: string; shortNames?: string[]; categories?: string[] }[];
@@ -92,7 +92,7 @@ describe('the CRDs', () => {
   });
 });
 
-/** The same of another group, to be judged anew. */
+/** The same CRD in another group, so that it is validated afresh. */
 function elsewhere(crd: Crd): Crd {
   return JSON.parse(JSON.stringify(crd).replaceAll('easegress.megaease.com', 'dry-run.example.com')) as Crd;
 }
@@ -101,7 +101,7 @@ function dryRun(client: ApiClient, body: Crd): Promise<unknown> {
   return client.request({ method: 'POST', path: collection, query: { dryRun: 'All' }, body });
 }
 
-/** Schema of a field; `` = of the entries of a list. */
+/** The schema of a field. The step `` selects the entries of a list. */
 function at(schema: Json, steps: readonly string[]): Json {
   return steps.reduce<Json>(
     (node, step) => (step === '' ? node['items'] : (node['properties'] as Json)[step]) as Json,
@@ -167,7 +167,7 @@ describe('an object', () => {
     expect(await table(namespace, 'pipelines')).toMatchObject({ Name: 'p', Accepted: 'True', Programmed: 'False' });
   });
 
-  it('of a function is listed with URL, readiness and replicas, and keeps its runtime', async () => {
+  it('is listed with URL, readiness and replicas if it is a function, and keeps its runtime', async () => {
     using namespace = await TestNamespace.create();
     const spec = { runtime: 'container', image: 'a', resources: { limits: { cpu: 0.5, memory: '1Gi' } } };
     await namespace.put('FunctionSpec', 'f', spec);
@@ -185,7 +185,7 @@ describe('an object', () => {
     );
   });
 
-  it('is refused with two filters of one name, and with a status that is none', async () => {
+  it('is refused with two filters of the same name, and with an invalid status', async () => {
     using namespace = await TestNamespace.create();
     const mock = { name: 'm', kind: 'Mock', rules: [{ match: {}, code: 200 }] };
     await expect(namespace.put('Pipeline', 'p', { filters: [mock, mock] })).rejects.toThrow(ApiError);

@@ -1,5 +1,5 @@
-// Objects that are nested as deeply as the API server takes them, by somebody who may write in one namespace: they must
-// not end the operator that reads everybody's.
+// A user who may write in one namespace nests objects as deeply as the API server allows. They must not crash the
+// operator, which reads the objects of all users.
 
 import { describe, expect, it } from 'vitest';
 import { Gateway } from '#test/support/cluster-gateway.ts';
@@ -11,7 +11,7 @@ function nested(levels: number): string {
 }
 
 describe('an object that is nested thousands of levels deep', () => {
-  it('is told what is wrong with it, and others are served', async () => {
+  it('gets a report of what is wrong with it, and other objects are served', async () => {
     await using gateway = await Gateway.create();
     const { namespace, fleet } = gateway;
     await gateway.serve('others');

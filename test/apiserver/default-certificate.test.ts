@@ -1,4 +1,4 @@
-// The fleet's own default certificate: made once, the same for all replicas, made anew before its end.
+// The fleet's own default certificate is created once, is the same for all replicas, and is renewed before it expires.
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -58,7 +58,7 @@ it('is the same for replicas that start together and for one that starts later',
   expect([b.pair.key, later.pair.key]).toEqual([a.pair.key, a.pair.key]);
 });
 
-it('is made anew by the leader before its end, for all, and when it is gone', async () => {
+it('is renewed for all replicas by the leader before it expires, and when it is deleted', async () => {
   const namespace = await TestNamespace.create();
   using follows = await open(namespace);
   const first = follows.pair.certificate;
@@ -76,7 +76,7 @@ it('is made anew by the leader before its end, for all, and when it is gone', as
   expect(leads.pair.certificate).not.toBe(second);
 });
 
-it('keeps nobody from starting who may not read it, and is there once he may', async () => {
+it('does not stop a replica that may not read it from starting, and appears once the replica may', async () => {
   const namespace = await TestNamespace.create();
   const dir = await mkdtemp(join(tmpdir(), 'easegress-default-'));
   using client = await clientFor(await namespace.limitedKubeconfig(dir));

@@ -1,5 +1,5 @@
-// Watches that are cut, muted, repeated, spoilt and too old: after each of them the source knows what the API server
-// knows, and has told nothing twice.
+// Watches that are cut, muted, repeated, corrupted or too old. After each fault the source has the state of the API
+// server, and has reported nothing twice.
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, inject, it } from 'vitest';
@@ -44,12 +44,12 @@ class Faults implements AsyncDisposable {
     if (this.written.delete(name)) await this.namespace.remove('HTTPServer', name);
   }
 
-  /** Until what was told is what was written. */
+  /** Waits until the source has reported what was written. */
   async caughtUp(): Promise<void> {
     await this.witness.until(() => this.told() === textOf(this.written));
   }
 
-  /** Upserts told of an object, and deletes. */
+  /** How many upserts and deletes were reported for an object. */
   times(name: string): { upserts: number; deletes: number } {
     const events = this.witness.batches.flat();
     return {
@@ -81,7 +81,7 @@ function textOf(objects: Iterable<readonly [string, unknown]>): string {
 }
 
 describe('the Kubernetes source over a bad network', () => {
-  it('learns after a cut what happened meanwhile, without listing', async () => {
+  it('catches up after a cut connection, without listing', async () => {
     await using faults = await Faults.create();
     await faults.put('a');
     await faults.put('b');
@@ -100,7 +100,7 @@ describe('the Kubernetes source over a bad network', () => {
     ]);
   });
 
-  it('lists again when the API server says 410, and misses no delete', async () => {
+  it('lists again when the API server answers 410, and misses no delete', async () => {
     await using faults = await Faults.create();
     for (const name of ['a', 'b', 'c']) await faults.put(name);
     await faults.start();
@@ -120,7 +120,7 @@ describe('the Kubernetes source over a bad network', () => {
     expect(faults.witness.synced).toBe(1);
   });
 
-  it('tells events once that come twice', async () => {
+  it('reports duplicate events once', async () => {
     await using faults = await Faults.create();
     await faults.start();
     faults.relay.repeat = true;
@@ -148,7 +148,7 @@ describe('the Kubernetes source over a bad network', () => {
     expect(faults.times('a')).toEqual({ upserts: 1, deletes: 0 });
   });
 
-  it('tells nothing as gone while the API server is away, and comes back by itself', async () => {
+  it('reports nothing as deleted while the API server is down, and recovers by itself', async () => {
     await using faults = await Faults.create();
     await faults.put('a');
     await faults.start();
@@ -167,7 +167,7 @@ describe('the Kubernetes source over a bad network', () => {
     expect(faults.times('a')).toEqual({ upserts: 1, deletes: 0 });
   });
 
-  it('is right in the end, whatever happens in between', async () => {
+  it('is eventually correct, whatever happens in between', async () => {
     const step = fc.record({
       fault: fc.constantFrom('none', 'none', 'cut', 'spoil', 'old', 'repeat', 'away'),
       name: fc.constantFrom('a', 'b', 'c', 'd', 'e'),

@@ -1,4 +1,4 @@
-// What a filter takes from a Secret of any type, by an operator with its default rights.
+// Values that a filter takes from a Secret of any type, with an operator that has its default permissions.
 
 import { describe, expect, it } from 'vitest';
 import { createAuthority, issueServer } from '#proxy/primitives/crypto/certificate.ts';
@@ -15,7 +15,7 @@ const rights = (feature?: string) =>
     .map(({ group, resources, verbs }) => ({ apiGroups: [group], resources, verbs }));
 
 describe('a value of a Secret', () => {
-  it('answers 503 until it is there and after it is gone, and is on no condition', async () => {
+  it('causes 503 before it exists and after it is deleted, and appears in no condition', async () => {
     const host = `10.77.${process.env['VITEST_POOL_ID'] ?? '0'}.200`;
     const [authority, other] = ['a', 'b'].map((name) => createAuthority(name, validFor(9)));
     if (authority === undefined || other === undefined) throw new Error('two were made');
@@ -77,7 +77,7 @@ describe('a value of a ConfigMap', () => {
 });
 
 describe('a module in a ConfigMap', () => {
-  it('runs and takes edits, but only from the allowed namespace', async () => {
+  it('runs and follows edits, but only from the allowed namespace', async () => {
     const flags = ['--config-maps=true', '--custom-filters-from={namespace}'];
     await using gateway = await Gateway.create({ limited: true, flags });
     const { namespace, fleet } = gateway;

@@ -1,4 +1,5 @@
-// What others write under `status` of our objects is theirs, and what the API server takes of our Events.
+// What others write under the `status` of our objects is left alone. Also checks that the API server accepts our
+// Events.
 
 import { describe, expect, it } from 'vitest';
 import { ProxyEvents, seriesMs } from '#operator/status/writing/proxy-events.ts';
@@ -17,7 +18,7 @@ import {
   type WrittenCondition,
 } from '#test/support/written-status.ts';
 
-/** By server-side apply, as an auditing controller would. */
+/** Uses server-side apply, as an auditing controller would. */
 async function applyStatus(namespace: TestNamespace, kind: string, name: string, status: object): Promise<void> {
   const { apiVersion } = await namespace.get(kind, name);
   await namespace.client.request({
@@ -29,7 +30,7 @@ async function applyStatus(namespace: TestNamespace, kind: string, name: string,
   });
 }
 
-/** By class the generation for which the Pipeline `hello` is programmed. */
+/** For each class, the generation for which the Pipeline `hello` is programmed. */
 async function classesOf(namespace: TestNamespace): Promise<readonly string[]> {
   const { classes } = (await namespace.get('Pipeline', 'hello'))['status'] as {
     classes: { className: string; conditions: WrittenCondition[] }[];
@@ -48,7 +49,7 @@ const audited = {
 };
 
 describe('what others write under the status of our objects', () => {
-  it('stays when ours is written, when it changes, and when it is taken back', async () => {
+  it('stays when our status is written, changed and withdrawn', async () => {
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
     await gateway.serve('one');
@@ -64,7 +65,7 @@ describe('what others write under the status of our objects', () => {
     expect(await classesOf(namespace)).toEqual(['easegress 1', 'other 0']);
     expect(await statusManagers(namespace, 'HTTPServer', 'web')).toEqual(['easegress/easegress', 'somebody-else']);
 
-    // A condition of theirs changes: none of ours is written for that.
+    // A change to one of their conditions causes no write of ours.
     const before = (await operatorWrites(namespace)).filter(({ requestURI }) => !requestURI.includes('somebody-else'));
     await applyStatus(namespace, 'HTTPServer', 'web', { conditions: [{ ...audited, status: 'False' }] });
     await gateway.serve('two');
@@ -80,7 +81,7 @@ describe('what others write under the status of our objects', () => {
     await until('ours are taken back', async () => (await types()).join() === 'Audited');
   });
 
-  it('an object that is made anew while its status is written gets a status of its own', async () => {
+  it('an object that is recreated while its status is being written gets its own status', async () => {
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
     await gateway.serve('one');
@@ -99,8 +100,8 @@ describe('what others write under the status of our objects', () => {
   });
 });
 
-describe('an Event of a proxy that hangs again and again', () => {
-  it('is taken by the API server as it is created, counted, and created as a series', async () => {
+describe('an Event about a proxy that hangs repeatedly', () => {
+  it('is accepted by the API server when it is created, counted, and created as a series', async () => {
     using namespace = await TestNamespace.create();
     const clock = new FakeClock();
     const failures: unknown[] = [];
@@ -145,7 +146,7 @@ describe('an Event of a proxy that hangs again and again', () => {
     await until('it is looked at', () => Promise.resolve(clock.pending === 1));
     clock.advance(seriesMs);
     await becomes('proxy-1 4');
-    // Another leader goes on.
+    // Another leader takes over.
     events.begin();
     clock.advance(seriesMs);
     hang('proxy-1 e');

@@ -17,7 +17,7 @@ beforeAll(async () => {
 afterAll(() => server[Symbol.asyncDispose]());
 
 it(
-  'calls once for each time when the leader is killed, and the new leader does not scale down',
+  'calls once for each scheduled time when the leader is killed, and the new leader does not scale down',
   { timeout: 240_000 },
   async () => {
     const { kubeconfig } = server.access;

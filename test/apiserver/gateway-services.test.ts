@@ -84,7 +84,7 @@ describe('the Service of a Gateway', { timeout: 60_000 }, () => {
     await becomes('web', { spec: { selector: { app: 'edge' } } });
   });
 
-  it('stays while its Gateway is invalid, goes with it, and a new leader gives its port to no other', async () => {
+  it('stays while its Gateway is invalid, is deleted with it, and keeps its port under a new leader', async () => {
     const first = start('two');
     want(first, 'old');
     want(first, 'kept');
@@ -114,7 +114,7 @@ describe('the Service of a Gateway', { timeout: 60_000 }, () => {
     await becomes('second', { spec: { externalIPs: ['192.0.2.1'] } });
   });
 
-  it('is not created from what is refused, and the fault says why', async () => {
+  it('is not created from refused settings, and the fault explains why', async () => {
     await createService(nameOf('taken'));
     const services = start('four');
     const cases: [string, Partial<WantedService>, RegExp][] = [
@@ -135,7 +135,7 @@ describe('the Service of a Gateway', { timeout: 60_000 }, () => {
     expect(services.faultOf(keyOf('value'))).toBeNull();
   });
 
-  it('is written by the leader alone', async () => {
+  it('is written only by the leader', async () => {
     const follower = start('five', { ...soleLeadership, leading: false, mayWrite: () => false });
     want(follower, 'unseen');
     want(follower, 'seen');

@@ -101,7 +101,7 @@ describe('the parents of a route', () => {
 });
 
 describe('convert ingress', () => {
-  it('takes no name of a route in the cluster, except those that it has written', async () => {
+  it('takes no name of a route in the cluster, except for routes that it has written itself', async () => {
     await putRoute('0.test', 'edge');
     const spec = { rules: [hostRule('shop.test', { '/': 'app' })] };
     await namespace.apply({ apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata: { name: 'shop' }, spec });

@@ -1,4 +1,5 @@
-// A whole gateway over a real API server: operator and proxy as real processes, objects applied as people do.
+// A whole gateway on a real API server: operator and proxy are real processes, and objects are applied as users apply
+// them.
 
 import { describe, expect, it } from 'vitest';
 import { ask, get } from '#test/support/answers.ts';
@@ -28,7 +29,7 @@ describe('a gateway over an API server', () => {
     await until('the path has no pipeline', async () => (await ask(gateway.port, get('/'))).status === 503);
   });
 
-  it('serves nobody while it may not read a kind, says which in one line, and goes on', async () => {
+  it('serves nothing while it may not read a kind, logs which kind in one line, and then continues', async () => {
     await using gateway = await Gateway.create({ limited: true });
     await gateway.serve('one');
     await gateway.listen();
@@ -49,7 +50,7 @@ describe('a gateway over an API server', () => {
     );
     expect(read).toHaveLength(2);
 
-    // From here on a right that goes takes nothing away.
+    // From here on, a revoked permission does not affect what is served.
     await gateway.namespace.grant([]);
     await gateway.serve('two');
     expect((await ask(gateway.port, get('/'))).status).toBe(200);
@@ -57,7 +58,7 @@ describe('a gateway over an API server', () => {
     await gateway.answers('200 two');
   });
 
-  it('ends cleanly when it is asked to while it still waits for its objects', async () => {
+  it('shuts down cleanly on request while it still waits for its objects', async () => {
     await using gateway = await Gateway.create({ limited: true });
     const operator = await gateway.fleet.launchOperator();
     await until('it waits', async () => (await gateway.log('operator').catch(() => '')).includes('cannot be read'));

@@ -1,4 +1,4 @@
-// One real API server for the whole run of the ring "apiserver"; a test takes a namespace of its own.
+// Starts one real API server for the whole run of the ring "apiserver". Each test uses its own namespace.
 
 import type { TestProject } from 'vitest/node';
 import { openApiServer, type ApiServerAccess } from '#test/support/api-server.ts';

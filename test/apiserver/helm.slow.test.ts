@@ -1,5 +1,5 @@
-// The chart's releases on a real API server: what a second one, another name and another bundle of CRDs meet. No
-// controller runs there, so nobody waits for Pods.
+// The chart's releases on a real API server: what happens with a second release, another name and another bundle of
+// CRDs. No controller runs there, so nothing waits for Pods.
 
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -69,7 +69,7 @@ async function mark(name: string): Promise<string | undefined> {
   return (await crd()).metadata.annotations?.[name];
 }
 
-/** The lines that a refusal says to run, run as they are. */
+/** Runs the commands that a refusal recommends, exactly as printed. */
 async function obey(error: unknown): Promise<void> {
   const line = String(error).match(/helm template .* \| kubectl apply .*/)?.[0] ?? 'false';
   const bin = join(helmProgram(), '..');
@@ -84,7 +84,7 @@ async function deployment(namespace: string, name = 'easegress-proxy'): Promise<
 }
 
 describe('releases', () => {
-  it('bring objects of our kinds along, also together with the CRDs, and take them with them', async () => {
+  it('install objects of our kinds, even together with the CRDs, and remove them on uninstall', async () => {
     const mock = { kind: 'Mock', rules: [{ match: {}, code: 200 }] };
     const specs = { Filter: mock, HTTPServer: { port: 80 }, Pipeline: { filters: [{ name: 'mock', ...mock }] } };
     const common = { apiVersion: 'easegress.megaease.com/v1alpha1', metadata: { name: 'hello' } };
@@ -118,7 +118,7 @@ describe('releases', () => {
     await uninstall('easegress', 'zero');
   });
 
-  it('are continued by a server-side apply without conflicts', async () => {
+  it('can be continued by a server-side apply without conflicts', async () => {
     await install('easegress', 'zero');
     const manifest = await run(
       'template',
@@ -138,7 +138,7 @@ describe('releases', () => {
     await uninstall('easegress', 'zero');
   });
 
-  it('that went with their namespace are named by the IngressClass that they left, with the rest of it', async () => {
+  it('are reported with all their leftovers when their namespace is gone but their IngressClass remains', async () => {
     await install('easegress', 'zero');
     const contentType = 'application/merge-patch+json';
     const belongTo = async (namespace: string): Promise<void> => {
@@ -157,7 +157,7 @@ describe('releases', () => {
     await uninstall('easegress', 'zero');
   });
 
-  it('come, change and go, and CRDs stay', async () => {
+  it('can be installed, upgraded and uninstalled, and the CRDs stay', async () => {
     expect(await install('easegress', 'one')).toContain('helm -n one test easegress');
     const version = await mark(bundle);
     expect(version).toMatch(/^\d+\.\d+\.\d+$/);
@@ -168,7 +168,7 @@ describe('releases', () => {
     expect(await mark(bundle)).toBe(version);
   });
 
-  it('under another name take CRDs that are as new as they are', async () => {
+  it('accept CRDs of their own version under another release name', async () => {
     const before = (await crd()).metadata;
     await install('edge', 'two');
     expect((await crd()).metadata).toEqual(before);
@@ -181,13 +181,13 @@ describe('releases', () => {
     ['its IngressClass', []],
     ['an IngressClass of another name', ['--set', 'ingressClass.name=other']],
     ['no IngressClass of its own', ['--set', 'ingressClass.enabled=false']],
-  ])('of one class are refused with what to say instead, also with %s', async (_, flags) => {
+  ])('are refused with a remedy if they share a class, also with %s', async (_, flags) => {
     await expect(install('inner', 'three', ...flags)).rejects.toThrow(
       'release edge in namespace two already serves className easegress; set another className',
     );
   });
 
-  it('of two classes live side by side', async () => {
+  it('coexist if they have different classes', async () => {
     await install('inner', 'three', '--set', 'className=inner');
     const list = (await client.request({ path: '/apis/networking.k8s.io/v1/ingressclasses' })) as {
       items: readonly { spec: { controller: string }; metadata: { name: string } }[];
@@ -200,7 +200,7 @@ describe('releases', () => {
     await uninstall('edge', 'two');
   });
 
-  it('are no larger than a Secret may be', async () => {
+  it('fit within the size limit of a Secret', async () => {
     await install('large', 'four');
     const secrets = (await client.request({ path: '/api/v1/namespaces/four/secrets' })) as {
       items: readonly { type: string; data: { release: string } }[];
@@ -212,9 +212,9 @@ describe('releases', () => {
 });
 
 describe('CRDs of another bundle', () => {
-  it('that is older and of another release are refused with the line that brings the new ones', async () => {
+  it('are refused with the command to upgrade them if they are older and belong to another release', async () => {
     const version = (await mark(bundle)) ?? '';
-    // That of the first release, whose CRDs refuse values that are valid today.
+    // The bundle version of the first release, whose CRDs refuse values that are valid today.
     await annotate({ [bundle]: '0.1.0' });
     const error = await install('edge', 'two').catch((reason: unknown) => reason);
     expect(String(error)).toContain('has version 0.1.0 and belongs to release zero/easegress');
@@ -225,7 +225,7 @@ describe('CRDs of another bundle', () => {
     await uninstall('edge', 'two');
   });
 
-  it('that nobody says is none of ours, so it is refused as well', async () => {
+  it('are also refused if they have no version and no owner', async () => {
     await annotate({ [bundle]: null, [owner]: null, 'meta.helm.sh/release-namespace': null });
     const error = await install('edge', 'two').catch((reason: unknown) => reason);
     expect(String(error)).toContain('has version 0.0.0 and belongs to no release');
@@ -234,7 +234,7 @@ describe('CRDs of another bundle', () => {
     await uninstall('edge', 'two');
   });
 
-  it('that is newer stay as they are', async () => {
+  it('stay as they are if they are newer', async () => {
     await annotate({ [bundle]: '99.0.0' });
     await install('edge', 'two');
     expect(await mark(bundle)).toBe('99.0.0');
@@ -243,7 +243,7 @@ describe('CRDs of another bundle', () => {
     expect(await mark(bundle)).toBe('99.0.0');
   });
 
-  it('that is older and of the same release are replaced', async () => {
+  it('are replaced if they are older and belong to the same release', async () => {
     const ours = { [owner]: 'edge', 'meta.helm.sh/release-namespace': 'two' };
     await annotate({ [bundle]: '0.0.1', ...ours });
     await install('edge', 'two');

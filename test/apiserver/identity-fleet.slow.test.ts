@@ -1,4 +1,5 @@
-// Real replicas and proxies that know each other by what the API server says: the authority in a Secret, and tokens.
+// Real replicas and proxies that authenticate each other through the API server, with the CA in a Secret and with
+// tokens.
 
 import { readFile } from 'node:fs/promises';
 import { connect } from 'node:tls';
@@ -45,7 +46,7 @@ function nameOf({ namespace }: ClusterFleet, proxy = 1): string {
   return `${namespace.name}/easegress-proxy-${proxy}`;
 }
 
-/** Which authority a replica shows a certificate of, by the digest of its key. */
+/** The CA that issued the certificate of a replica, as the digest of its key. */
 function issuerOf(port: number, ca: string): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect({ port, host: '127.0.0.1', ca, servername: 'easegress-operator', ALPNProtocols: ['h2'] });
@@ -63,7 +64,10 @@ const marks = {
   formerUntil: 'easegress.megaease.com/former-trusted-until',
 };
 
-/** Writes an annotation of the authority's Secret: what a person may, or a time that a test does not wait for. */
+/**
+ * Writes an annotation on the CA's Secret: either one that a user may set, or a timestamp that saves the test from
+ * waiting.
+ */
 async function annotate({ namespace }: ClusterFleet, name: string, value: string): Promise<void> {
   await namespace.client.request({
     method: 'PATCH',
@@ -86,7 +90,7 @@ async function trusted({ namespace }: ClusterFleet): Promise<number> {
 const past = new Date(0).toISOString();
 
 describe('replicas and a proxy in a cluster', () => {
-  it('find each other without a file of ours, under the names of the Service', async () => {
+  it('find each other by the names of the Service, without any file from us', async () => {
     await using fleet = await create(2);
     const port = await serve(fleet);
     const operators = await Promise.all([fleet.startOperator(1), fleet.startOperator(2)]);
@@ -111,7 +115,7 @@ describe('replicas and a proxy in a cluster', () => {
     }
   });
 
-  it('exchange the authority under load: traffic goes on, and nobody is away for five seconds', async () => {
+  it('rotate the CA under load: traffic continues, and no proxy is disconnected for five seconds', async () => {
     await using fleet = await create(2);
     const port = await serve(fleet);
     const operators = await Promise.all([fleet.startOperator(1), fleet.startOperator(2)]);
@@ -120,7 +124,7 @@ describe('replicas and a proxy in a cluster', () => {
     await fleet.startProxy(1, { via: [one.port, two.port] });
     await answers(port, '200 hello');
     const first = await issuerOf(fleet.ports[0] ?? 0, await readFile(fleet.caFile, 'utf8'));
-    /** With the certificate and the CA of now, at each replica. */
+    /** Reconnects to each replica, with the current certificate and CA. */
     const reconnect = async (): Promise<void> => {
       for (let turn = 0; turn < 2; turn++) {
         const before = await sessionOf(operators, nameOf(fleet));
@@ -166,7 +170,7 @@ describe('replicas and a proxy in a cluster', () => {
     expect(away).toBeLessThan(5_000);
   }, 120_000);
 
-  it('begin the exchange when the Secret is deleted, and go on with the former until proxies know', async () => {
+  it('start the rotation when the Secret is deleted, and keep the previous CA until proxies know the new one', async () => {
     await using fleet = await create(1);
     await serve(fleet);
     const operator = await fleet.startOperator(1);
@@ -225,7 +229,7 @@ async function isReady({ adminPort }: Member): Promise<boolean> {
 }
 
 describe('a replica', () => {
-  it('lets in proxies of its fleet and nobody else, and gives each what is its own', async () => {
+  it('admits only proxies of its fleet, and gives each only its own units', async () => {
     const flags = (namespace: string): string[] => [
       '--proxy-service-accounts',
       `${namespace}/easegress-proxy,${namespace}/edge-proxy=edge`,
@@ -255,7 +259,7 @@ describe('a replica', () => {
     const stranger = await tokens.token({ account: 'stranger', pod: 's', audience: pushAudience });
     expect(await Promise.all([statusOf(elsewhere), statusOf(stranger)])).toEqual([401, 401]);
 
-    // What a proxy says of itself changes nothing: a view follows from its ServiceAccount.
+    // What a proxy claims about itself changes nothing, because its view follows from its ServiceAccount.
     const units = async (account: string, pod: string): Promise<string[]> => {
       await using client = come(await tokens.token({ account, pod, audience: pushAudience }));
       client.hello({ proxy: 'easegress-proxy-1' });
@@ -269,8 +273,8 @@ describe('a replica', () => {
   });
 });
 
-describe('an operator of some namespaces', () => {
-  it('lets its proxies in by their signature and their Pod, and asks for no review', async () => {
+describe('an operator that is limited to some namespaces', () => {
+  it('admits its proxies by their signature and their Pod, without a TokenReview', async () => {
     await using fleet = await create(1);
     const { namespace } = fleet;
     fleet.flags.push('--namespace', namespace.name);
@@ -282,7 +286,7 @@ describe('an operator of some namespaces', () => {
     const writes = audit.split('\n').filter((line) => line.includes(`"system:serviceaccount:${namespace.name}:`));
     expect(writes.some((line) => line.includes('"resource":"configmaps"'))).toBe(true);
     expect(writes.filter((line) => line.includes('"resource":"tokenreviews"'))).toEqual([]);
-    // The Pod is gone, and with it what its token was good for.
+    // A token is no longer valid once its Pod is gone.
     const ca = await readFile(fleet.caFile, 'utf8');
     await fleet.tokens.pod('gone', 'easegress-proxy');
     const token = await fleet.tokens.token({ account: 'easegress-proxy', pod: 'gone', audience: pushAudience });
@@ -292,8 +296,8 @@ describe('an operator of some namespaces', () => {
   });
 });
 
-describe('while the API server is away', () => {
-  it('proxies connect again: to the replica that knows them, and to the other by their signature', async () => {
+describe('while the API server is down', () => {
+  it('proxies reconnect to the replica that knows them, and to the other replica by their signature', async () => {
     await using fleet = await create(2);
     const port = await serve(fleet);
     const operators = [await fleet.startOperator(1), await fleet.startOperator(2)];
@@ -308,7 +312,7 @@ describe('while the API server is away', () => {
     const [first, second] = before === 'true,false' ? [one, two] : [two, one];
     await server.restart(async () => {
       first.cut();
-      // This one never saw its token.
+      // The other replica has never seen the proxy's token.
       await until('the other replica has it', async () => ![before, 'false,false'].includes(await holders()));
       second.cut();
       await until('the first has it again', async () => (await holders()) === before);

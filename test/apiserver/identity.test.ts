@@ -1,4 +1,4 @@
-// Who a proxy is, by tokens that the real API server has made and judges.
+// The identity of a proxy, from tokens that the real API server issues and validates.
 
 import { describe, expect, inject, it } from 'vitest';
 import { createApiClient } from '#operator/kubernetes/client.ts';
@@ -32,7 +32,7 @@ async function world() {
 describe.each([
   ['a TokenReview', 'review'],
   ['the signature and the Pod', 'signed'],
-])('a token judged by %s', (_, kind) => {
+])('a token validated by %s', (_, kind) => {
   async function judge() {
     const made = await world();
     const check =
@@ -40,7 +40,7 @@ describe.each([
     return { ...made, verifier: serviceAccountVerifier({ ...made.base, check }) };
   }
 
-  it('makes its Pod known, by the API server’s word', async () => {
+  it('identifies its Pod, as stated by the API server', async () => {
     const { tokens, verifier, namespace, uid } = await judge();
     const token = await tokens.token({ account: 'proxy', pod: 'proxy-1', audience });
     const identity = await verifier.verify(token, peer);
@@ -53,13 +53,13 @@ describe.each([
     expect(identity?.validForMs).toBeLessThanOrEqual(3_601_000);
   });
 
-  it('is refused for another audience, of another ServiceAccount, and with a letter changed', async () => {
+  it('is refused with another audience, another ServiceAccount, or a changed character', async () => {
     const { tokens, verifier } = await judge();
     const elsewhere = await tokens.token({ account: 'proxy', pod: 'proxy-1', audience: 'elsewhere' });
     const other = await tokens.token({ account: 'other', pod: 'other-1', audience });
     const good = await tokens.token({ account: 'proxy', pod: 'proxy-1', audience });
     const [head = '', , signature = ''] = good.split('.');
-    // Says of itself what a good one says.
+    // The claims of another token, with the header and signature of a good one.
     const forged = [head, other.split('.')[1], signature].join('.');
     const cut = good.slice(0, -4);
     for (const token of [elsewhere, other, forged, cut, '', 'x.y.z'])
@@ -67,13 +67,13 @@ describe.each([
     expect(await verifier.verify(good, peer)).not.toBe(null);
   });
 
-  it('is refused once its Pod is gone, also when another of that name is there', async () => {
+  it('is refused once its Pod is gone, even if another Pod of that name exists', async () => {
     const { tokens, verifier, clock } = await judge();
     const token = await tokens.token({ account: 'proxy', pod: 'proxy-1', audience });
     expect(await verifier.verify(token, peer)).not.toBe(null);
     await tokens.removePod('proxy-1');
     expect(await verifier.verify(token, peer)).not.toBe(null);
-    // What was reviewed holds for a minute; the API server remembers its own answer for some seconds.
+    // A review is cached for a minute, and the API server caches its own result for some seconds.
     const later = (): Promise<unknown> => {
       clock.pass(60_000);
       return verifier.verify(token, peer);
@@ -83,14 +83,14 @@ describe.each([
     expect(await verifier.verify(token, peer)).toBe(null);
   });
 
-  it('is good at once, although the clock of the API server is half a minute ahead', async () => {
+  it('is valid at once, although the clock of the API server is half a minute ahead', async () => {
     const { tokens, verifier, clock } = await judge();
     clock.pass(-30_000);
     const token = await tokens.token({ account: 'proxy', pod: 'proxy-1', audience });
     expect(await verifier.verify(token, peer)).not.toBe(null);
   });
 
-  it('is refused when it has ended', async () => {
+  it('is refused when it has expired', async () => {
     const { tokens, verifier, clock } = await judge();
     const token = await tokens.token({ account: 'proxy', pod: 'proxy-1', audience, seconds: 600 });
     expect(await verifier.verify(token, peer)).not.toBe(null);
@@ -99,10 +99,10 @@ describe.each([
   });
 });
 
-describe('a push session by a token', () => {
+describe('a push session that is authenticated by a token', () => {
   async function open() {
     const { tokens, base, client, namespace, uid } = await world();
-    /** Tokens that last ten minutes end that much earlier. */
+    /** Tokens last ten minutes, and expire earlier by `ahead`. */
     const state = { ahead: 0 };
     const now = (): number => Date.now() + state.ahead;
     const accounts = [
@@ -122,7 +122,7 @@ describe('a push session by a token', () => {
 
   const shortest = 600;
 
-  it('ends with the token, unless a fresh one came before', async () => {
+  it('ends when the token expires, unless a fresh token arrived first', async () => {
     const { tokens, operator, state, namespace } = await open();
     await using _operator = operator;
     const wish = { account: 'proxy', pod: 'proxy-1', audience };
@@ -138,7 +138,7 @@ describe('a push session by a token', () => {
     renewed.send({ type: 'token', token: fresh });
     expect((await left.next('goodbye')).reason).toBe('token expired');
     await left.closed;
-    // The other one goes on, and hears what is new.
+    // The other session continues and receives updates.
     operator.sessions.publish(delta([listenerUnit('listener/left/*:3', { audience: 'left', port: 3 })]));
     const [row] = operator.sessions.rows();
     expect(operator.sessions.rows()).toHaveLength(1);

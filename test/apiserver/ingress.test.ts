@@ -1,5 +1,5 @@
-// An Ingress over a real API server: Service, EndpointSlices and Secret as a cluster has them, real processes, and
-// Pods whose addresses answer.
+// An Ingress on a real API server: Service, EndpointSlices and Secret as in a cluster, real processes, and Pods whose
+// addresses respond.
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
@@ -65,7 +65,7 @@ async function certificate(namespace: TestNamespace, ...names: readonly string[]
 }
 
 describe('an Ingress of a cluster', () => {
-  it('is served by the Pods that are ready now', async () => {
+  it('is served by the Pods that are currently ready', async () => {
     await using one = await PodServer.start('one');
     await using two = await PodServer.start('two');
     await using gateway = await Gateway.create();
@@ -89,7 +89,7 @@ describe('an Ingress of a cluster', () => {
     await until('the host is gone', async () => (await shop()) === '404');
   });
 
-  it('sends a client to the same Pod each time when the Service says so', async () => {
+  it('sends a client to the same Pod each time if the Service has session affinity', async () => {
     await using one = await PodServer.start('one');
     await using two = await PodServer.start('two');
     await using gateway = await Gateway.create();
@@ -117,7 +117,7 @@ describe('an Ingress of a cluster', () => {
     for (let round = 0; round < 4; round++) expect(await Promise.all(clients.map(from))).toEqual(first);
   });
 
-  it('serves the certificate of its Secret, a new one at once, and sends everybody there', async () => {
+  it('serves the certificate of its Secret, serves a new one at once, and redirects all clients to HTTPS', async () => {
     await using pod = await PodServer.start('one');
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
@@ -142,8 +142,8 @@ describe('an Ingress of a cluster', () => {
   });
 });
 
-describe("the command of the chart's page that lists our Ingresses", () => {
-  it('shows those that name the class in the field or in the annotation', async () => {
+describe("the command on the chart's page that lists our Ingresses", () => {
+  it('shows Ingresses that name the class in the field or in the annotation', async () => {
     using namespace = await TestNamespace.create();
     await applyIngress(namespace, { name: 'by-field' });
     await applyIngress(namespace, { name: 'other', className: 'other' });

@@ -97,7 +97,7 @@ beforeAll(async () => {
   const chart = await render({ mesh: { enabled: true } }, { namespace: namespace.name });
   fleet.flags.push(...chart.workload('operator').args.filter((arg) => arg.startsWith('--mesh')));
 
-  // It stands for the Service of the webhook.
+  // Stands in for the Service of the webhook.
   const balancer = run.use(await startTcpBalancer(['webhook']));
   const [rendered] = chart.all('MutatingWebhookConfiguration');
   const clientConfig = { url: `https://127.0.0.1:${balancer.ports['webhook']}/` };
@@ -118,7 +118,7 @@ beforeAll(async () => {
 
 afterAll(() => run.disposeAsync());
 
-it('adds one native sidecar before other init containers, and leaves the application as it is (M1)', async () => {
+it('adds one native sidecar before other init containers, and leaves the application as it is', async () => {
   const initContainers = [{ name: 'migrate', image: 'none.test/migrate' }];
   const own = { initContainers, automountServiceAccountToken: false };
   const [plain, { spec, metadata }] = [await tryOut(pod('a', null, own)), await tryOut(pod('a', 'orders', own))];
@@ -141,14 +141,14 @@ it('adds one native sidecar before other init containers, and leaves the applica
   });
 });
 
-it('changes nothing in a Pod that it has seen before, and stores nothing in a dry run (M2)', async () => {
+it('changes nothing in a Pod that it has seen before, and stores nothing in a dry run', async () => {
   const first = await tryOut(pod('twice', 'orders'));
   expect(await fleet.tokens.podUid('twice')).toBeNull();
   const second = await create({ ...first, metadata: { ...first.metadata, uid: undefined, managedFields: undefined } });
   expect([second.spec, second.metadata.labels]).toEqual([first.spec, first.metadata.labels]);
 });
 
-it('leaves Pods without the label, in kube-system or with hostNetwork alone (M3)', async () => {
+it('leaves Pods without the label, in kube-system or with hostNetwork alone', async () => {
   const path = '/api/v1/namespaces/kube-system/serviceaccounts';
   await fleet.namespace.client.request({ method: 'POST', path, body: { metadata: { name: 'orders' } } });
   const pods = [
@@ -168,7 +168,7 @@ it('adds a sidecar that fits into the resources of the Pod', async () => {
   }
 });
 
-it('denies a Pod without a port, and names the annotation (M4)', async () => {
+it('denies a Pod without a port, and names the annotation', async () => {
   await expect(tryOut(pod('a', 'orders', { containers: [{ name: 'app', image: 'a' }] }))).rejects.toMatchObject({
     status: 400,
     message: expect.stringContaining('easegress.megaease.com/mesh-port'),
@@ -214,7 +214,7 @@ it('works with a quota, a LimitRange and the Pod Security Standard `restricted`'
   await expect.poll(() => outcome()).toBe('Burstable');
 });
 
-it('injects and signs after the leader is killed, and the sidecars call each other (M5)', async () => {
+it('injects and signs after the leader is killed, and the sidecars call each other', async () => {
   const { namespace } = fleet;
   const former = await leader();
   const killed = operators.find((_member, index) => former.endsWith(`:${fleet.ports[index]}`));
@@ -253,7 +253,7 @@ it('injects and signs after the leader is killed, and the sidecars call each oth
   reportFigure('takeover in ms', Date.parse(await ofLease('acquireTime')) - killedAt, 17_000);
 }, 120_000);
 
-it('creates a Pod without a sidecar while no operator runs, unless the policy is Fail (M4)', async () => {
+it('creates a Pod without a sidecar while no operator runs, unless the policy is Fail', async () => {
   for (const operator of operators) await fleet.fleet.stop(operator, 'SIGKILL');
   const { spec, metadata } = await create(pod('alone', 'orders'));
   expect([spec.initContainers, metadata.labels[sidecarLabel]]).toEqual([undefined, undefined]);

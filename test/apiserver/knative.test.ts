@@ -152,7 +152,7 @@ describe('a Knative Ingress', () => {
     await until('it is not served', async () => (await statusOf('waiting.test')) === 404);
   });
 
-  it('gets DomainConflict for the host of an older one, and takes over when that is deleted', async () => {
+  it('gets DomainConflict for the host of an older Ingress, and takes over when that is deleted', async () => {
     await gateway.serve('first', publicRule('shared.test', 'a'));
     await gateway.apply('second', { rules: [publicRule(['shared.test', 'own.test'], 'b')] });
     await gateway.until('second', 'False DomainConflict');

@@ -1,5 +1,5 @@
-// Three replicas and four proxies as real processes on a real API server: who leads, and that the leader speaks for all
-// of them.
+// Three replicas and four proxies as real processes on a real API server: which replica leads, and that the leader
+// reports for all of them.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { statusCommand } from '#operator/commands/status.ts';
@@ -25,7 +25,7 @@ interface ProxyRow {
   readonly operator: string;
 }
 
-/** What `easegress status` says of proxies, and its notes. */
+/** What `easegress status` reports about proxies, and its notes. */
 async function statusOf({ debugPort }: Member): Promise<readonly [readonly ProxyRow[], string]> {
   let [out, err] = ['', ''];
   await statusCommand(['--debug', `127.0.0.1:${debugPort}`, '-o', 'json'], {
@@ -39,7 +39,7 @@ async function statusOf({ debugPort }: Member): Promise<readonly [readonly Proxy
 }
 
 describe('three replicas and four proxies', () => {
-  it('do not wait for a proxy that hangs on a follower: an Event is on its Pod, and objects become programmed', async () => {
+  it('do not wait for a proxy that hangs on a follower: its Pod gets an Event, and objects become programmed', async () => {
     await using running = await Running.start(server.access);
     const { fleet } = running;
     const leader = await holder(fleet);
@@ -81,7 +81,7 @@ describe('three replicas and four proxies', () => {
     process.kill(hanging.pid, 'SIGCONT');
   }, 180_000);
 
-  it('have one that writes: stopped in the middle of many writes and woken, it lands no more than those in flight', async () => {
+  it('have one writer, which completes only the writes in flight when it is stopped amid many writes and resumed', async () => {
     await using running = await Running.start(server.access);
     const { fleet } = running;
     const leader = await holder(fleet);
@@ -110,13 +110,13 @@ describe('three replicas and four proxies', () => {
       (await fleet.log(`operator-${leader}`)).includes('this replica no longer leads'),
     );
     expect(await allAreRight(), 'after whatever it still had under way').toBe(true);
-    // What it is asked to write from now on, the other writes.
+    // From here on the new leader does all the writes.
     await serve(fleet, 'two');
     await running.programmed('Pipeline', 'hello', 'True, 2');
     expect((await running.writesOf(leader)).length - written).toBeLessThanOrEqual(4);
   }, 240_000);
 
-  it('have another leader when it is killed, which writes the status of what is new', async () => {
+  it('elect another leader when the leader is killed, and it writes the status of new objects', async () => {
     await using running = await Running.start(server.access);
     const { fleet } = running;
     const leader = await holder(fleet);
@@ -130,7 +130,7 @@ describe('three replicas and four proxies', () => {
     await running.programmed('Pipeline', 'hello', 'True, 2', 60);
   }, 180_000);
 
-  it('are restarted one by one over programmed objects without a write', async () => {
+  it('cause no write to programmed objects when they are restarted one by one', async () => {
     await using running = await Running.start(server.access);
     const { fleet } = running;
     await running.proxy('any');
@@ -145,7 +145,7 @@ describe('three replicas and four proxies', () => {
     const [before, stood] = [(await running.writes()).length, await conditions()];
     for (let n = 1; n <= replicas; n++) await running.restart(n);
     await running.settled(2);
-    // A new object is written: so the writer is there, and had nothing else to say.
+    // The write for a new object shows that the writer is active and had nothing else to write.
     const rules = [{ match: {}, code: 200, body: 'x' }];
     await fleet.namespace.put('Pipeline', 'new', { filters: [{ name: 'mock', kind: 'Mock', rules }] });
     await running.programmed('Pipeline', 'new', 'False Unused, 1');
@@ -154,7 +154,7 @@ describe('three replicas and four proxies', () => {
 });
 
 describe('a replica whose connections to the API server are frozen', () => {
-  it('sends no proxy back in time: one that has seen more keeps what it has, and takes what comes after', async () => {
+  it('rolls no proxy back: a proxy that is ahead keeps its state, and accepts later changes', async () => {
     await using fleet = await ClusterFleet.create(server.access.kubeconfig, 2, [], { pods: true });
     await using link = await severedLink(await apiPort());
     const answers = (text: string): Promise<void> =>
@@ -164,7 +164,7 @@ describe('a replica whose connections to the API server are frozen', () => {
       });
     const healthy = await fleet.startOperator(1);
     await serve(fleet, 'one');
-    // The other is not there yet, so that it comes to this one.
+    // The other replica is not running yet, so the proxy connects to this one.
     const proxy = await fleet.startProxy(1);
     await answers('one');
     await fleet.startOperator(2, link.port);

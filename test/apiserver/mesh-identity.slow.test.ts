@@ -107,7 +107,7 @@ async function connectsAndRenews({ metrics, identity }: Sidecar): Promise<void> 
 
 function ignore(): void {}
 
-it('signs for the ServiceAccount of the service, with a root that is not the operator’s CA (M24)', async () => {
+it('signs for the ServiceAccount of the service, with a root that is not the operator’s CA', async () => {
   const signed = await sign(0);
   const id = `URI:spiffe://cluster.local/ns/${fleet.namespace.name}/sa/stock`;
   expect(new X509Certificate(signed.certificate).subjectAltName).toBe(id);
@@ -135,12 +135,12 @@ it('keeps serving Pods from before a change of the operator’s CA, also after a
   );
   await running[Symbol.asyncDispose]();
   await using restarted = await startStock('running');
-  // This one has missed the whole rotation.
+  // This sidecar has missed the whole rotation.
   await using late = await startStock('late');
   await Promise.all([connectsAndRenews(restarted), connectsAndRenews(late)]);
 }, 60_000);
 
-it('rotates the root on request, and signs while the leader is dead (M5)', async () => {
+it('rotates the root on request, and signs while the leader is dead', async () => {
   const { roots: before } = await sign(0);
   await annotate('mesh-ca', 'rotate', 'now');
   await skipWait('mesh-ca', 'next-issues-from');

@@ -9,7 +9,7 @@ import { reservePort } from '#test/support/ports.ts';
 const tokenAnswer = z.object({ status: z.object({ token: z.string() }) });
 const patience = { timeout: 30_000, interval: 200 };
 
-it('serves only those who may update the MQTTProxy', async () => {
+it('serves only users who may update the MQTTProxy', async () => {
   const [apiPort, port] = [await reservePort(), await reservePort()];
   const [http, https] = [await reservePort(), await reservePort()];
   const ports = [

@@ -1,6 +1,6 @@
-// Mutations of sound objects through the API server: what it takes reaches an operator and a proxy of real processes, which
-// go on, and nothing that belongs to others is written to or served otherwise. How many compile is shown without a cluster
-// (operator/compile/mutations.property.slow.test.ts).
+// Mutations of valid objects, sent through the API server. Whatever it accepts reaches a real operator and a real
+// proxy, which keep running, and the objects of others are neither written to nor served differently. How many
+// mutations compile is tested without a cluster (operator/compile/mutations.property.slow.test.ts).
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
@@ -17,7 +17,7 @@ import type { RawObject } from '#operator/resources/object.ts';
 const count = 150;
 const own = new Set(['HTTPServer', 'Pipeline', 'Filter', 'GlobalFilter']);
 
-/** As the API server has it. */
+/** The object in the form that the API server expects. */
 function objectOf({ kind, name, spec, labels }: RawObject): ClusterObject {
   const metadata = { name, labels };
   if (own.has(kind)) return { apiVersion: 'easegress.megaease.com/v1alpha1', kind, metadata, spec };
@@ -36,14 +36,14 @@ async function put(namespace: TestNamespace, object: RawObject): Promise<boolean
     await namespace.apply(objectOf(object));
     return true;
   } catch (error) {
-    // Also 500: so it answers a patch of a built-in kind that has the wrong types.
+    // This includes 500, which is its response to a patch of a built-in kind with wrong types.
     if (error instanceof ApiError) return false;
     throw error;
   }
 }
 
-describe('objects that are mutated', () => {
-  it('never end an operator or a proxy, and change nothing of others', async () => {
+describe('mutated objects', () => {
+  it('never crash an operator or a proxy, and do not affect the objects of others', async () => {
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
     await gateway.serve('others');
@@ -52,7 +52,7 @@ describe('objects that are mutated', () => {
     const sound = soundObjects(namespace.name, 'mutated.io', [gateway.port, gateway.tlsPort]).filter(
       ({ kind }) => kind !== 'ReferenceGrant',
     );
-    // The type of a Secret cannot change, so all of them are sound at first.
+    // The type of a Secret cannot change, so all objects start out valid.
     for (const object of sound) expect(await put(namespace, object), object.kind).toBe(true);
     const operator = await gateway.fleet.startOperator();
     const proxy = await gateway.fleet.startProxy(1);
@@ -73,7 +73,7 @@ describe('objects that are mutated', () => {
       if (typeof spec !== 'object' || spec === null || Array.isArray(spec)) continue;
       if (await put(namespace, { ...object, spec: spec as RawObject['spec'] })) taken++;
     }
-    // Most have a wrong type and are refused; enough of them went through to mean something.
+    // Most mutations have a wrong type and are refused. Enough must be accepted for the test to be meaningful.
     expect(taken).toBeGreaterThan(count / 10);
     for (const object of sound) expect(await put(namespace, object), object.kind).toBe(true);
     const answers = async () => (await ask(gateway.port, get('/api/x', 'mutated.io'))).status;

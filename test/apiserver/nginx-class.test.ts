@@ -49,7 +49,7 @@ describe('an Ingress of the class nginx, which has no IngressClass', () => {
       { type: 'Normal', note: expect.stringMatching(/^proxy-buffer-size: has no meaning here/) as unknown },
     ]);
 
-    // On the way back an Ingress is never without an address.
+    // While migrating back, an Ingress is never without an address.
     await applyIngress(namespace, { name: 'moved', className: 'nginx' });
     await until('it has the class nginx', async () =>
       (await ask(gateway.port, get('/', 'moved.test'))).headers.has('x-all'),

@@ -1,5 +1,5 @@
-// An operator over CRDs that an earlier version brought: what they do not know reaches it all the same, and where one has no
-// place for a status the others are written as ever.
+// An operator with the CRDs of an earlier version. Fields that they do not know still reach it, and if one CRD has no
+// status, the status of the other kinds is written as usual.
 
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,10 @@ type Json = { [name: string]: unknown };
 const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const group = '/apis/easegress.megaease.com/v1alpha1/namespaces/default';
 
-/** As an earlier version had it: without some fields, short names and rules, and `withStatus` false without a status. */
+/**
+ * Turns a CRD into that of an earlier version: without some fields, short names and rules, and without a status if
+ * `withStatus` is false.
+ */
 async function makeOlder(client: ApiClient, plural: string, withStatus: boolean): Promise<void> {
   const path = `${crds}/${plural}.easegress.megaease.com`;
   const crd = (await client.request({ path })) as { spec: { versions: Json[]; names: Json } };
@@ -47,7 +50,7 @@ async function put(
 }
 
 describe('CRDs that are older than the operator', () => {
-  it('lose no field that it knows, and where they have no status nothing else suffers', async () => {
+  it('lose no field that the operator knows, and a missing status affects nothing else', async () => {
     await using server = await startApiServer();
     const { kubeconfig } = server.access;
     await installCrds(kubeconfig);

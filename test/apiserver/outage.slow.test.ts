@@ -1,5 +1,5 @@
-// The API server is away, or nothing comes through to it, or the operator itself stands still: what is known stays, one
-// line says so, and afterwards the operator is in step again; a network that was mended costs no list.
+// The API server is down or unreachable, or the operator itself is stalled. The known state is kept, one line is
+// logged, and afterwards the operator is in sync again. A repaired network needs no new list.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -55,7 +55,7 @@ class Running implements AsyncDisposable {
     });
   }
 
-  /** Warnings and what ends them, so far. */
+  /** The warnings so far, and the lines that report their end. */
   async lines(): Promise<readonly string[]> {
     const text = await this.fleet.log('operator-1');
     return text
@@ -66,7 +66,7 @@ class Running implements AsyncDisposable {
       .map(({ msg }) => msg);
   }
 
-  /** Of a kind that is there: others are looked for now and then. */
+  /** Counts the lists of a kind that exists, because missing kinds are polled periodically. */
   lists(): Promise<number> {
     return this.metric(/watch_total\{kind="Pipeline",what="lists"\} (\d+)/g);
   }
@@ -90,7 +90,7 @@ const away = 'the Kubernetes API is unreachable; keeping the last known objects 
 const back = 'the Kubernetes API is reachable again';
 
 describe('an operator', () => {
-  it('says once that its API server is away and once that it is back, and goes on from what it knows', async () => {
+  it('logs once that its API server is down and once that it is back, and continues from its known state', async () => {
     await using running = await Running.start();
     const before = await running.lines();
     await server.restart(async () => {
@@ -100,12 +100,12 @@ describe('an operator', () => {
     await running.serve('two');
     await running.answers('two');
     await until('it is known to be back', async () => (await running.reached()) === 1);
-    // On a busy machine it is away for longer than a term as leader lasts.
+    // On a busy machine the outage lasts longer than a term as leader.
     const told = (await running.lines()).slice(before.length).filter((line) => !line.includes('no longer leads'));
     expect(told).toEqual([away, back]);
   }, 120_000);
 
-  it('does not wait for connections over which nothing comes any more', async () => {
+  it('does not wait for connections that have gone silent', async () => {
     await using running = await Running.start();
     const [before, lists] = [await running.lines(), await running.lists()];
     running.link.swallow();
@@ -119,7 +119,7 @@ describe('an operator', () => {
     expect(await running.lists()).toBe(lists);
   }, 120_000);
 
-  it('that stood still takes what came meanwhile', async () => {
+  it('catches up after it was stalled', async () => {
     await using running = await Running.start();
     const lists = await running.lists();
     process.kill(running.operator.pid, 'SIGSTOP');

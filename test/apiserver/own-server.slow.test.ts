@@ -1,4 +1,4 @@
-// What needs an API server of its own: one without our CRDs, and one whose owner is killed.
+// Tests that need their own API server: one without our CRDs, and one whose owner is killed.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -14,7 +14,7 @@ import { ObjectWitness } from '#test/support/object-source-contract.ts';
 const root = join(import.meta.dirname, '..', '..');
 
 describe('a cluster without our CRDs', () => {
-  it('gives nothing until they are installed, and the operator says which are missing', async () => {
+  it('yields no objects until they are installed, and the operator reports which are missing', async () => {
     await using server = await startApiServer();
     const { kubeconfig } = server.access;
     await using opened = await openSource(kubeconfig);
@@ -28,13 +28,13 @@ describe('a cluster without our CRDs', () => {
     await installCrds(kubeconfig);
     await started;
     expect([witness.synced, opened.source.blocked]).toEqual([1, null]);
-    // What every cluster has.
+    // Every cluster has this Service.
     expect(witness.names()).toContain('Service/kubernetes');
   });
 });
 
-describe('an API server that ends and comes back', () => {
-  it('takes nothing away, and is followed again without being asked', async () => {
+describe('an API server that stops and comes back', () => {
+  it('causes no deletions, and is watched again automatically', async () => {
     await using server = await startApiServer();
     const { kubeconfig } = server.access;
     await installCrds(kubeconfig);
@@ -59,7 +59,7 @@ describe('an API server that ends and comes back', () => {
 });
 
 describe('the API server of a run', () => {
-  it('ends with the process that started it, even when that is killed', async () => {
+  it('exits with the process that started it, even when that process is killed', async () => {
     const script = `
       const { startApiServer } = await import('#test/support/api-server.ts');
       const server = await startApiServer();
@@ -78,7 +78,7 @@ describe('the API server of a run', () => {
   });
 });
 
-/** One that has ended and was not waited for is not there either. */
+/** A zombie process counts as gone. */
 function isThere(pid: number): boolean {
   try {
     return !/\) [ZX] /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));

@@ -1,6 +1,6 @@
-// The operator needs exactly what operator/kubernetes/access.ts says: with all of it nothing is refused, and without any
-// one rule the operator's own log names the right that is missing. Each run is an operator and a proxy as real processes
-// with the roles of the chart.
+// The operator needs exactly the permissions in operator/kubernetes/access.ts. With all of them nothing is refused, and
+// without any one rule the operator's own log names the missing permission. Each run starts an operator and a proxy as
+// real processes with the roles of the chart.
 
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -25,7 +25,7 @@ beforeAll(async () => {
 
 afterAll(() => server[Symbol.asyncDispose]());
 
-/** An operator over everything, or, for rules about its own namespace that the wider ones would hide, over one. */
+/** The operator watches all namespaces, or only one when the wider rules would hide a rule about its own namespace. */
 type Mode = 'all namespaces' | 'one namespace';
 
 class World implements AsyncDisposable {
@@ -39,7 +39,7 @@ class World implements AsyncDisposable {
     this.mode = mode;
   }
 
-  /** Started, with work to do, and not waited for. */
+  /** Starts with work to do, and does not wait for readiness. */
   static async start(
     mode: Mode,
     rules: readonly AccessRule[],
@@ -78,7 +78,7 @@ class World implements AsyncDisposable {
   }
 }
 
-/** One of each that an operator reads or writes about. */
+/** One object of each kind that an operator reads or reports on. */
 async function objectsIn(fleet: ClusterFleet, watched: TestNamespace, className: string, one: boolean): Promise<void> {
   const own = fleet.namespace;
   const networking = 'networking.k8s.io/v1';
@@ -108,13 +108,13 @@ async function objectsIn(fleet: ClusterFleet, watched: TestNamespace, className:
 
 const refusal = /cannot (\w+) resource \\?"([\w./]+)\\?"/g;
 
-/** `verb resource` of what the API server refused, as the operator's log tells it. */
+/** The `verb resource` of each request that the API server refused, according to the operator's log. */
 function refusals(log: string): string[] {
   return [...new Set([...log.matchAll(refusal)].map(([, verb = '', resource = '']) => `${verb} ${resource}`))];
 }
 
 describe.each(['all namespaces', 'one namespace'] as const)('an operator of %s', (mode) => {
-  it('is refused nothing with the rights that the chart gives it', async () => {
+  it('is refused nothing with the permissions that the chart gives it', async () => {
     await using world = await World.start(mode, accessRules);
     const { fleet, watched } = world;
     await fleet.startOperator(1);
@@ -133,7 +133,7 @@ describe.each(['all namespaces', 'one namespace'] as const)('an operator of %s',
 const title = ({ scope, verbs, resources, names }: AccessRule): string =>
   `${verbs.join(', ')} ${resources.join(', ')}${names === undefined ? '' : ` (${names.join(', ')})`} of ${scope}`;
 
-/** Rights that the operator needs only when there is a proxy. */
+/** Permissions that the operator needs only when there is a proxy. */
 const aboutProxies = ({ scope, resources: [resource = ''], feature }: AccessRule): boolean =>
   ['tokenreviews', 'ingresses/status'].includes(resource) ||
   (scope === 'own' && ['events', 'pods'].includes(resource) && feature === undefined);
@@ -142,7 +142,7 @@ const isOptional = ({ scope, group, resources }: AccessRule): boolean =>
   scope !== 'own' &&
   kinds.all.some((kind) => kind.optional !== undefined && kind.group === group && resources.includes(kind.plural));
 
-/** It is sent something that it never acknowledges. */
+/** Stops the proxy and sends it a change that it never acknowledges. */
 async function hang({ child }: Member, { watched }: World): Promise<void> {
   await until('all is programmed', async () => (await programmed(watched, 'HTTPServer', 'web')) === 'True, 1');
   child.kill('SIGSTOP');
@@ -151,14 +151,14 @@ async function hang({ child }: Member, { watched }: World): Promise<void> {
   });
 }
 
-describe('without the right to', () => {
+describe('an operator without the permission to', () => {
   it.each(accessRules.map((rule) => [title(rule), rule] as const))(
-    '%s it says so',
+    '%s logs the missing permission',
     async (_title, rule) => {
       const mode: Mode = rule.scope === 'own' ? 'one namespace' : 'all namespaces';
       const rest = accessRules.filter((each) => each !== rule);
       await using world = await World.start(mode, rest, rule.feature === 'nodes' ? 'nodes' : 'service');
-      // Only a missing right to what is optional leaves it ready.
+      // The operator only becomes ready if the missing permission is optional.
       await (isOptional(rule) ? world.fleet.startOperator(1) : world.fleet.launchOperator(1));
       const proxy = aboutProxies(rule) ? world.fleet.startProxy(1) : null;
       if (rule.resources.includes('events') && proxy !== null) await hang(await proxy, world);

@@ -1,4 +1,4 @@
-// A ServiceRegistry in a cluster, by an operator with the rights that `registries.enabled` gives it.
+// A ServiceRegistry in a cluster, with an operator that has the permissions that `registries.enabled` gives it.
 
 import { expect, it } from 'vitest';
 import { Gateway } from '#test/support/cluster-gateway.ts';
@@ -12,7 +12,7 @@ const rights = [...accessRules.filter(({ scope, feature }) => scope === 'watched
   ({ group, resources, verbs }) => ({ apiGroups: [group], resources, verbs }),
 );
 
-it('feeds a pool with credentials from a Secret, and says on the object how it is doing (D6)', async () => {
+it('feeds a pool with credentials from a Secret, and reports its state on the object', async () => {
   const host = `10.77.${process.env['VITEST_POOL_ID'] ?? '0'}.200`;
   await using origin = await startRawOrigin((client) => client.onRequest(() => client.send(answer('in'))), { host });
   await using etcd = await startEtcd();

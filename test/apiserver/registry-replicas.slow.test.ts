@@ -30,7 +30,7 @@ const starts: Readonly<Record<string, () => Promise<RegistryServer>>> = {
 };
 const types = Object.keys(starts);
 
-it('loses no request and no announcement when the leader changes, even while the registries are down (D9)', async () => {
+it('loses no request and no announcement when the leader changes, even while the registries are down', async () => {
   await using api = await startApiServer();
   await installCrds(api.access.kubeconfig);
   await using run = new AsyncDisposableStack();

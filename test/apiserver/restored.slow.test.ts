@@ -15,7 +15,7 @@ beforeAll(async () => {
 });
 afterAll(() => server[Symbol.asyncDispose]());
 
-it('an operator serves and writes what a restored API server has, its own authority included', async () => {
+it('an operator serves and writes the state of a restored API server, including its own CA', async () => {
   await using fleet = await ClusterFleet.create(server.access.kubeconfig, 1, [], { pods: true });
   const { namespace, port } = fleet;
   const serve = async (body: string): Promise<void> => {
@@ -33,8 +33,8 @@ it('an operator serves and writes what a restored API server has, its own author
   const backup = `${fleet.dir}/backup`;
   await server.restartWithStore((folder) => cp(folder, backup, { recursive: true }));
   for (const body of ['two', 'three']) await serve(body);
-  // As much as a cluster writes in a minute: one that passes the version which the operator knows before it asks is not
-  // told from one that was only away.
+  // Writes as much as a cluster does in a minute. If a restored API server passes the operator's last known version
+  // before the operator asks, it cannot be told from one that was only down.
   const notes = { path: `/api/v1/namespaces/${namespace.name}/configmaps` };
   await namespace.client.request({ ...notes, method: 'POST', body: { metadata: { name: 'notes' } } });
   for (let n = 0; n < 1000; n++) {
@@ -42,7 +42,7 @@ it('an operator serves and writes what a restored API server has, its own author
     const contentType = 'application/merge-patch+json';
     await namespace.client.request({ path: `${notes.path}/notes`, method: 'PATCH', contentType, body });
   }
-  // The operator writes its authority, so that it knows a version that the backup has not reached.
+  // The operator writes its CA, so that it knows a version that the backup has not reached.
   const secret = `/api/v1/namespaces/${namespace.name}/secrets/${release}-ca`;
   const keys = async (): Promise<unknown> =>
     ((await namespace.client.request({ path: secret })) as { data: unknown }).data;
@@ -67,6 +67,6 @@ it('an operator serves and writes what a restored API server has, its own author
   await serve('four');
   const log = await fleet.log('operator-1');
   expect(log).toContain('the API server has an older state than before');
-  // Its authority is exchanged again when somebody asks: what it knew of the one before hides nothing.
+  // The CA can be rotated again on request: what the operator remembers of the previous CA does not mask the request.
   await exchange();
 }, 500_000);

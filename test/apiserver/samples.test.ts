@@ -1,5 +1,5 @@
-// The samples as `kubectl apply --validate=strict` takes them: what works from a folder works in a cluster, field by field.
-// Addresses of their endpoints are those of a laptop, which no API server takes.
+// Applies the samples as `kubectl apply --validate=strict` does: what works from a folder works in a cluster, field by
+// field. Their endpoints are left out, because they have the addresses of a laptop, which no API server accepts.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-// Secrets: only those that an object names are fetched and told, and none of the others costs memory.
+// Only the Secrets that an object names are fetched and reported, and the others cost no memory.
 
 import { readFile } from 'node:fs/promises';
 import { describe, expect, inject, it } from 'vitest';
@@ -13,7 +13,7 @@ import { TestNamespace } from '#test/support/test-namespace.ts';
 
 const { kubeconfig } = inject('apiServer');
 
-/** Kinds that one namespace has in every cluster. */
+/** The namespaced kinds that every cluster has. */
 const listed = kinds.all.filter(({ scope, optional }) => scope === undefined && optional === undefined);
 
 class SecretWorld implements AsyncDisposable {
@@ -51,14 +51,14 @@ class SecretWorld implements AsyncDisposable {
     });
   }
 
-  /** What a Secret says now; undefined when none was told. */
+  /** The current content of a Secret, or undefined if none was reported. */
   told(name: string): string | undefined {
     const { data } = this.witness.objects.get(`Secret/${this.namespace.name}/${name}`)?.spec ?? {};
     const value = (data as Record<string, string> | undefined)?.['value'];
     return value === undefined ? undefined : Buffer.from(value, 'base64').toString();
   }
 
-  /** Names of all that was told, in order. */
+  /** The names of all reported objects, in order. */
   order(): string[] {
     return this.witness.batches.flat().flatMap(nameOf);
   }
@@ -85,7 +85,7 @@ function nameOf(event: ObjectEvent): string[] {
 }
 
 describe('Secrets of a cluster', () => {
-  it('are fetched when an object names them, before synced is told, and the others are not', async () => {
+  it('are fetched only if an object names them, and before synced is reported', async () => {
     await using world = await SecretWorld.create();
     await world.secret('tls', 'one');
     await world.secret('other', 'not ours');
@@ -103,7 +103,7 @@ describe('Secrets of a cluster', () => {
     expect(world.fetched.toSorted()).toEqual(['missing', 'tls']);
   });
 
-  it('are told with the object that begins to name them, not after it', async () => {
+  it('are reported together with the object that first names them, not after it', async () => {
     await using world = await SecretWorld.create();
     await world.secret('tls', 'one');
     await world.start();
@@ -113,7 +113,7 @@ describe('Secrets of a cluster', () => {
     expect(world.witness.batches).toHaveLength(2);
   });
 
-  it('may be 1,000 of one server, and all are there before synced is told', async () => {
+  it('may number 1,000 for one server, and all arrive before synced is reported', async () => {
     await using world = await SecretWorld.create();
     const names = Array.from({ length: 1000 }, (_, i) => `shop-${i}`);
     for (let i = 0; i < names.length; i += 16) {
@@ -126,7 +126,7 @@ describe('Secrets of a cluster', () => {
     expect(world.order().at(-1)).toBe('synced');
   });
 
-  it('follow what happens to them: made later, changed, removed', async () => {
+  it('are tracked when they are created later, changed and removed', async () => {
     await using world = await SecretWorld.create();
     await world.server('web', 'tls');
     await world.start();
@@ -155,7 +155,7 @@ describe('Secrets of a cluster', () => {
     expect(world.fetched).toEqual(['tls']);
   });
 
-  it('cost no memory that nobody names, be they large', { timeout: 180_000 }, async () => {
+  it('cost no memory if no object names them, even when they are large', { timeout: 180_000 }, async () => {
     await using gateway = await Gateway.create();
     await gateway.serve('one');
     await gateway.listen();
@@ -186,7 +186,7 @@ describe('Secrets of a cluster', () => {
   });
 });
 
-/** MiB, the least of a few looks: what a collection would give back is not counted. */
+/** In MiB. The minimum of a few samples, so that memory that a collection would free is not counted. */
 async function settledRss(pid: number): Promise<number> {
   let least = Number.POSITIVE_INFINITY;
   for (let look = 0; look < 5; look++) {

@@ -1,4 +1,4 @@
-// The Kubernetes source over a real API server: what every source promises, and what this one does beside.
+// The Kubernetes source on a real API server: the contract of every source, and what is specific to this one.
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -51,7 +51,7 @@ describeObjectSource('a Kubernetes API server', async () => {
 });
 
 describe('the Kubernetes source', () => {
-  it('keeps of an object what a stage reads, and what status has to know', async () => {
+  it('keeps only the parts of an object that a stage reads or that status needs', async () => {
     using namespace = await TestNamespace.create();
     const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': '{"a": 1}', mine: 'yes' };
     await namespace.apply({
@@ -101,7 +101,7 @@ describe('the Kubernetes source', () => {
     using two = await TestNamespace.create();
     using other = await TestNamespace.create();
     for (const namespace of [one, two, other]) await namespace.put('HTTPServer', 'web', { port: 80 });
-    // More of them than a client keeps connections by default, and some that nobody has made.
+    // More namespaces than a client keeps connections by default, including some that do not exist.
     const none = Array.from({ length: 12 }, (_, n) => `none-${n}`);
     await using opened = await openSource(kubeconfig, one.name, ...none, two.name);
     const witness = new ObjectWitness();
@@ -113,7 +113,7 @@ describe('the Kubernetes source', () => {
     await witness.until(() => witness.objects.size === 1);
   });
 
-  it('reads the whole cluster, also what belongs to no namespace', async () => {
+  it('reads the whole cluster, including cluster-scoped objects', async () => {
     using namespace = await TestNamespace.create();
     await namespace.put('HTTPServer', 'web', { port: 80 });
     const name = `class-${namespace.name}`;
@@ -132,14 +132,14 @@ describe('the Kubernetes source', () => {
     await witness.until(() => !witness.objects.has(`IngressClass//${name}`));
   });
 
-  it('says which namespaces are being deleted', async () => {
+  it('reports which namespaces are being deleted', async () => {
     using namespace = await TestNamespace.create();
     using other = await TestNamespace.create();
     await using opened = await openSource(kubeconfig);
     const witness = new ObjectWitness();
     await opened.source.start(witness.listen);
     expect(witness.terminating.has(namespace.name)).toBe(false);
-    // Nothing in this ring empties namespaces, so it stays as it is.
+    // Nothing in this ring empties namespaces, so the namespace stays in deletion.
     await namespace.client.request({ method: 'DELETE', path: `/api/v1/namespaces/${namespace.name}` });
     await witness.until(() => witness.terminating.has(namespace.name));
     expect(witness.terminating.has(other.name)).toBe(false);
@@ -149,7 +149,7 @@ describe('the Kubernetes source', () => {
     expect(latecomer.terminating.has(namespace.name)).toBe(true);
   });
 
-  it('starts without the rights to optional kinds, and reads them once they are granted', async () => {
+  it('starts without permissions for optional kinds, and reads them once they are granted', async () => {
     using namespace = await TestNamespace.create();
     await namespace.put('HTTPServer', 'web', { port: 80 });
     await namespace.apply({
@@ -182,7 +182,7 @@ describe('the Kubernetes source', () => {
     await rm(dir, { recursive: true });
   });
 
-  it('does without a kind that a cluster may lack, and reads it when it appears', async () => {
+  it('works without a kind that a cluster may lack, and reads it when it appears', async () => {
     using namespace = await TestNamespace.create();
     await namespace.put('HTTPServer', 'web', { port: 80 });
     const grants = { ...httpServerKind, ...grantNames, optional: 'no other namespace is reached' } as const;
@@ -212,7 +212,7 @@ describe('the Kubernetes source', () => {
     expect(witness.synced).toBe(1);
   });
 
-  it('reads ConfigMaps only if told to, and of those only what a filter refers to', async () => {
+  it('reads ConfigMaps only if enabled, and only those that a filter refers to', async () => {
     using namespace = await TestNamespace.create();
     const configMap = (name: string, value: string) =>
       namespace.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data: { value } });
@@ -234,7 +234,7 @@ describe('the Kubernetes source', () => {
     expect(opened.source.secrets).toBe(0);
   });
 
-  it('tells each page of the first list, and then that it is synced', async () => {
+  it('reports each page of the first list, and then that it is synced', async () => {
     using namespace = await TestNamespace.create();
     const count = 620;
     for (let first = 0; first < count; first += 20) {

@@ -1,5 +1,5 @@
-// A thousand objects and three replicas: what is programmed sees no write while all replicas are restarted one by one,
-// and what is new gets one write each although the leader is killed in the middle of it.
+// A thousand objects and three replicas. Programmed objects get no write while all replicas are restarted one by one,
+// and new objects get one write each although the leader is killed midway.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ownGroup } from '#operator/resources/index.ts';
@@ -28,7 +28,7 @@ async function each(total: number, work: (i: number) => Promise<unknown>): Promi
   await Promise.all(Array.from({ length: 16 }, worker));
 }
 
-/** Of a kind, as they are on the server, by name. */
+/** The statuses of all objects of a kind on the server, by name. */
 async function statuses(
   { fleet: { namespace } }: Running,
   plural: string,
@@ -50,7 +50,7 @@ async function allProgrammed(running: Running, plural: string, total: number): P
   );
 }
 
-/** How often each object was written with success. */
+/** How often each object was written successfully. */
 function timesWritten(writes: readonly Written[]): ReadonlyMap<string, number> {
   const times = new Map<string, number>();
   for (const { objectRef, responseStatus } of writes) {
@@ -75,7 +75,7 @@ async function thousand({ fleet: { namespace, port } }: Running): Promise<void> 
 }
 
 describe('three replicas over a thousand objects', { timeout: 600_000 }, () => {
-  it('write nothing when they are restarted one by one, and one write for each new object when the leader is killed', async () => {
+  it('write nothing when they are restarted one by one, and write each new object once when the leader is killed', async () => {
     await using running = await Running.start(server.access);
     const { fleet } = running;
     const { namespace } = fleet;
@@ -108,7 +108,7 @@ describe('three replicas over a thousand objects', { timeout: 600_000 }, () => {
     await fleet.fleet.stop(running.operator(leader), 'SIGKILL');
     await putting;
     expect(await written(), 'when it was killed').toBeLessThan(added);
-    // Four servers, that of the replicas' first object, and the new ones.
+    // Four servers, the server of the replicas' first object, and the new servers.
     await allProgrammed(running, 'httpservers', count / perServer + 1 + added);
     await running.settled(2);
     const times = timesWritten((await running.writes()).slice(before.length));

@@ -1,4 +1,4 @@
-// A thousand objects, once each: what is new is written once, and what is written stays when operators come and go.
+// A thousand objects: each new object is written once, and its status stays as operators come and go.
 
 import { describe, expect, it } from 'vitest';
 import { Gateway } from '#test/support/cluster-gateway.ts';
@@ -35,7 +35,7 @@ async function writesTo(namespace: TestNamespace, resource: string): Promise<rea
 }
 
 describe('a thousand objects', { timeout: 300_000 }, () => {
-  it('Ingresses that are new get one write each, and none when the operator is started anew', async () => {
+  it('new Ingresses get one write each, and none when the operator is restarted', async () => {
     await using gateway = await Gateway.create({ flags: ['--publish-status-address', '203.0.113.7'] });
     const { namespace } = gateway;
     await applyService(namespace);
@@ -54,7 +54,7 @@ describe('a thousand objects', { timeout: 300_000 }, () => {
     expect((await operatorWrites(namespace)).every(({ responseStatus }) => responseStatus.code === 200)).toBe(true);
   });
 
-  it('of ours that are programmed see no write and no transition by an operator that was killed', async () => {
+  it('programmed objects of our kinds get no write and no transition after the operator was killed', async () => {
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
     await gateway.listen();

@@ -1,4 +1,5 @@
-// What an operator writes on objects of a real API server: conditions, addresses and Events; and when it writes nothing.
+// What an operator writes on the objects of a real API server (conditions, addresses and Events), and when it writes
+// nothing.
 
 import { describe, expect, it } from 'vitest';
 import { Gateway } from '#test/support/cluster-gateway.ts';
@@ -17,7 +18,7 @@ import {
 
 const address = '203.0.113.7';
 const publish = ['--publish-status-address', address];
-/** Nobody is asked for anything here, so no Pod has it. */
+/** These tests send no requests, so no Pod has this address. */
 const podAddress = '10.77.255.1';
 
 async function shopIn({ namespace }: Gateway): Promise<void> {
@@ -53,7 +54,7 @@ interface ClassesStatus {
   }[];
 }
 
-/** All that was marked was looked at, and nothing waits. */
+/** Whether everything that was marked has been processed, and no write is queued. */
 async function quiet(operator: Member): Promise<boolean> {
   return (await inStep(operator)) && (await queueOf(operator)) === 0;
 }
@@ -74,7 +75,7 @@ describe('conditions on an API server', () => {
     expect(await programmed(namespace, 'HTTPServer', 'web')).toBe('True, 1');
   });
 
-  it('say that no proxy is there, what is wrong, and leave an HTTPServer of another class alone', async () => {
+  it('report that there is no proxy and what is wrong, and leave an HTTPServer of another class alone', async () => {
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
     await gateway.serve('one');
@@ -94,7 +95,7 @@ describe('conditions on an API server', () => {
     expect((await namespace.get('HTTPServer', 'other'))['status']).toBeUndefined();
   });
 
-  it('are taken back from an HTTPServer that goes to another class', async () => {
+  it('are removed from an HTTPServer that moves to another class', async () => {
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
     const operator = await serving(gateway);
@@ -107,11 +108,11 @@ describe('conditions on an API server', () => {
     await until('they are gone', async () => (await programmed(namespace, 'HTTPServer', 'web')) === 'nothing');
     await until('nothing is left to write', () => quiet(operator));
     expect(await writes()).toHaveLength(before + 1);
-    // Nothing leads to it now, but of one generation only a rejection makes that false.
+    // No route refers to the Pipeline any more, but within one generation only a rejection makes the condition false.
     expect(await programmed(namespace, 'Pipeline', 'hello')).toBe('True, 1');
   });
 
-  it('stand side by side for two classes that use one Pipeline', async () => {
+  it('coexist for two classes that use one Pipeline', async () => {
     await using first = await Gateway.create();
     const { namespace } = first;
     await using second = await Gateway.create({ flags: ['--namespace', namespace.name, '--class-name', 'second'] });
@@ -148,7 +149,7 @@ describe('conditions on an API server', () => {
     await until('ours are there', async () => (await programmed(namespace, 'Pipeline', 'hello')) === 'True, 1');
   });
 
-  it('written over by somebody are written again', async () => {
+  it('are restored when they are overwritten', async () => {
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
     await serving(gateway);
@@ -186,7 +187,7 @@ describe('the address of an Ingress on an API server', () => {
     await until('the routes are there', async () => (await queueOf(operator)) === 1 && (await inStep(operator)));
     expect(await addressesOf(namespace, 'shop')).toBe('');
     await applyEndpoints(namespace, [podAddress]);
-    // Less than the ten seconds after which it would come anyway.
+    // Less than the ten seconds after which the address would appear anyway.
     await until('the address is there', async () => (await addressesOf(namespace, 'shop')) === address, 5);
   });
 
@@ -215,7 +216,7 @@ describe('the address of an Ingress on an API server', () => {
     },
   );
 
-  it('goes with the class, and what another controller has written is left alone', async () => {
+  it('is removed with the class, and what another controller has written is left alone', async () => {
     await using gateway = await Gateway.create({ flags: publish });
     const { namespace } = gateway;
     await shopIn(gateway);
@@ -227,7 +228,7 @@ describe('the address of an Ingress on an API server', () => {
     await until('the address is there', async () => (await addressesOf(namespace, 'shop')) === address);
     await applyIngress(namespace, { className: 'other' });
     await until('it is gone', async () => (await addressesOf(namespace, 'shop')) === '');
-    // Ours again, and taken over by the other controller before we look at the next change of class.
+    // The Ingress becomes ours again. Then the other controller takes it over before we see the next change of class.
     await applyIngress(namespace);
     await until('it is back', async () => (await addressesOf(namespace, 'shop')) === address);
     operator.child.kill('SIGSTOP');
@@ -244,7 +245,7 @@ describe('the address of an Ingress on an API server', () => {
     expect(writes).toEqual([]);
   });
 
-  it('is that of the Service, also when that gets another', async () => {
+  it('is the address of the Service, and follows when that changes', async () => {
     await using gateway = await Gateway.create({ flags: [] });
     const { namespace } = gateway;
     await using published = await Gateway.create({ flags: ['--publish-service', `${namespace.name}/edge`] });
@@ -277,7 +278,7 @@ describe('the address of an Ingress on an API server', () => {
 });
 
 describe('Events on an API server', () => {
-  it('tell what is wrong with an Ingress, each once, also by an operator that is started anew', async () => {
+  it('report each problem of an Ingress once, even after the operator is restarted', async () => {
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
     await shopIn(gateway);

@@ -1,4 +1,4 @@
-// Two tenants of one gateway, in namespaces of a real API server, which says how old their objects are.
+// Two tenants of one gateway, in namespaces of a real API server, which determines the age of their objects.
 
 import { expect, inject, it } from 'vitest';
 import { hostsCommand } from '#operator/commands/hosts.ts';
@@ -16,7 +16,7 @@ import { runCommand } from '#test/support/run-command.ts';
 import { TestNamespace } from '#test/support/test-namespace.ts';
 import { conditionOf } from '#test/support/written-status.ts';
 
-it('a host stays with the namespace that has it, and what else the other tenant states is served', async () => {
+it('keeps a host with the namespace that holds it, and serves the rest of what the other tenant states', async () => {
   using other = await TestNamespace.create();
   await using gateway = await Gateway.create({ flags: ['--tenancy=strict'], also: [other.name] });
   const { namespace, fleet, port } = gateway;
@@ -27,7 +27,7 @@ it('a host stays with the namespace that has it, and what else the other tenant 
     return tenant.put('HTTPServer', 'web', { port, rules: hosts.map((host) => ({ host, paths })) });
   };
   const { metadata } = await state(namespace, ['shop.test', '*.apps.test']);
-  // Ages have whole seconds.
+  // Creation timestamps have whole seconds.
   const next = Date.parse(String(metadata['creationTimestamp'])) + 1000;
   await until('the next second has begun', () => Promise.resolve(Date.now() > next));
   await state(other, ['shop.test', 'x.apps.test', 'b.test']);

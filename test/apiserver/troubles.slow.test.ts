@@ -1,5 +1,5 @@
-// Troubles of a cluster that nobody plans: its API server is slow, its CRDs are deleted and come back. Traffic goes on, and
-// what can be done is done.
+// Unplanned trouble in a cluster: its API server is slow, or its CRDs are deleted and come back. Traffic continues, and
+// the operator does what it still can.
 
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -26,8 +26,8 @@ async function apiPort(): Promise<number> {
 const answers = (port: number, body: string): Promise<void> =>
   until(`it answers ${body}`, async () => (await ask(port, get('/'))).body === body);
 
-describe('an operator whose API server takes most of a second for each answer', () => {
-  it('leads all the time, and serves and reports what is changed', async () => {
+describe('an operator whose API server takes most of a second for each response', () => {
+  it('stays the leader, and serves and reports changes', async () => {
     await using link = await slowLink(await apiPort());
     await using fleet = await ClusterFleet.create(server.access.kubeconfig, 1);
     link.delayMs = 400;
@@ -45,7 +45,7 @@ describe('an operator whose API server takes most of a second for each answer', 
 });
 
 describe('CRDs that are deleted while they are in use', () => {
-  it('take their objects along and nothing else, and what is applied once they are back is served', async () => {
+  it('take only their own objects with them, and objects that are applied after their return are served', async () => {
     await using fleet = await ClusterFleet.create(server.access.kubeconfig, 1);
     const { namespace, port } = fleet;
     const operator = await fleet.startOperator(1);

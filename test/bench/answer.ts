@@ -1,4 +1,5 @@
-// One request of a row, sent by Node's own clients, and the whole answer: what the load generators do not show.
+// Sends one request of a row with Node's own clients and returns the whole response, which the load generators do not
+// show.
 
 import { request as httpRequest, type RequestOptions } from 'node:http';
 import { connect } from 'node:http2';

@@ -1,7 +1,8 @@
-// The numbers to reach. A ratio is taken within each round and its median judged; a bar inside the spread of the
-// rounds counts as not shown. The short run in `.ci/run --all` only catches a gross loss: its bars for CPU are wider by
-// `looseFactor`, a row misses there only when all its rounds do, and it judges no latency, because rounds of a second say
-// more about the machine and the opening of connections than about the gateway. Memory is judged alike in both.
+// The targets. A ratio is taken within each round, and its median is checked. A bar inside the spread of the rounds
+// counts as not shown. The short run in `.ci/run --all` only catches a gross regression: its CPU bars are wider by
+// `looseFactor`, and a row misses only when all its rounds do. It does not check latency, because one-second rounds say
+// more about the machine and about opening connections than about the gateway. Memory is checked in the same way in
+// both runs.
 
 import type { Round, RowResult } from './contest.ts';
 import { idleBars, type IdleMemory } from './idle-memory.ts';
@@ -23,7 +24,7 @@ export interface Verdict {
 interface Bar {
   readonly row: string;
   readonly what: string;
-  /** Whose figure is divided by the peer's. */
+  /** The gateway whose result is divided by the peer's. */
   readonly own: string;
   readonly peer: string;
   readonly of: (round: Round) => number;
@@ -35,7 +36,7 @@ const p99 = (round: Round): number => round.load.p99Ms;
 const request = 'CPU per request';
 const ours = { own: 'easegress', peer: 'nginx', of: cpu };
 
-/** For `download`, bytes are what is counted: every answer has as many. */
+/** `download` counts bytes, and every response has the same size. */
 const bars: readonly Bar[] = [
   { ...ours, row: 'base', what: `${request} / nginx`, bar: 1.6 },
   { ...ours, row: 'base', what: `${request} / Envoy`, peer: 'envoy', bar: 0.5 },
@@ -65,7 +66,7 @@ const bars: readonly Bar[] = [
 
 export const looseFactor = 3;
 
-/** Gateways that a short run compares in a row; it asks nobody else. */
+/** The gateways that a short run compares in a row. It measures no others. */
 export function peersOfShortRun(row: string): readonly string[] {
   return bars.filter((bar) => bar.row === row && bar.of !== p99).flatMap(({ own, peer }) => [own, peer]);
 }
@@ -132,7 +133,7 @@ export function ratios(own: readonly Round[], theirs: readonly Round[], of: (rou
   });
 }
 
-/** CPU of each round to that of the same round. */
+/** The CPU ratio within each round. */
 export function cpuRatios(own: readonly Round[], theirs: readonly Round[]): number[] {
   return ratios(own, theirs, cpu);
 }

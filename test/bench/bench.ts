@@ -49,7 +49,7 @@ const { values, positionals } = parseArgs({
 const { short } = values;
 const rounds = Number(values.rounds ?? (short ? 3 : 5));
 const seconds = Number(values.seconds ?? (short ? 1 : 3));
-/** Rows that have a table of their own in the README, and judge it themselves. */
+/** Rows that have their own table in the README, and check their own results. */
 const ownTables: Readonly<Record<string, (dir: string) => Promise<{ text: string; passed: boolean }>>> = {
   functions: (dir) => measureFunctions(dir, rounds, seconds),
   observer: (dir) => measureObserver(dir, short ? looseFactor : 1),
@@ -117,7 +117,7 @@ async function main(): Promise<number> {
   }
 }
 
-/** Rounds of a second are soon spoilt by something else on the machine: a row that misses gets one more measurement. */
+/** One-second rounds are easily disturbed by other work on the machine, so a row that misses is measured once more. */
 async function measureAgain(results: RowResult[], dir: string, origin: Origin): Promise<void> {
   const missed = (result: RowResult): boolean =>
     result.faults.length > 0 ||
@@ -137,7 +137,7 @@ async function contests(dir: string, origin: Origin, chosen: (name: string) => b
   const certificates = makeCertificates(dir);
   const results: RowResult[] = [];
   for (const row of rows.filter(({ name }) => chosen(name))) {
-    // What the short run does not judge, it does not run.
+    // The short run skips rows that it does not check.
     const peers = peersOf(row);
     if (peers.length === 0) continue;
     console.log(`row ${row.name}: ${row.title}`);
@@ -150,7 +150,7 @@ async function contests(dir: string, origin: Origin, chosen: (name: string) => b
   return results;
 }
 
-/** One gateway that does not start or answer costs its row, not the run; the bars of the row are missed. */
+/** A gateway that does not start or respond fails its row, not the run. The bars of that row count as missed. */
 function unmeasured(row: Row, peers: readonly Peer[], error: unknown): RowResult {
   const fault = `${row.name}: ${error instanceof Error ? error.message : String(error)}`;
   return { row, rounds: new Map(peers.map(({ name }) => [name, []])), memoryAfter: new Map(), faults: [fault] };

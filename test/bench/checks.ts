@@ -1,5 +1,6 @@
-// What must hold for a row to count: an exact number of requests gives as many answers, log lines and (with us) counts
-// in the metrics; bodies are the origin's; TLS is the same for everybody; header fields arrive as they were sent.
+// The conditions for a row to count. An exact number of requests gives the same number of responses, log lines and (for
+// our gateway) counts in the metrics. Bodies are the origin's, TLS is the same for all gateways, and header fields
+// arrive as they were sent.
 
 import { createReadStream, existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,7 +14,7 @@ import type { Row } from './rows.ts';
 
 const exactCounts = { requests: 5000, streams: 5000, calls: 5000, downloads: 40, handshakes: 200 } as const;
 
-/** What did not hold, for people. */
+/** Describes the conditions that did not hold. */
 export async function brokenPromises(
   contestants: readonly Contestant[],
   row: Row,
@@ -105,7 +106,7 @@ async function countsOf({ peer, logFile, adminPort }: Contestant): Promise<{ lin
   return { lines: await lineCount(logFile), requests: peer.metrics === true ? await requestsCounted(adminPort) : 0 };
 }
 
-/** Requests of all listeners on the metrics page. */
+/** The requests of all listeners, according to the metrics page. */
 async function requestsCounted(adminPort: number): Promise<number> {
   const page = await (await fetch(`http://127.0.0.1:${adminPort}/metrics`)).text();
   const lines = [...page.matchAll(/^easegress_http_requests_total\{[^}]*\} (\d+)$/gm)];

@@ -1,6 +1,6 @@
-// A Pod of the cluster bench: a server of its own at an address as Pods have them, `node cluster-pod.ts ADDRESS PORT`.
-// It tells with every answer which address was asked and how many bytes came. SIGTERM ends it at once, as a program
-// without a handler: what a preStop is for.
+// A Pod of the cluster bench: a separate server at a Pod address, `node cluster-pod.ts ADDRESS PORT`. Every response
+// states which address was called and how many bytes arrived. SIGTERM ends it at once, like a program without a
+// handler, which is the case that a preStop is for.
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 

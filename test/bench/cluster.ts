@@ -1,9 +1,9 @@
-// `npm run bench:cluster`: what the gateway does in a cluster of many objects, over a real API server, with operator and
-// proxies as processes of the bundle. `--check` judges and sets the exit code; `--short` is smaller and quicker;
-// `--only NAME,…` runs some of the rows; `--bundle FOLDER` takes one made before; `--write` puts the figures into the
-// README; `--keep` leaves the logs.
+// `npm run bench:cluster`: how the gateway performs in a cluster of many objects, on a real API server, with operator
+// and proxies as processes of the bundle. `--check` checks the results and sets the exit code; `--short` is smaller and
+// quicker; `--only NAME,…` runs some of the rows; `--bundle FOLDER` uses an existing bundle; `--write` puts the results
+// into the README; `--keep` keeps the logs.
 //
-// It needs addresses of Pods, so it runs in a network of its own (hack/cluster/pod-network.sh).
+// It needs Pod addresses, so it runs in its own network (hack/cluster/pod-network.sh).
 
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -29,7 +29,7 @@ import { World } from './cluster/world.ts';
 
 const root = path.join(import.meta.dirname, '..', '..');
 
-/** In this order: the world only grows. */
+/** The order matters, because the world only grows. */
 const rows: Readonly<Record<string, (bench: Bench) => Promise<Outcome>>> = {
   routes,
   small: (bench) => coldStart(bench, 1000),
@@ -44,7 +44,10 @@ const rows: Readonly<Record<string, (bench: Bench) => Promise<Outcome>>> = {
   writes,
 };
 
-/** Judged by few samples in a short run, which one bad moment of the machine can spoil: what is slow is slow twice. */
+/**
+ * A short run takes few samples of these rows, and one hiccup of the machine can spoil them. A row that misses is run
+ * again, because a real slowdown shows twice.
+ */
 const timed: ReadonlySet<string> = new Set(['small', 'endpoints', 'fan', 'annotations', 'change', 'cold', 'webhook']);
 
 const { values } = parseArgs({
@@ -58,7 +61,7 @@ const { values } = parseArgs({
   },
 });
 
-// As the image has it.
+// The same setting as in the image.
 process.env['MALLOC_ARENA_MAX'] = '2';
 
 process.exitCode = await main();
@@ -111,14 +114,17 @@ async function runRows(dir: string, wanted: readonly string[]): Promise<number> 
   return isBroken || (values.check && missed.length > 0) ? 1 : 0;
 }
 
-/** A row that cannot be run is a bar that is missed. */
+/** A row that cannot be run counts as a missed bar. */
 function broken(name: string, error: unknown): Outcome {
   console.log(error);
   const value = error instanceof Error ? error.message : String(error);
   return { verdicts: [{ what: `row ${name}`, bar: 'runs', value, passed: false }], figures: [] };
 }
 
-/** As users have it; in a folder of its own, because a bundle that is made anew under a process breaks it. */
+/**
+ * Builds the bundle that users run. It gets its own folder, because rebuilding a bundle breaks the processes that run
+ * it.
+ */
 function bundle(dir: string): string {
   const folder = path.join(dir, 'dist');
   execFileSync(process.execPath, [path.join(root, 'hack', 'bundle.ts'), folder], { cwd: root, stdio: 'inherit' });

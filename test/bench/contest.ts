@@ -1,5 +1,5 @@
-// Runs a row: all gateways are up at once and asked in turn, so that a noisy minute hits all of them. What must hold
-// for the row to count is in checks.ts.
+// Runs a row. All gateways are up at once and are measured in turn, so that a noisy minute affects all of them. The
+// conditions for the row to count are in checks.ts.
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -35,7 +35,7 @@ export interface RunOptions {
   readonly peers: readonly Peer[];
 }
 
-/** Not counted: gateways open their pools, and those that are compiled while they run get there. */
+/** Not measured: gateways open their pools, and JIT-compiled gateways reach full speed. */
 const warmUpSeconds = 2;
 
 export async function runRow(row: Row, options: RunOptions): Promise<RowResult> {

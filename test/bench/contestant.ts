@@ -1,4 +1,4 @@
-// One gateway under test, started for a task, with everything that rows ask about it.
+// One gateway under test, started for a task, with everything that rows need to know about it.
 
 import { mkdirSync, rmSync } from 'node:fs';
 import path from 'node:path';

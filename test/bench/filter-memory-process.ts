@@ -1,5 +1,5 @@
-// The process of filter-memory.ts: builds the pipelines and routes of so many hosts, and tells the resident megabytes that they
-// add. Filters say what people write; of ten, three differ from route to route.
+// The process of filter-memory.ts. It builds the pipelines and routes of a given number of hosts, and reports the
+// resident megabytes that they add. The filters have typical specs, and three of the ten differ from route to route.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { filters } from '#test/support/all-filters.ts';
@@ -63,7 +63,7 @@ async function measure(routes: number): Promise<number> {
   return (after - before) / 1024 / 1024;
 }
 
-/** Pages are given back some turns after a collection. */
+/** Pages are released some turns after a collection. */
 async function residentMemory(): Promise<number> {
   for (let i = 0; i < 4; i++) {
     await sleep(150);

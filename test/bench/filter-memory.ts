@@ -1,5 +1,5 @@
-// What many routes with many filters add to the memory of a proxy. A process of its own builds them
-// (filter-memory-process.ts), because nobody else may use its memory.
+// What many routes with many filters add to the memory of a proxy. A separate process builds them
+// (filter-memory-process.ts), so that nothing else affects the measurement.
 
 import { fork } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,5 +1,6 @@
-// What filters cost a request, in CPU: one pipeline in this process, without sockets or a server. Each request has texts of its
-// own, as a parser would make them. The least of several batches, because the machine is noisy.
+// The CPU cost of filters per request: one pipeline in this process, without sockets or a server. Each request has its
+// own strings, as a parser would create them. The result is the minimum of several batches, because the machine is
+// noisy.
 
 import { createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -20,17 +21,19 @@ import { measureSelection } from './selection.ts';
 export interface FilterFigures {
   readonly what: string;
   readonly micros: number;
-  /** The most that it may be. */
+  /** The maximum allowed value. */
   readonly bar: number;
 }
 
 const batch = 5000;
 const batches = 12;
-/** Requests that are alive at once. With thousands, the collector would copy what in a proxy is long dead. */
+/**
+ * Requests that are alive at once. With thousands, the collector would copy objects that are long dead in a real proxy.
+ */
 const inFlight = 100;
 const secret = Buffer.from('a shared secret of 32 characters');
 const validator = { kind: 'Validator', jwt: { algorithm: 'HS256', secret: secret.toString('hex') } };
-/** Stands for the servers: it answers before send() has returned. */
+/** Stands in for the servers, and responds before send() has returned. */
 export const answering: Upstream = {
   name: 'upstream/answering',
   title: 'proxy#main',
@@ -56,7 +59,7 @@ const values = {
   'File/own.ts': readFileSync(ownModule, 'base64'),
 };
 
-/** Those of a usual route. */
+/** The filters of a typical route. */
 const light = [
   { kind: 'Validator', headers: { 'X-Tenant': { values: ['a', 'b'] } } },
   { kind: 'RequestAdaptor', header: { set: { 'X-From': 'gateway' }, del: ['X-Debug'] } },
@@ -131,7 +134,7 @@ async function measureAnnotations(annotations: Record<string, string>, isNginxCl
   return annotated - plain;
 }
 
-/** Only renders: what becomes of the text is up to each filter. */
+/** Only renders, because each filter uses the text differently. */
 const rendering: FilterDefinition = {
   ...scriptedFilter({}),
   create(_, scope) {

@@ -1,4 +1,5 @@
-// What a gateway makes of a request's header fields: one raw request through it to an origin that keeps the head.
+// What a gateway does to the header fields of a request: one raw request goes through it to an origin that records the
+// head.
 
 import { connect, createServer, type AddressInfo } from 'node:net';
 import path from 'node:path';

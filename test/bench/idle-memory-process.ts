@@ -1,5 +1,5 @@
-// The processes of idle-memory.ts, started by it: a bare server, the gateway, or the clients of either. They answer
-// questions that come from there, and end when that process lets go of them.
+// The processes that idle-memory.ts starts: a bare server, the gateway, or the clients of either. They answer its
+// messages, and exit when it disconnects.
 
 import { createServer as createTcp, type AddressInfo, connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,7 +15,7 @@ import type { IdleKind } from './idle-memory.ts';
 const [role, kind] = process.argv.slice(2) as ['bare' | 'gateway' | 'clients', IdleKind];
 const answer = 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok';
 const request = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';
-/** Connections that are being made at a time. */
+/** Connections that are opened concurrently. */
 const together = 50;
 
 process.once('disconnect', () => process.exit());
@@ -35,7 +35,7 @@ switch (role) {
 }
 
 async function tellMemory(): Promise<void> {
-  // Buffers and handles are freed some turns after what held them.
+  // Buffers and handles are freed some turns after their owners.
   for (let i = 0; i < 4; i++) {
     await sleep(150);
     globalThis.gc?.();

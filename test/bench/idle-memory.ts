@@ -1,6 +1,6 @@
-// What an idle keep-alive connection costs above a bare server of Node, in the same run: `idleMemory(kind, count)`. The
-// server and its clients are processes of their own (idle-memory-process.ts); every connection has carried one request
-// and then rests. Resident memory is read after forced collections, before and with the connections.
+// What an idle keep-alive connection costs above a bare Node server, in the same run: `idleMemory(kind, count)`. The
+// server and its clients are separate processes (idle-memory-process.ts). Every connection carries one request and then
+// stays idle. Resident memory is read after forced collections, without and with the connections.
 //
 //   node test/bench/idle-memory.ts [plain|tls|http2] [connections]
 
@@ -9,20 +9,20 @@ import { once } from 'node:events';
 import path from 'node:path';
 
 export const idleKinds = ['plain', 'tls', 'http2'] as const;
-/** `http2` is over TLS, and its bare server is one of TLS. */
+/** `http2` runs over TLS, and is compared with a bare TLS server. */
 export type IdleKind = (typeof idleKinds)[number];
 
 export interface IdleMemory {
   readonly kind: IdleKind;
   readonly connections: number;
-  /** Bytes for each connection. */
+  /** Bytes per connection. */
   readonly bare: number;
   readonly gateway: number;
-  /** Of the gateway above bare. */
+  /** The cost of the gateway above the bare server. */
   readonly above: number;
 }
 
-/** Most that a connection may cost above a bare server, in bytes. */
+/** The maximum that a connection may cost above a bare server, in bytes. */
 export const idleBars: Readonly<Record<IdleKind, number>> = { plain: 10 * 1024, tls: 12 * 1024, http2: 16 * 1024 };
 
 export async function idleMemory(kind: IdleKind, connections: number): Promise<IdleMemory> {
@@ -37,7 +37,7 @@ async function measure(role: 'bare' | 'gateway', kind: IdleKind, connections: nu
   await using server = start(role, kind);
   const { port } = await server.said<{ port: number }>();
   await using clients = start('clients', kind);
-  // What the first connections cost is the code that they compile.
+  // Warms up, because the first connections also pay for compiling code.
   await clients.asked({ port, open: 300 });
   await clients.asked({ port, open: 0 });
   const before = await server.asked<{ rss: number }>({ measure: true });

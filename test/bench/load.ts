@@ -11,10 +11,10 @@ import type { Row } from './rows.ts';
 export interface LoadResult {
   readonly requests: number;
   readonly perSecond: number;
-  /** NaN where the generator does not tell. */
+  /** NaN if the generator does not report it. */
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Answers other than 2xx and 3xx. */
+  /** Responses other than 2xx and 3xx. */
   readonly unexpected: number;
   readonly socketErrors: number;
 }
@@ -26,7 +26,7 @@ export interface Target {
   readonly dir: string;
 }
 
-/** What clients offer, to whichever gateway. */
+/** The cipher suite that clients offer to every gateway. */
 export const cipherSuite = 'TLS_AES_128_GCM_SHA256';
 export const keyGroup = 'X25519';
 
@@ -45,7 +45,7 @@ export async function load(target: Target, seconds: number): Promise<LoadResult>
   }
 }
 
-/** What any of the gateways does in a second or so, so that all rounds have the same length of work. */
+/** About what any of the gateways handles in a second, so that all rounds have the same amount of work. */
 const downloadsPerSecond = 60;
 
 /** Sends exactly `count` requests; resolves to how many were answered 2xx. */
@@ -126,7 +126,7 @@ function concurrency({ connections, streams }: Row): string[] {
   return ['-c', String(connections), '-m', String(streams)];
 }
 
-/** A gRPC call is a POST with a framed message; trailers are asked for as every gRPC client does. */
+/** A gRPC call is a POST with a framed message. It requests trailers, as every gRPC client does. */
 function call(row: Row, dir: string): string[] {
   if (row.traffic !== 'calls') return [];
   const file = path.join(dir, 'call');
@@ -134,7 +134,7 @@ function call(row: Row, dir: string): string[] {
   return ['-d', file, '-H', 'content-type: application/grpc', '-H', 'te: trailers'];
 }
 
-/** Not compressed, with a message of one text field. */
+/** An uncompressed message with one text field. */
 export function grpcMessage(text: string): Buffer {
   const field = Buffer.concat([Buffer.from([0x0a, text.length]), Buffer.from(text)]);
   return Buffer.concat([Buffer.from([0, 0, 0, 0, field.length]), field]);

@@ -1,5 +1,6 @@
-// What one look-up costs among 10,000 routes: host, rule and path, as the request path does it, with fresh strings as a
-// parser would make them. In this process, without sockets; the least of several batches, because the machine is noisy.
+// The cost of one lookup among 10,000 routes: host, rule and path, as on the request path, with fresh strings as a
+// parser would create them. It runs in this process, without sockets. The result is the minimum of several batches,
+// because the machine is noisy.
 
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { HostTable } from '#proxy/router/host-table.ts';
@@ -29,7 +30,7 @@ function measure(table: HostTable<string>, place: (i: number) => [authority: str
   const headers = new HeaderList();
   let least = Number.POSITIVE_INFINITY;
   for (let round = 0; round < 12; round++) {
-    // Made anew for every batch: a string that was looked up before carries its hash.
+    // Recreated for every batch, because a string caches its hash once it has been looked up.
     const heads = Array.from({ length: batch }, (_, n) => {
       const [authority, target] = place((n * 7919) % routes);
       return { method: 'GET', target, authority, scheme: 'http' as const, headers };

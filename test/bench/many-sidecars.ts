@@ -19,7 +19,7 @@ const heartbeatMs = 5000;
 class Simulated implements AsyncDisposable {
   readonly service: number;
   readonly client: PushClient;
-  /** When the last units came; 0 = none since it was reset. */
+  /** When the last units arrived; 0 = none since it was reset. */
   changedAt = 0;
   state: InstanceReport['state'] = 'alive';
   private readonly port: number;
@@ -112,7 +112,7 @@ function calledBy(service: number): number[] {
   return Array.from({ length: callCount }, (_, n) => (service + n + 1) % serviceCount);
 }
 
-/** `resilience` is that of the first service. */
+/** `resilience` applies to the first service. */
 function servicesWith(resilience: object): object[] {
   return Array.from({ length: serviceCount }, (_, service) => ({
     name: `s${service}`,

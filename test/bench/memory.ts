@@ -1,5 +1,5 @@
-// Memory of each gateway, for comparison: idle, with 5,000 idle keep-alive connections that have carried a request,
-// and after load. Bars for our own memory are judged by idle-memory.ts and rest.ts.
+// Memory of each gateway, for comparison: idle, with 5,000 idle keep-alive connections that have carried a request, and
+// after load. The bars for our own memory are checked by idle-memory.ts and rest.ts.
 
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -40,7 +40,7 @@ export async function measureMemory(options: {
   return results;
 }
 
-/** Opens connections one batch at a time, sends one request on each and waits for its answer. */
+/** Opens connections one batch at a time, sends one request on each and waits for its response. */
 async function openIdle(port: number, count: number): Promise<Socket[]> {
   const sockets: Socket[] = [];
   while (sockets.length < count) {

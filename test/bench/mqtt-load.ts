@@ -20,7 +20,7 @@ const readBuffer = Buffer.allocUnsafe(65_536);
 let clientCount = 0;
 
 export class Clients implements Disposable {
-  /** Messages that all of them have received. */
+  /** The total number of messages that the clients have received. */
   received = 0;
   closed = 0;
   private readonly sockets: Socket[] = [];
@@ -85,7 +85,9 @@ export class Clients implements Disposable {
   }
 }
 
-/** Connects the clients. The result sends the traffic for some seconds, and rejects unless all of it arrives. */
+/**
+ * Connects the clients. The returned function sends the traffic for some seconds, and rejects unless all of it arrives.
+ */
 export async function prepareTraffic(clients: Clients, traffic: Traffic): Promise<(seconds: number) => Promise<void>> {
   const { qos, publishers, subscribers, toAll, perSecond } = traffic;
   const group = (index: number): string => `sensors/${toAll ? 'all' : index % subscribers}`;

@@ -1,5 +1,5 @@
-// The MQTT broker beside mosquitto: memory for 10,000 clients, CPU for each message, and the latency of HTTP requests in
-// the same thread. The brokers run on core 1 and take turns; the clients run on core 0.
+// The MQTT broker compared with mosquitto: memory for 10,000 clients, CPU per message, and the latency of HTTP requests
+// in the same thread. The brokers run on core 1 and take turns; the clients run on core 0.
 //
 //   node test/bench/mqtt.ts [--check] [--write] [--rounds 3] [--seconds 2]
 
@@ -60,7 +60,10 @@ async function memoryForClients({ pid, port }: Contestant, idleMb: number): Prom
   return residentMb(pid) - idleMb;
 }
 
-/** 500 requests a second, from a process that has priority over the MQTT clients on its core, if the user may give it. */
+/**
+ * Sends 500 requests a second from a process that has priority over the MQTT clients on its core, if the user may set
+ * that priority.
+ */
 async function httpP99Ms(forSeconds: number): Promise<number> {
   const log = path.join(folder.path, 'latencies');
   rmSync(log, { force: true });

@@ -1,6 +1,6 @@
-// What the metrics, the figures and the access log cost a finished request, in CPU of this process, with its collector and
-// the writes to a file. The least of several batches, because the machine is noisy. Also the memory of the figures, and
-// what a question about them costs.
+// The CPU that the metrics, the stats and the access log cost per finished request in this process, including garbage
+// collection and the writes to a file. The result is the minimum of several batches, because the machine is noisy. Also
+// measures the memory of the stats, and the cost of querying them.
 
 import { rmSync } from 'node:fs';
 import path from 'node:path';
@@ -49,7 +49,7 @@ const setups: readonly Setup[] = [
   { title: 'metrics and figures, 10,000 routes in turn', routes: manyRoutes, figures: true },
 ];
 
-/** `slack` multiplies the bar of the time, for a machine that is not quiet. */
+/** `slack` multiplies the time bar, for a noisy machine. */
 export async function measureObserver(dir: string, slack = 1): Promise<{ text: string; passed: boolean }> {
   keepRequestsYoung();
   const lines: Line[] = [];

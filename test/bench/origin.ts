@@ -1,5 +1,5 @@
-// The origin of the bench: one nginx worker that answers files over HTTP/1.1, and nghttpd for gRPC, which reads a call
-// to its end and answers with a file and the trailers of a good one, over HTTP/2 in cleartext.
+// The origin of the bench: one nginx worker that serves files over HTTP/1.1, and nghttpd for gRPC over cleartext
+// HTTP/2. nghttpd reads a call to its end and responds with a file and the trailers of a successful call.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -8,7 +8,7 @@ import { grpcMessage } from './load.ts';
 import { startPinned } from './processes.ts';
 import type { Row } from './rows.ts';
 
-/** What the origin answers; the bench compares bodies with it. */
+/** The bodies that the origin serves. The bench compares responses with them. */
 export const bodies: Readonly<Record<Row['path'], Buffer>> = {
   '/': Buffer.from('x'.repeat(109) + '\n'),
   '/10k': Buffer.alloc(10_000, 'f'),
@@ -69,7 +69,7 @@ http {
   return file;
 }
 
-/** It knows the kind of an answer by the ending of a file's name only, hence the odd name of the method. */
+/** nghttpd derives the content type only from the file extension, hence the odd name of the method. */
 function nghttpd(dir: string, www: string, port: number): string[] {
   const kinds = path.join(dir, 'mime.types');
   writeFileSync(kinds, 'application/grpc call\n');

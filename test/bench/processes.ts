@@ -1,4 +1,4 @@
-// Processes of the bench: pinned to a core, measured through /proc, ended by their pid.
+// Processes of the bench: pinned to a core, measured through /proc, and killed by their pid.
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { openSync, readdirSync, readFileSync } from 'node:fs';
@@ -10,7 +10,10 @@ export interface Running extends AsyncDisposable {
   readonly child: ChildProcess;
 }
 
-/** Starts `command` on `cores`, as taskset lists them, and resolves when `port` accepts. What it says goes to a file. */
+/**
+ * Starts `command` on `cores`, in taskset's notation, and resolves when `port` accepts connections. Its output goes to
+ * a file.
+ */
 export async function startPinned(
   command: readonly string[],
   cores: string,
@@ -68,12 +71,12 @@ export function residentMb(pid: number): number {
   return Number(/^VmRSS:\s+(\d+)/m.exec(read(`/proc/${pid}/status`))?.[1] ?? Number.NaN) / 1024;
 }
 
-/** The most it ever had. */
+/** The peak resident memory of a process, in MB. */
 export function peakMb(pid: number): number {
   return Number(/^VmHWM:\s+(\d+)/m.exec(read(`/proc/${pid}/status`))?.[1] ?? Number.NaN) / 1024;
 }
 
-/** Time on a core of all threads of one process; finer than the ticks of /proc/PID/stat. */
+/** The CPU time of all threads of one process, at a finer resolution than the ticks of /proc/PID/stat. */
 export function cpuNanos(pid: number): number {
   return list(`/proc/${pid}/task`).reduce((sum, task) => {
     const [nanos = '0'] = read(`/proc/${pid}/task/${task}/schedstat`).split(' ');

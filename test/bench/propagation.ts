@@ -1,5 +1,5 @@
-// `npm run bench -- propagation`: how long one change takes from the file to the first new answer, and what it costs,
-// through a real operator and a real proxy; then what a restarted operator sends to 20 sessions.
+// `npm run bench -- propagation`: how long one change takes from the file to the first new response, and what it costs,
+// through a real operator and a real proxy. Then measures what a restarted operator sends to 20 sessions.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
@@ -87,7 +87,7 @@ async function measure(world: World, changes: number): Promise<Figures> {
       startSeconds,
       p50Ms: median(latencies),
       p99Ms: latencies.toSorted((a, b) => a - b).at(Math.ceil(latencies.length * 0.99) - 1) ?? Number.NaN,
-      // Less what the processes use when nothing changes (timers, the polling of this bench's own requests is in it).
+      // Subtracts what the processes use when nothing changes, which includes timers and the polling by this bench.
       cpuMs: Math.max(0, busy.cpuMs - idle.cpuMs * (busy.wallMs / idle.wallMs)) / changes,
       bytes,
       steadyP50Ms: median(steady),
@@ -99,7 +99,7 @@ async function measure(world: World, changes: number): Promise<Figures> {
   }
 }
 
-/** One change at a time: from the rename of the file to the first new answer, in milliseconds. */
+/** One change at a time: from the rename of the file to the first new response, in milliseconds. */
 async function change(
   world: World,
   folder: string,
@@ -148,7 +148,7 @@ interface Client extends AsyncDisposable {
   ask(address: { host: string; path: string }): Promise<string>;
 }
 
-/** One keep-alive connection; answers are small, so a head and its body come in one piece or two. */
+/** One keep-alive connection. Responses are small, so a head and its body arrive in one or two chunks. */
 async function openClient(port: number): Promise<Client> {
   let waiting: ((body: string) => void) | null = null;
   let text = '';

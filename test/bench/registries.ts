@@ -1,5 +1,5 @@
-// 2,000 services with 5 instances each in a real etcd, and a pool for each of them: the first sync, the memory of the
-// operator, and the time from a change in etcd to its answer from a proxy. Both processes run the bundle, as users do.
+// 2,000 services with 5 instances each in a real etcd, and a pool for each of them: the initial sync, the memory of the
+// operator, and the time from a change in etcd until a proxy serves it. Both processes run the bundle, as users do.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -18,7 +18,7 @@ const instances = 5;
 /** An idle operator frees the garbage of a large change within this time. */
 const restMs = 7000;
 
-/** `slack` multiplies the bars for times, for a machine that is not quiet. */
+/** `slack` multiplies the time bars, for a noisy machine. */
 export async function measureRegistries(dir: string, slack: number): Promise<{ text: string; passed: boolean }> {
   const cli = bundleIn(dir);
   await using etcd = await startEtcd();

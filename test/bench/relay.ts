@@ -1,4 +1,4 @@
-// A TCP relay that counts bytes: how the bench learns what was pushed without asking the product.
+// A TCP relay that counts bytes, so that the bench can measure what was pushed without relying on the product.
 
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 

@@ -1,6 +1,6 @@
-// What is left of a minute of load after a minute of rest: resident memory of our gateway at the end to that before.
-// Before means warm: the first seconds of load compile the hot code and fill the pools; what it was just after the start
-// is in the table. Small and large answers take turns.
+// The memory that remains after a minute of load and a minute of rest: the ratio of our gateway's resident memory at
+// the end to that before. The baseline is taken warm, because the first seconds of load compile the hot code and fill
+// the pools. The table also shows the value just after the start. Small and large responses alternate.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startContestant } from './contestant.ts';

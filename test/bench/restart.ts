@@ -1,5 +1,5 @@
-// What a restarted operator sends to sessions that already have everything: the real stream clients, with a table for
-// a sink, behind a relay that counts.
+// What a restarted operator sends to sessions that already have everything. It uses the real stream clients, with a
+// table as their sink, behind a relay that counts bytes.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';

@@ -1,5 +1,5 @@
-// The rows of the bench that put load on gateways: what is asked, by how many connections, and who is asked.
-// Bars for them are in bars.ts, their figures come from contest.ts. Memory and look-ups have files of their own.
+// The rows of the bench that put load on gateways: what is requested, over how many connections, and from which
+// gateways. Their bars are in bars.ts, and their results come from contest.ts. Memory and lookups have their own files.
 
 import { caddy } from './peers/caddy.ts';
 import { easegress, easegressTwo } from './peers/easegress.ts';
@@ -10,9 +10,9 @@ import { nginx } from './peers/nginx.ts';
 import type { Peer } from './peers/peer.ts';
 
 /**
- * `requests`: HTTP/1.1 on connections that stay open. `downloads`: a fixed number of them, because the last ones of a
- * fixed time would be cut. `streams`: HTTP/2 over TLS. `calls`: unary gRPC over HTTP/2 in cleartext. `handshakes`: a
- * new TLS connection without a ticket for every request.
+ * `requests`: HTTP/1.1 on keep-alive connections. `downloads`: a fixed number of downloads, because a fixed time would
+ * cut off the last few. `streams`: HTTP/2 over TLS. `calls`: unary gRPC over HTTP/2 in cleartext. `handshakes`: a new
+ * TLS connection without a ticket for every request.
  */
 export type Traffic = 'requests' | 'downloads' | 'streams' | 'calls' | 'handshakes';
 
@@ -21,10 +21,10 @@ export interface Row {
   readonly title: string;
   readonly traffic: Traffic;
   readonly path: '/' | '/1k' | '/10k' | '/64k' | '/text' | '/10m' | '/bench.Echo/Unary.call';
-  /** The gateways answer from their caches. */
+  /** The gateways respond from their caches. */
   readonly cached?: true;
   readonly connections: number;
-  /** Requests at a time on each connection; more than one with HTTP/2 only. */
+  /** Concurrent requests on each connection; more than one only with HTTP/2. */
   readonly streams: number;
   readonly hosts: number;
   /** Level at which the gateway compresses. */
@@ -113,8 +113,8 @@ export const rows: readonly Row[] = [
     tls: 'rsa',
     peers: servers,
   },
-  // Both may use every core, the load's as well where there are two only: threads that share one would not get into
-  // each other's way.
+  // Both may use every core, including that of the load if there are only two. Threads that shared one core would never
+  // contend with each other.
   {
     ...plain,
     name: 'threads',

@@ -1,6 +1,6 @@
-// A scrape of 10,000 routes that all had requests: how long it takes, and what it does to the latency of traffic.
-// Rounds with and without a scrape take turns. One scrape in five seconds is three times as often as
-// Prometheus usually asks. The gateway may use both cores, as its main thread would in a Pod.
+// A scrape of 10,000 routes that all had requests: how long it takes, and how it affects the latency of traffic. Rounds
+// with and without a scrape alternate. One scrape in five seconds is three times the usual rate of Prometheus. The
+// gateway may use both cores, as its main thread would in a Pod.
 
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -113,7 +113,7 @@ async function askEveryRoute(port: number): Promise<void> {
   agent.destroy();
 }
 
-/** With the headers of Prometheus. The page is not decompressed, since Prometheus would do that on another machine. */
+/** Sends the headers of Prometheus. The page is not decompressed, since Prometheus would do that on another machine. */
 async function scrape(port: number): Promise<{ seconds: number; bytes: number }> {
   const headers = ['-H', 'Accept: application/openmetrics-text;version=1.0.0', '-H', 'Accept-Encoding: gzip'];
   const output = ['-sSf', '-o', '/dev/null', '-w', '%{time_total} %{size_download}'];

@@ -1,4 +1,5 @@
-// The CPU that selecting one of five servers and judging its response takes. It uses no sockets, whose noise would hide it.
+// The CPU needed to select one of five servers and evaluate its response. It uses no sockets, whose noise would hide
+// the result.
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';

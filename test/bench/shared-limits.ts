@@ -1,4 +1,5 @@
-// Rate limits over three proxy processes: how exactly 1,000 a second are kept, and the memory of 10,000 clients.
+// Rate limits over three proxy processes: how accurately a limit of 1,000 a second is enforced, and the memory of
+// 10,000 clients.
 //
 //   node test/bench/shared-limits.ts [--check] [--write]
 
@@ -54,7 +55,7 @@ class Load implements Disposable {
   private readonly timer = setInterval(() => this.tick(), 5);
   private last = performance.now();
 
-  /** Judges every 10 s that overlap with `act` or the 10 s after it. */
+  /** Checks every 10 s window that overlaps with `act` or the 10 s after it. */
   async measure(what: string, act: () => unknown): Promise<Row> {
     const from = performance.now() - windowMs;
     await act();

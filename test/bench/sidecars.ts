@@ -25,7 +25,7 @@ export interface Table {
 export interface Rounds {
   readonly rounds: number;
   readonly seconds: number;
-  /** Widens the bars for times. */
+  /** Widens the time bars. */
   readonly factor: number;
 }
 
@@ -123,7 +123,7 @@ export function writeMesh({ manifests }: Fleet, services: readonly object[]): vo
   writeFileSync(path.join(manifests, 'mesh.yaml'), JSON.stringify({ ...mesh, spec: { services } }));
 }
 
-/** Builds it once. */
+/** Builds the bundle only once. */
 export function bundleIn(dir: string): string {
   const folder = path.join(dir, 'bundle');
   const script = path.join(import.meta.dirname, '..', '..', 'hack', 'bundle.ts');

@@ -19,7 +19,10 @@ export interface TableInput extends Measured {
 
 const filterRows: ReadonlySet<string> = new Set(['file', 'gzip', 'cache-1k', 'cache-64k', 'kafka', 'filters']);
 
-/** Tables by the README's section, so that filters can be measured again alone. Sections without figures are left out. */
+/**
+ * Tables by README section, so that the filters can be measured again on their own. Sections without results are left
+ * out.
+ */
 export function renderSections(input: TableInput): [section: string, text: string][] {
   const rowsOf = (isFilter: boolean) => ({
     results: input.results.filter(({ row }) => filterRows.has(row.name) === isFilter),

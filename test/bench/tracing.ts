@@ -1,6 +1,6 @@
-// What tracing costs a request, in CPU of this process: the headers, the decision, and for sampled requests the spans with
-// their export by OTLP to a server in this process. The least of several batches, less that of the same loop without
-// tracing, because the machine is noisy.
+// The CPU that tracing costs per request in this process: the headers, the sampling decision, and for sampled requests
+// the spans with their OTLP export to a server in this process. The result is the minimum of several batches, because
+// the machine is noisy, minus that of the same loop without tracing.
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { TracingContent } from '#proxy/contract/tracing.ts';
@@ -42,7 +42,7 @@ const values = names.map((name) => `value of ${name}`);
 const parents = ['00', '01'].map((flags) => `00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-${flags}`);
 const match = { owner: null, path: null };
 
-/** `slack` multiplies the bars, for a machine that is not quiet. */
+/** `slack` multiplies the bars, for a noisy machine. */
 export async function measureTracing(slack = 1): Promise<{ text: string; passed: boolean }> {
   keepRequestsYoung();
   using collector = await serveLocally((request, response) => request.resume().on('end', () => response.end()));
@@ -97,7 +97,7 @@ async function microsOf({ settings, hasParent }: Setup, tracing: Tracing | null)
   const before = process.cpuUsage();
   for (let n = 0; n < requests; n++) {
     const headers = new HeaderList([...names], [...values]);
-    // As the forwarding headers do, this makes the lists grow.
+    // Makes the lists grow, as the forwarding headers do.
     headers.append('X-Forwarded-For', '192.0.2.1');
     if (hasParent) headers.append('traceparent', parents[n % 100 === 0 ? 1 : 0] ?? '');
     record.requestHeaders = headers;

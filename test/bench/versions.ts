@@ -1,4 +1,4 @@
-// Which versions the gateways of a run are.
+// The versions of the gateways in a run.
 
 import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';

@@ -8,7 +8,7 @@ export interface World {
   readonly routes: number;
   /** Writes everything. */
   create(folder: string, port: number): void;
-  /** Lets route `i` answer `text` from now on. */
+  /** Makes route `i` respond with `text` from here on. */
   change(folder: string, port: number, i: number, text: 'red' | 'blue'): void;
   /** Host and path that reach route `i`. */
   address(i: number): { host: string; path: string };
@@ -34,7 +34,7 @@ rules: [{ host: h${i}.test, paths: [{ pathPrefix: /, backend: ${text} }] }]
   };
 }
 
-/** One host with n paths, in rules of 250. JSON, because the reading of YAML is not what is measured. */
+/** One host with n paths, in rules of 250. It uses JSON, so that YAML parsing is not measured. */
 export function paths(routes: number): World {
   const changed = new Map<number, string>();
   const text = (port: number): string =>

@@ -48,7 +48,7 @@ function secured(raw: Socket, ca: string): Socket {
   return connectTls({ socket: raw, ca, servername: host });
 }
 
-/** Resets a stream; others of its connection go on. */
+/** Resets a stream, while the other streams of its connection continue. */
 export async function resets(load: MixedLoad, tally: Tally, link: Http2Link): Promise<void> {
   const kinds = [
     ['/hold', {}, true],

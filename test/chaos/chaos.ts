@@ -1,6 +1,6 @@
 // `npm run chaos -- --minutes 5` sends all protocols through a real operator and proxy, with route and certificate
 // swaps, aborted requests and attacks. `-- --swaps 1000` runs fast swaps under HTTP/1.1 load, and `--kills` also kills
-// processes. `npm run soak` is the first run for an hour; `--write` saves its figures in test/bench/README.md. Prints
+// processes. `npm run soak` is the first run for an hour; `--write` saves its results in test/bench/README.md. Prints
 // JSON, and fails unless all responses are correct, memory is flat and nothing is left open.
 
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -23,7 +23,7 @@ export function keptAgent({ ca }: MixedLoad, secure: boolean): PlainAgent {
     : new PlainAgent({ keepAlive: true, maxSockets: 1 });
 }
 
-/** Small requests, one after the other; without an agent each on a connection of its own. */
+/** Sends small requests in sequence. Without an agent, each request uses its own connection. */
 export async function smallRequests(load: MixedLoad, tally: Tally, kept: boolean, secure: boolean): Promise<void> {
   const agent = kept ? keptAgent(load, secure) : false;
   for (let n = load.seed(); await load.pace.turn(); n += 7919) {

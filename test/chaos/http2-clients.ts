@@ -1,5 +1,5 @@
-// The clients of the mixed run that speak HTTP/2, over TLS and by prior knowledge, through Node's own client: small
-// requests side by side on one connection, big bodies, and calls as gRPC makes them.
+// The clients of the mixed run that speak HTTP/2, over TLS and by prior knowledge, through Node's own client:
+// concurrent small requests on one connection, big bodies, and gRPC-style calls.
 
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { setTimeout as sleep } from 'node:timers/promises';

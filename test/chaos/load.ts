@@ -1,4 +1,5 @@
-// The clients of the chaos run. Each kind counts what it sent, what came back right, what was cut off, what was wrong.
+// The clients of the chaos run. Each kind counts the requests that it sent, and those that were correct, cut off or
+// wrong.
 
 import { Agent, request } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -16,11 +17,13 @@ export interface LoadPlan {
   /** Pause between two requests of one client, so that the load does not saturate the CPU. */
   readonly pauseMs: number;
   readonly signal: AbortSignal;
-  /** True while a cut connection is to be expected (a process was killed): the client tries again, uncounted. */
+  /**
+   * True while cut connections are expected because a process was killed. The client then retries without counting it.
+   */
   readonly forgiving: () => boolean;
 }
 
-/** Runs all clients until the signal fires and every one has finished what it had begun. */
+/** Runs all clients until the signal fires and each has finished its current request. */
 export async function runLoad(
   plan: LoadPlan,
 ): Promise<Record<'keepAlive' | 'perRequest' | 'webSockets' | 'downloads', Tally>> {

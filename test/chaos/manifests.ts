@@ -1,5 +1,6 @@
-// The manifests of the chaos run. Every swap changes the route, the pipeline and the upstream, in turn, in ways that
-// a client must not see: another rewrite of the same path, another filter name, another of two equal origins.
+// The manifests of the chaos run. Swaps change the route, the pipeline and the upstream in turn, in ways that a client
+// must not notice: a different rewrite of the same path, a different filter name, or the other of two identical
+// origins.
 
 import { renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

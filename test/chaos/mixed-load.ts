@@ -38,7 +38,7 @@ export class MixedLoad {
   readonly pace: Pace;
   readonly leavers: Leavers;
   readonly tallies = Object.fromEntries(kinds.map((kind) => [kind, newTally()])) as Tallies;
-  /** Milliseconds of small requests since they were last taken. */
+  /** The durations of small requests since they were last taken, in milliseconds. */
   private times: number[] = [];
   /** Milliseconds from an abort until the backend notices it. */
   private slowestAbort = 0;
@@ -83,7 +83,7 @@ export class MixedLoad {
     return { p50: at(0.5), p99: at(0.99), ownP99, slowestAbort };
   }
 
-  /** Runs until the pace is over and every client has finished what it had begun. */
+  /** Runs until the pace has ended and every client has finished its current request. */
   async run(): Promise<void> {
     this.ownDelay.enable();
     const { tallies } = this;
@@ -114,7 +114,7 @@ export class MixedLoad {
       const calls = link(secure);
       start(6, () => unaryCalls(this, tallies['gRPC unary'], calls));
       start(6, () => bidiCalls(this, tallies['gRPC streams'], calls));
-      // One that stays for all of the run, and some that come and go.
+      // One connection lasts for the whole run, and the others come and go.
       start(4, (n) => webSockets(this, tallies.WebSocket, secure, n === 0 ? Number.POSITIVE_INFINITY : 200));
       const events = link(secure);
       start(4, (n) => eventStreams(this, tallies['SSE events'], secure, n === 0 ? Number.POSITIVE_INFINITY : 100));
@@ -136,7 +136,7 @@ export class MixedLoad {
   }
 
   /**
-   * Runs the attacks in sequence, alternating between the ports. Those that only a long timeout would end give up
+   * Runs the attacks in sequence, alternating between the ports. Attacks that only a long timeout would end give up
    * early.
    */
   private async attacks(): Promise<void> {

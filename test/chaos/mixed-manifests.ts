@@ -1,5 +1,5 @@
-// The manifests of the mixed run: one port in the clear and one with TLS, HTTP/1.1 and HTTP/2 on both. Every swap
-// changes something that a client must not see, or the one path whose answer tells which swap is served.
+// The manifests of the mixed run: one cleartext port and one with TLS, with HTTP/1.1 and HTTP/2 on both. Every swap
+// changes either something that a client must not notice, or the one path whose response shows which swap is served.
 
 import { renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -13,7 +13,7 @@ export interface MixedWorld {
   readonly folder: string;
   readonly plain: number;
   readonly secure: number;
-  /** Two equal back ends, each over HTTP/1.1 and over HTTP/2. */
+  /** Two identical backends, each over HTTP/1.1 and over HTTP/2. */
   readonly origins: readonly { readonly http1Port: number; readonly http2Port: number }[];
 }
 
@@ -23,7 +23,7 @@ export interface MixedState {
   readonly certificate: KeyedCertificate;
 }
 
-/** What GET /marker answers after swap n; null = no such route: the back end says 404. */
+/** The response to GET /marker after swap n. Null means that there is no such route, and the backend answers 404. */
 export function markerOf(swap: number): string | null {
   return swap % 4 === 3 ? null : `marker ${swap - (swap % 4 === 2 ? 1 : 0)}`;
 }

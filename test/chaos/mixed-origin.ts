@@ -1,13 +1,13 @@
-// The back end of the mixed run, once over HTTP/1.1 and once over HTTP/2 in cleartext, with the same answers. What it
-// answers follows from the request alone:
+// The backend of the mixed run, once over HTTP/1.1 and once over cleartext HTTP/2, with the same responses. Each
+// response depends only on the request:
 //
 //   GET /k/<n>           the text of `expectedBody(n)`
-//   POST /echo           the body, as it comes; also what gRPC calls get, with `grpc-status` in the trailers
-//   GET /big/<bytes>     the pattern, as quickly as it is taken
-//   POST /sum[/slow]     `<bytes>` when the body was the pattern; `slow` takes it in small bites
+//   POST /echo           the body, as it arrives; gRPC calls get the same, with `grpc-status` in the trailers
+//   GET /big/<bytes>     the pattern, as fast as it is read
+//   POST /sum[/slow]     `<bytes>` when the body was the pattern; `slow` reads it in small chunks
 //   GET /events          an event every 100 ms until the client leaves
-//   /hold/<id>           the head of an answer and nothing more, until the client leaves: `Leavers` tell
-//   /hostile             holds like that, and is counted
+//   /hold/<id>           a response head and nothing more, until the client leaves, which `Leavers` records
+//   /hostile             holds in the same way, and is counted
 //   WebSocket            echoes its messages
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -32,7 +32,7 @@ export class Leavers {
     this.of(id).resolve(performance.now());
   }
 
-  /** When it was seen. */
+  /** Resolves with the time at which the disconnect was seen. */
   async seen(id: string): Promise<number> {
     const at = await this.of(id).promise;
     this.known.delete(id);
@@ -47,9 +47,9 @@ export class Leavers {
 }
 
 export class MixedOrigin implements AsyncDisposable {
-  /** Requests for /hostile that have come. */
+  /** The number of requests for /hostile so far. */
   hostile = 0;
-  /** Answers that wait for their client to leave. */
+  /** Responses that wait for their client to leave. */
   open = 0;
   private readonly sockets = new Set<Socket>();
   private readonly http1: Server;
@@ -96,7 +96,7 @@ export class MixedOrigin implements AsyncDisposable {
     return portOf(this.http2);
   }
 
-  /** Ends the connections that the gateway keeps for later. */
+  /** Closes the gateway's keep-alive connections. */
   closeConnections(): void {
     for (const socket of this.sockets) socket.destroy();
   }

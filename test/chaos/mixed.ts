@@ -26,7 +26,7 @@ export interface MixedRun {
   /** Requests of all clients together. */
   readonly perSecond: number;
   readonly threads: number;
-  /** Keep the figures in test/bench/README.md. */
+  /** Save the results in test/bench/README.md. */
   readonly write: boolean;
 }
 
@@ -130,7 +130,7 @@ export class Swaps {
     }
   }
 
-  /** Until the last change is what clients get. */
+  /** Waits until clients get the last change. */
   async served(): Promise<void> {
     const marker = markerOf(this.done);
     await until(`swap ${this.done} is served`, async () => {
@@ -145,7 +145,7 @@ export class Swaps {
   }
 }
 
-/** Status 0: nobody answered. */
+/** Status 0 means that there was no response. */
 function get(port: number, target: string): Promise<{ status: number; text: string }> {
   return new Promise((resolve) => {
     const sending = request({ host: '127.0.0.1', port, path: target, headers: { host }, agent: false }, (response) => {

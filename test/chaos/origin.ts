@@ -1,5 +1,5 @@
-// The back end of the chaos run. What it answers follows from the request alone, so that every body can be judged:
-// GET /k/<n> gives the text of `expectedBody(n)`, POST /echo gives the body back, GET /slow/<bytes> trickles, and a
+// The backend of the chaos run. Each response depends only on the request, so that every body can be verified: GET
+// /k/<n> returns the text of `expectedBody(n)`, POST /echo returns the body, GET /slow/<bytes> trickles, and a
 // WebSocket echoes its messages.
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -52,7 +52,7 @@ function answer(request: IncomingMessage, response: ServerResponse): void {
     request.on('end', () => response.end(Buffer.concat(chunks)));
   } else if (verb === 'k') {
     const body = expectedBody(Number(value));
-    // Half of the answers are chunked, so that both framings are in the mix.
+    // Half of the responses are chunked, so that both framings are covered.
     if (Number(value) % 2 === 0) response.setHeader('content-length', Buffer.byteLength(body));
     else response.write(body.slice(0, 1));
     response.end(Number(value) % 2 === 0 ? body : body.slice(1));

@@ -1,4 +1,4 @@
-// The figures of a long run in test/bench/README.md, between two marks.
+// Writes the results of a long run into test/bench/README.md, between two markers.
 
 import { keepFigures, measuredOn } from '#test/support/figures.ts';
 import { kinds } from './mixed-load.ts';

@@ -1,6 +1,6 @@
 import type { WebSocket } from 'ws';
 
-/** The next event of a WebSocket; an error, or its end before that, is a failure. */
+/** Waits for the next event of a WebSocket. An error or an earlier close is a failure. */
 export function event(socket: WebSocket, name: 'open' | 'message' | 'close'): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const cleanUp = (): void => {

@@ -12,7 +12,7 @@ import { note, one, type Tally } from './tally.ts';
 
 const never = (): boolean => false;
 
-/** `messages` on each connection, then a new one; every fiftieth is a large one. */
+/** Sends `messages` messages on each connection, then opens a new one. Every fiftieth message is large. */
 export async function webSockets(load: MixedLoad, tally: Tally, secure: boolean, messages: number): Promise<void> {
   while (!load.pace.over) {
     const url = secure ? `wss://127.0.0.1:${load.secure}/ws` : `ws://127.0.0.1:${load.plain}/ws`;
@@ -45,7 +45,7 @@ export async function webSockets(load: MixedLoad, tally: Tally, secure: boolean,
   }
 }
 
-/** Reads so many events and leaves; each counts. */
+/** Reads `events` events and disconnects. Each event is counted. */
 export async function eventStreams(load: MixedLoad, tally: Tally, secure: boolean, events: number): Promise<void> {
   while (await load.pace.turn()) {
     await one(tally, never, async () => {

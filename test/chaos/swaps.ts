@@ -1,6 +1,6 @@
 // The run of `npm run chaos -- --swaps 1000`: HTTP/1.1 and WebSockets through a real operator and proxy while their
-// configuration is swapped under them as quickly as it goes. With `--kills` the operator is killed, a data thread is
-// crashed, and the proxy is restarted from disk while the operator is dead.
+// configuration is swapped as fast as possible. With `--kills` the operator is killed, a data thread is crashed, and
+// the proxy is restarted from disk while the operator is dead.
 //
 //   swaps:  |····|────────────────────|   memory is compared between one fifth of the way and the end
 //   kills:       operator  thread  proxy from disk  operator back

@@ -7,7 +7,7 @@ export interface Tally {
   ok: number;
   reset: number;
   wrong: number;
-  /** The first few faults, for the person who reads a failed run. */
+  /** The first few faults, to help diagnose a failed run. */
   readonly faults: string[];
 }
 
@@ -15,7 +15,7 @@ export function newTally(): Tally {
   return { sent: 0, ok: 0, reset: 0, wrong: 0, faults: [] };
 }
 
-/** `attempt` gives null when all is right, else what was wrong; it throws when the connection was cut. */
+/** `attempt` returns null on success, or else what was wrong. It throws when the connection was cut. */
 export async function one(
   tally: Tally,
   forgiving: () => boolean,

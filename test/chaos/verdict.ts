@@ -15,7 +15,7 @@ export interface MixedOutcome {
   readonly late: Probe;
   /** After the load has ended. */
   readonly rest: Probe;
-  /** Answers that the back ends still hold for clients who have left. */
+  /** Responses that the backends still hold for clients that have left. */
   readonly held: number;
   /** Exit code of the proxy. */
   readonly code: number | null;

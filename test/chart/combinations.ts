@@ -1,4 +1,5 @@
-// Values that people combine; each is rendered, read by the commands it starts, and shown to an API server.
+// Typical combinations of values. Each is rendered, parsed by the commands that it starts, and submitted to an API
+// server.
 
 import type { Values } from '#test/support/chart.ts';
 

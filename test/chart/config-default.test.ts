@@ -1,4 +1,5 @@
-// config/default is the chart with its defaults: for those without helm, and for readers of changes. `-u` renders it anew.
+// config/default is the chart rendered with its defaults, for users without helm and for reviewing changes. `-u`
+// regenerates it.
 
 import { describe, expect, it } from 'vitest';
 import { renderText } from '#test/support/chart.ts';

@@ -11,7 +11,7 @@ it('console.enabled adds a port and a Service, and no permission', async () => {
   for (const kind of ['Role', 'ClusterRole']) expect(on.all(kind)).toEqual(off.all(kind));
 });
 
-it('refuses a debug port that the console uses, with which the operator would not start', async () => {
+it('refuses a debug port that the console uses, because the operator would not start', async () => {
   const operator = { debugPort: 9092 };
   await expect(render({ operator, console: { enabled: true } })).rejects.toThrow('which is also console.port');
   expect((await render({ operator })).workload('operator').args).toContain('--debug-port=9092');

@@ -1,4 +1,4 @@
-// The right to create workloads only comes with the values that ask for it.
+// The permission to create workloads is only granted with the values that need it.
 
 import { describe, expect, it } from 'vitest';
 import { readOperatorSettings } from '#operator/settings/settings.ts';
@@ -24,7 +24,7 @@ describe('functions', () => {
       { namespaces: ['a'], runtimes: ['container'] },
       ['Role a deployments.apps', 'Role a services.', 'Role a horizontalpodautoscalers.autoscaling'],
     ],
-  ])('with %j let the operator create %j', async (functions, expected) => {
+  ])('are configured with %j and let the operator create %j', async (functions, expected) => {
     expect(creatable(await render({ functions }))).toEqual(expected);
   });
 
@@ -39,7 +39,7 @@ describe('functions', () => {
     });
   });
 
-  it('never run beside the keys of the gateway, and only run in watched namespaces', async () => {
+  it('never run next to the keys of the gateway, and only run in watched namespaces', async () => {
     const beside = { functions: { namespaces: ['gateway'] } };
     await expect(render(beside)).rejects.toThrow('use another namespace');
     const unwatched = { functions: { namespaces: ['a'] }, watchNamespaces: ['b'] };

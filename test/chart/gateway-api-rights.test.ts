@@ -7,7 +7,7 @@ import { readOperatorSettings } from '#operator/settings/settings.ts';
 import { render } from '#test/support/chart.ts';
 
 describe('gatewayAPI.enabled', () => {
-  it.each([false, true])('is %s, and so are the flag and the rights', async (enabled) => {
+  it.each([false, true])('is %s, and so are the flag and the permissions', async (enabled) => {
     const rendering = await render({ gatewayAPI: { enabled } });
     expect(readOperatorSettings(rendering.workload('operator').args.slice(1), {}).gatewayApi).toBe(enabled);
     const roles = JSON.stringify(rendering.all('ClusterRole'));

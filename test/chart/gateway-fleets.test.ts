@@ -1,4 +1,4 @@
-// Classes whose Gateways have addresses or proxies of their own.
+// Classes whose Gateways have their own addresses or proxies.
 
 import { describe, expect, it } from 'vitest';
 import { podPorts } from '#operator/gateways/port-ledger.ts';
@@ -30,7 +30,7 @@ describe('a release with a separate class and a fleet', async () => {
     ]);
   });
 
-  it("tells the operator each fleet's own Pods and ServiceAccount", () => {
+  it("passes each fleet's own Pods and ServiceAccount to the operator", () => {
     const labels = (name: string): unknown => rendering.field('Deployment', name, 'spec.template.metadata.labels');
     expect(labels('easegress-proxy-inner')).not.toMatchObject(labels('easegress-proxy') as object);
     expect(settings.gatewayServices).toMatchObject({
@@ -63,7 +63,7 @@ describe('a release with a separate class and a fleet', async () => {
 });
 
 describe('the chart', () => {
-  it('grants no right to write Services for the shared class, and creates no class without its CRD', async () => {
+  it('grants no permission to write Services for the shared class, and creates no class without its CRD', async () => {
     expect(await renderText({ gatewayAPI: { enabled: true } })).not.toMatch(/easegress-gateways|kind: GatewayClass/);
   });
 

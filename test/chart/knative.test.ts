@@ -8,13 +8,13 @@ import { at, render, renderText } from '#test/support/chart.ts';
 const knative = { enabled: true };
 
 describe('a release with knative.enabled', () => {
-  it('is the only one with rights to Knative Ingresses and a private port', async () => {
+  it('is the only release with permissions for Knative Ingresses and a private port', async () => {
     const parts = /networking\.internal\.knative\.dev|easegress-private/g;
     expect((await renderText({ crds: { install: false } })).match(parts)).toBeNull();
     expect(new Set((await renderText({ crds: { install: false }, knative })).match(parts)).size).toBe(2);
   });
 
-  it('tells the operator both Services, and keeps the private port off the public one and off the nodes', async () => {
+  it('passes both Services to the operator, and keeps the private port off the public Service and off the nodes', async () => {
     const rendering = await render({ knative, proxy: { hostPort: { enabled: true } } });
     expect(knativeGatewayOf(readOperatorSettings(rendering.workload('operator').args.slice(1), {}))).toEqual({
       className: 'easegress.ingress.networking.knative.dev',
@@ -28,7 +28,7 @@ describe('a release with knative.enabled', () => {
     expect(JSON.stringify(rendering.objects)).toContain('{"name":"private","containerPort":8081,"protocol":"TCP"}');
   });
 
-  it('is refused if a public port has the number of the private one', async () => {
+  it('is refused if a public port has the number of the private port', async () => {
     const ports = [
       { name: 'http', port: 80, bindPort: 8081 },
       { name: 'https', port: 443, https: true },

@@ -1,4 +1,4 @@
-// The mesh in the chart: its rights and its webhook only exist when it is on.
+// The mesh in the chart: its permissions and its webhook only exist when it is enabled.
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

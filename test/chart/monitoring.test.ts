@@ -10,7 +10,7 @@ interface Rule {
 }
 
 describe('monitoring in the chart', () => {
-  it('has the alerts for its own namespace, without the disabled ones and with the added ones', async () => {
+  it('has the alerts for its own namespace, without disabled alerts and with added alerts', async () => {
     const own = { alert: 'Own', expr: 'vector(1)' };
     const prometheusRule = { enabled: true, namespace: 'monitoring', disabled: ['EasegressRouteSlow'], rules: [own] };
     const [object] = (await render({ metrics: { prometheusRule } })).all('PrometheusRule');

@@ -10,7 +10,7 @@ const http = [
 const mqtt = { name: 'mqtt', port: 1883, mqttNamespace: 'iot' };
 
 describe('MQTT', () => {
-  it('brings its flag, rights and port when it is enabled', async () => {
+  it('adds its flag, permissions and port when it is enabled', async () => {
     const values = { mqtt: { enabled: true }, proxy: { ports: [...http, mqtt] } };
     const [off, on] = await Promise.all([renderText({}), renderText(values)]);
     for (const text of ['--mqtt=true', 'mqttproxies/status', 'targetPort: mqtt', 'mqttNamespace']) {
@@ -18,7 +18,7 @@ describe('MQTT', () => {
     }
   });
 
-  it('and registries are left out of the role edit with strict tenancy', async () => {
+  it('is left out of the role edit with strict tenancy, as are registries', async () => {
     const values = { mqtt: { enabled: true }, registries: { enabled: true } };
     const editable = async (tenancy: string) =>
       /resources: (.*)\n *verbs: \[create, update, patch, delete, deletecollection/.exec(

@@ -1,4 +1,4 @@
-// The files of values on the chart's page: each renders, and what it renders starts.
+// The values files on the chart's page: each one renders, and the rendered workloads start.
 
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -18,7 +18,7 @@ const files = [...choices.matchAll(/^```yaml\n([^]*?)^```$/gm)].map(
 );
 
 describe('the first page', () => {
-  it('makes the image that the chart asks for', async () => {
+  it('builds the image that the chart refers to', async () => {
     const { container } = (await render()).workload('operator');
     const first = readFileSync(path.join(chartFolder, '..', '..', 'README.md'), 'utf8');
     expect(first).toContain(`-t ${String(container['image'])} .`);
@@ -42,11 +42,11 @@ describe('the upgrade page', () => {
 });
 
 describe("the chart's page", () => {
-  it('has files of values', () => {
+  it('has values files', () => {
     expect(files.length).toBeGreaterThan(5);
   });
 
-  it.each(files)('does not promise what cannot be: %j', async (values) => {
+  it.each(files)('shows only values that work: %j', async (values) => {
     const rendering = await render(values);
     for (const read of [
       () => readOperatorSettings(rendering.workload('operator').args.slice(1), {}),
@@ -64,7 +64,7 @@ describe('the expressions for Flux', () => {
     | undefined;
   const [expressions = {}] = read?.spec.healthCheckExprs ?? [];
 
-  /** In the order of Flux. What these expressions use of CEL is JavaScript but for the macro. */
+  /** Evaluates in the same order as Flux. Apart from the macro, the CEL in these expressions is valid JavaScript. */
   function healthOf(kind: string, conditions: readonly Condition[], generation = 1): string {
     const object = { kind, metadata: { generation }, status: { conditions } };
     const holds = (name: string): unknown =>
@@ -84,7 +84,7 @@ describe('the expressions for Flux', () => {
     }),
   ];
 
-  it('tell what is served, what waits for others and what is wrong', () => {
+  it('distinguish objects that are served, that wait for others and that are invalid', () => {
     const missing = diagnostic('PipelineNotFound', object, 'spec', 'no such Pipeline');
     const wrong = diagnostic('InvalidField', object, 'spec', 'port is 0');
     expect(healthOf('HTTPServer', conditions('new'))).toBe('current');
@@ -93,7 +93,7 @@ describe('the expressions for Flux', () => {
     expect(healthOf('HTTPServer', conditions('new', wrong))).toBe('failed');
   });
 
-  it('judge no earlier generation', () => {
+  it('ignore the conditions of an earlier generation', () => {
     const wrong = diagnostic('InvalidField', object, 'spec', 'port is 0');
     expect(healthOf('HTTPServer', conditions('new'), 2)).toBe('in progress');
     expect(healthOf('HTTPServer', conditions('new', wrong), 2)).toBe('in progress');

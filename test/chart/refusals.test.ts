@@ -102,17 +102,17 @@ const combinations: readonly (readonly [title: string, values: Values, remedy: s
   ['everybody as a proxy', { proxy: { serviceAccount: { create: false } } }, 'set proxy.serviceAccount.name'],
 ];
 
-describe('a combination that cannot be', () => {
-  it.each(combinations)('%s is refused with what to say instead', async (_title, values, remedy) => {
+describe('a combination of values', () => {
+  it.each(combinations)('%s is refused with a remedy', async (_title, values, remedy) => {
     await expect(render(values)).rejects.toThrow(remedy);
   });
 
-  it.each(['my.gateway', '2nd'])('with a release called %s is refused with what to say instead', async (name) => {
+  it.each(['my.gateway', '2nd'])('is refused with a remedy for a release called %s', async (name) => {
     await expect(render({}, { name })).rejects.toThrow('set fullnameOverride');
     expect((await render({ fullnameOverride: 'second' }, { name })).text).toContain('name: "second-operator"');
   });
 
-  it('of low ports is allowed where nodes allow it', async () => {
+  it('may have low ports where nodes allow them', async () => {
     const rendering = await render({ proxy: { hostNetwork: { enabled: true, unprivilegedPorts: true } } });
     expect(rendering.workload('proxy').pod).toMatchObject({ hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' });
     expect(rendering.text).not.toContain('ip_unprivileged_port_start');
@@ -134,14 +134,14 @@ const values: readonly (readonly [title: string, values: Values, place: string])
   ['a namespace that there cannot be', { watchNamespaces: ['Team'] }, '/watchNamespaces/0'],
 ];
 
-describe('a value that cannot be', () => {
-  it.each(values)('%s is refused with its place', async (_title, wrong, place) => {
+describe('an invalid value', () => {
+  it.each(values)('%s is refused with its path', async (_title, wrong, place) => {
     await expect(render(wrong)).rejects.toThrow(place);
   });
 });
 
 describe('a cluster', () => {
-  it('older than what is supported is refused', async () => {
+  it('is refused if it is older than the supported versions', async () => {
     await expect(renderText({}, { flags: ['--kube-version', '1.30.9'] })).rejects.toThrow('kubeVersion');
     expect(await renderText({}, { flags: ['--kube-version', '1.31.0'] })).toContain('kind: Deployment');
   });

@@ -1,5 +1,5 @@
-// What the chart renders, by itself and in combination. Without a cluster: test/apiserver/chart.test.ts shows the same
-// to an API server.
+// What the chart renders, with its defaults and with combinations of values. These tests need no cluster;
+// test/apiserver/chart.test.ts submits the same renderings to an API server.
 
 import { describe, expect, it } from 'vitest';
 import { readOperatorSettings } from '#operator/settings/settings.ts';
@@ -10,7 +10,7 @@ import { proxyTracingOf } from '#proxy/tracing-settings.ts';
 import { combinations } from './combinations.ts';
 
 describe('a rendering with the defaults', () => {
-  it('has these objects', async () => {
+  it('has the expected objects', async () => {
     const { kinds } = await render();
     const counts = Object.fromEntries(kinds.map((kind) => [kind, kinds.filter((each) => each === kind).length]));
     expect(counts).toEqual({
@@ -58,7 +58,7 @@ describe('a rendering with the defaults', () => {
     expect(await helm(['lint', '--strict', chartFolder])).toContain('0 chart(s) failed');
   });
 
-  it('replaces proxies one after the other and never has one less', async () => {
+  it('replaces proxies one at a time and never has fewer than desired', async () => {
     const { object, pod } = (await render()).workload('proxy');
     expect(at(object, 'spec.strategy')).toEqual({
       type: 'RollingUpdate',
@@ -67,7 +67,7 @@ describe('a rendering with the defaults', () => {
     expect(pod['terminationGracePeriodSeconds']).toBe(45);
   });
 
-  it('tells proxies what they request of their node, unless they have a limit', async () => {
+  it('passes proxies their CPU request, unless they have a limit', async () => {
     const env = async (values: Values) =>
       JSON.stringify((await render(values)).workload('proxy').container['env']).includes('"resource":"requests.cpu"');
     expect(await env({})).toBe(true);
@@ -84,7 +84,7 @@ describe('a rendering with the defaults', () => {
     expect([size(256), size(0), size(4096), size(256, '--cache-size=500')]).toEqual([64, 0, 0, 500]);
   });
 
-  it('has a proxy on each node and waits for no address once they take ports of nodes', async () => {
+  it('has a proxy on each node and waits for no address if proxies use host ports', async () => {
     const rendering = await render({ proxy: { hostPort: { enabled: true } } });
     expect(rendering.workload('proxy').object.kind).toBe('DaemonSet');
     expect(rendering.field('Service', '-proxy', 'spec.type')).toBe('ClusterIP');
@@ -108,7 +108,7 @@ describe('a rendering with the defaults', () => {
     await expect(render({ proxy: { accessLogFields: fields, accessLogTemplate: 'a' } })).rejects.toThrow('no effect');
   });
 
-  it('gives proxies no token but the one for the operator', async () => {
+  it('gives proxies only the token for the operator', async () => {
     const { pod } = (await render()).workload('proxy');
     expect(pod['automountServiceAccountToken']).toBe(false);
     expect(at(pod, 'volumes.0.projected.sources')).toEqual([
@@ -116,13 +116,13 @@ describe('a rendering with the defaults', () => {
     ]);
   });
 
-  it('keeps what proxies remember in memory', async () => {
+  it('keeps the state of proxies in a memory volume', async () => {
     const { pod, container } = (await render()).workload('proxy');
     expect(at(pod, 'volumes.2')).toEqual({ name: 'state', emptyDir: { medium: 'Memory', sizeLimit: '128Mi' } });
     expect(at(container, 'volumeMounts.2')).toEqual({ name: 'state', mountPath: '/var/lib/easegress' });
   });
 
-  it('has nothing for what it does not want to say', async () => {
+  it('has no missing, null or empty values', async () => {
     const { text } = await render();
     expect(text).not.toMatch(/<no value>|: null$|: ""$/m);
   });
@@ -136,7 +136,7 @@ describe('a release', () => {
     ['of a further name', 'edge', { nameOverride: 'gateway' }],
     ['of another name', 'edge', { fullnameOverride: long, namespaceOverride: 'other' }],
     ['with ServiceAccounts of other names', 'edge', { operator: account('one'), proxy: account('two.b') }],
-  ])('%s tells the operator the names that its objects have', async (_, name, values) => {
+  ])('%s passes the names of its objects to the operator', async (_, name, values) => {
     const rendering = await render(values, { name });
     const { release, podNamespace, proxyServiceAccounts, publishService } = readOperatorSettings(
       rendering.workload('operator').args.slice(1),
@@ -156,7 +156,7 @@ function account(name: string): Values {
 }
 
 describe.each(Object.entries(combinations))('%s', (_name, values) => {
-  it('gives commands flags that they know', async () => {
+  it('gives commands only flags that they know', async () => {
     const rendering = await render(values);
     const [operatorCommand, ...operatorFlags] = rendering.workload('operator').args;
     const [proxyCommand, ...proxyFlags] = rendering.workload('proxy').args;
@@ -165,7 +165,7 @@ describe.each(Object.entries(combinations))('%s', (_name, values) => {
     expect(readProxySettings(proxyFlags, {}).name).toBe('pod');
   });
 
-  it('says the same ports everywhere', async () => {
+  it('uses the same ports everywhere', async () => {
     const rendering = await render({ ...values, networkPolicy: { enabled: true } });
     const fleet = readOperatorSettings(rendering.workload('operator').args.slice(1), {}).fleetPorts;
     const containers = rendering.workload('proxy').container['ports'] as { name: string; containerPort: number }[];
@@ -194,21 +194,21 @@ describe.each(Object.entries(combinations))('%s', (_name, values) => {
     );
   });
 
-  it('has Pods that a restricted namespace takes, unless they take ports of nodes', async () => {
+  it('has Pods that a restricted namespace admits, unless they use host ports', async () => {
     const rendering = await render(values);
     const onNode = at(values, 'proxy.hostPort.enabled') === true || at(values, 'proxy.hostNetwork.enabled') === true;
     expect(unrestricted(rendering.workload('operator').pod)).toEqual([]);
     expect(unrestricted(rendering.workload('proxy').pod).length > 0).toBe(onNode);
   });
 
-  it('lets a Pod end before it is killed', async () => {
+  it('lets a Pod shut down before it is killed', async () => {
     const { pod, args } = (await render(values)).workload('proxy');
     const { grace, deadline } = readProxySettings(args.slice(1), {});
     expect(Number(pod['terminationGracePeriodSeconds']) * 1000).toBe(grace + deadline + 5_000);
   });
 });
 
-/** What Pod security `restricted` would object to. */
+/** The violations of the Pod Security level `restricted`. */
 function unrestricted(pod: Readonly<Record<string, unknown>>): string[] {
   const faults: string[] = [];
   const demand = (holds: boolean, what: string): void => void (holds || faults.push(what));

@@ -1,5 +1,5 @@
-// What a release takes of the cluster: all of it by default, a few namespaces when they are stated; and what two releases
-// do to each other.
+// The scope of a release: the whole cluster by default, or the stated namespaces. Also how two releases affect each
+// other.
 
 import { describe, expect, it } from 'vitest';
 import { crdBundle } from '#hack/generate/crd-bundle.ts';
@@ -20,10 +20,10 @@ const namesOf = (objects: readonly ChartObject[]): string[] =>
 
 const takenOfCluster = ({ objects }: Rendering): string[] => namesOf(objects.filter(({ kind }) => ofCluster.has(kind)));
 
-describe('a release of some namespaces', () => {
+describe('a release that is limited to some namespaces', () => {
   const values = { watchNamespaces: ['team-a', 'team-b'], crds: { install: true } };
 
-  it('has nothing that belongs to the cluster', async () => {
+  it('has no cluster-scoped objects', async () => {
     const rendering = await render(values);
     expect(takenOfCluster(rendering)).toEqual([]);
     expect(readOperatorSettings(rendering.workload('operator').args.slice(1), {}).namespace).toEqual([
@@ -32,7 +32,7 @@ describe('a release of some namespaces', () => {
     ]);
   });
 
-  it('has a role in each of them and one where it is', async () => {
+  it('has a role in each of those namespaces and in its own', async () => {
     const rendering = await render(values);
     expect(namesOf(rendering.all('Role')).toSorted()).toEqual([
       'Role gateway/easegress-operator',
@@ -50,7 +50,7 @@ describe('a release of some namespaces', () => {
 });
 
 describe('roles', () => {
-  it.each([false, true])('grant what the table of the operator says (ConfigMaps: %s)', async (configMaps) => {
+  it.each([false, true])('grant what the table of the operator lists (ConfigMaps: %s)', async (configMaps) => {
     const rendering = await render({ references: { configMaps } });
     expect(rendering.text.includes('--config-maps=true')).toBe(configMaps);
     const granted = [
@@ -65,14 +65,14 @@ describe('roles', () => {
     expect(granted.toSorted()).toEqual(listed.toSorted());
   });
 
-  it('name Secrets and ConfigMaps of the release alone where they are written', async () => {
+  it('allow writes only to the Secrets and ConfigMaps of the release, by name', async () => {
     const { text } = await render({}, { name: 'edge' });
     const role = text.slice(text.indexOf('kind: Role\n'));
     expect(role).toContain("resourceNames: ['edge-ca', 'edge-tickets', 'edge-default-certificate']");
     expect(role).toContain("resourceNames: ['edge-leader']");
   });
 
-  it('look at Pods of the release only where addresses of nodes are published', async () => {
+  it('allow watching the Pods of the release only if node addresses are published', async () => {
     const pods = async (type: string): Promise<boolean> => {
       const rendering = await render({ proxy: { service: { type } } });
       return /resources: \[pods\]\n\s+verbs: \[list, watch\]/.test(rendering.text);
@@ -82,13 +82,13 @@ describe('roles', () => {
 });
 
 describe('two releases', () => {
-  it('in two namespaces collide in nothing but the class', async () => {
+  it('collide only in the class if they are in two namespaces', async () => {
     const one = takenOfCluster(await render({}, { namespace: 'one' }));
     const other = takenOfCluster(await render({}, { namespace: 'two' }));
     expect(one.filter((name) => other.includes(name))).toEqual(['IngressClass /easegress']);
   });
 
-  it('with two classes collide in nothing, and neither takes classes of the other', async () => {
+  it('do not collide if they have two classes, and neither takes the classes of the other', async () => {
     const one = await render({}, { name: 'one' });
     const other = await render({ className: 'inner' }, { name: 'two' });
     expect(namesOf(one.objects).filter((name) => namesOf(other.objects).includes(name))).toEqual([]);
@@ -108,7 +108,7 @@ describe('two releases', () => {
 });
 
 describe('CRDs', () => {
-  it('stay when the release goes, and say of which bundle they are', async () => {
+  it('stay when the release is removed, and state their bundle', async () => {
     const crds = (await render({ crds: { install: true } })).all('CustomResourceDefinition');
     expect(crds.map(({ metadata }) => metadata.name).toSorted()).toEqual(
       [

@@ -3,7 +3,7 @@ import { shardNames } from '#operator/tenancy/shard.ts';
 import { renderText } from '#test/support/chart.ts';
 
 it.each([{}, { watchNamespaces: ['a'] }])(
-  'only strict tenancy grants the record of host holders: %j',
+  'grants access to the record of host holders only with strict tenancy: %j',
   async (values) => {
     const [trusted, strict] = await Promise.all([renderText(values), renderText({ ...values, tenancy: 'strict' })]);
     expect(trusted).not.toContain('-hosts-');

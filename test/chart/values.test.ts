@@ -1,5 +1,5 @@
-// Each key of values.yaml changes what is rendered: a value that nothing reads is a promise that is not kept. Sections
-// are switched on first; what else a key needs is said below.
+// Each key of values.yaml must change what is rendered, because a value that nothing reads misleads users. Sections are
+// enabled first. Whatever else a key needs is listed below.
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { chartFolder, helm, renderText } from '#test/support/chart.ts';
 
 type Json = { [key: string]: unknown };
 
-/** What a key becomes, where its type or the schema's words do not say it. */
+/** The changed value of a key, where it does not follow from its type or from the values that the schema allows. */
 const flipped: Readonly<Record<string, unknown>> = {
   imagePullSecrets: ['pull'],
   'global.imagePullSecrets': ['pull'],
@@ -72,7 +72,7 @@ const twoMorePorts = [
 ];
 const highPorts = twoMorePorts.slice(2).map((port, index) => ({ ...port, name: index === 0 ? 'http' : 'https' }));
 
-/** What a key needs to mean something. */
+/** The other values that a key needs in order to have an effect. */
 const needs: Readonly<Record<string, Json>> = {
   'ingressPorts.http': { proxy: { ports: twoMorePorts } },
   'ingressPorts.https': { proxy: { ports: twoMorePorts } },
@@ -95,16 +95,16 @@ const needs: Readonly<Record<string, Json>> = {
   'metrics.serviceMonitor': { metrics: { enabled: true } },
 };
 
-/** A check that refuses instead is an answer as well. */
+/** For these keys, a refusal by a check also counts as an effect. */
 const refused = new Set(['proxy.hostNetwork.unprivilegedPorts', 'privateGateway.onNodes']);
 
-/** What else changes with a key. */
+/** Other values that must change together with a key. */
 const together: Readonly<Record<string, Json>> = {
   'operator.podDisruptionBudget.minAvailable': { operator: { podDisruptionBudget: { maxUnavailable: '' } } },
   'proxy.podDisruptionBudget.minAvailable': { proxy: { podDisruptionBudget: { maxUnavailable: '' } } },
 };
 
-/** Maps that Kubernetes judges: a whole, not keys of ours. */
+/** Maps that Kubernetes validates. Each is treated as one value, not as keys of ours. */
 const whole = new Set(['resources', 'podSecurityContext', 'securityContext', 'livenessProbe', 'readinessProbe']);
 
 function leavesOf(values: Json, path: readonly string[] = []): [string, unknown][] {
@@ -144,14 +144,14 @@ const yaml = await readFile(join(chartFolder, 'values.yaml'), 'utf8');
 const values = readYaml(yaml).documents[0]?.value as Json;
 const schema = JSON.parse(await readFile(join(chartFolder, 'values.schema.json'), 'utf8')) as Json;
 
-/** Words that the schema allows at a path. */
+/** The values that the schema allows at a path. */
 function wordsAt(path: string): readonly unknown[] | undefined {
   let node: Json | undefined = schema;
   for (const key of path.split('.')) node = (node?.['properties'] as Record<string, Json> | undefined)?.[key];
   return node?.['enum'] as unknown[] | undefined;
 }
 
-/** Switches of the sections that a key stands in. */
+/** The switches of the sections that contain a key. */
 function switchesOf(path: string): Json[] {
   const parts = path.split('.');
   return parts.slice(0, -1).flatMap((_, index) => {
@@ -200,7 +200,7 @@ describe('values.yaml', () => {
 });
 
 describe('a map', () => {
-  it('may be null, by which people take back what there is by default', async () => {
+  it('may be null, which removes its defaults', async () => {
     const maps = leavesOf(values).filter(([, value]) => typeof value === 'object' && !Array.isArray(value));
     expect(maps.length).toBeGreaterThan(20);
     const none = merged(...maps.map(([path]) => nested(path, null)));
@@ -217,7 +217,7 @@ describe('a network', () => {
   });
 
   it.each(['10.0.0.0/33', '10.0.0.256', '10.0.0', 'fd00::/129', 'fd00'])(
-    'may not be %s, which proxies would refuse at their start',
+    'may not be %s, which proxies would refuse at startup',
     async (peer) => {
       await expect(render(peer)).rejects.toThrow('/proxy/trustedPeers/0');
     },

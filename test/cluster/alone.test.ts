@@ -1,4 +1,4 @@
-// The data plane alone: nobody is left to tell proxies what to serve, and each of them is killed.
+// The data plane on its own: nothing is left to tell proxies what to serve, and each of them is killed.
 
 import { expect, it } from 'vitest';
 import { askAt, control, kubectl, proxyAddress, TestSpace } from '#test/support/cluster.ts';

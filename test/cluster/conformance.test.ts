@@ -1,7 +1,7 @@
-// The 30 cases of the Ingress conformance suite, three times, with a client on Go's net/http. What the suite demands
-// without saying so: each question is asked once, at ports 80 and 443 of the first address in the Ingress's status, at
-// the moment at which it appears. So an address before routes and endpoints are served fails here. Each time begins while
-// the namespace of the one before, with an Ingress that has the same paths, is still about to be deleted.
+// The 30 cases of the Ingress conformance suite, three times, with a client on Go's net/http. The suite has an implicit
+// requirement: each request is sent once, to ports 80 and 443 of the first address in the Ingress's status, as soon as
+// that appears. So an address that appears before routes and endpoints are served fails here. Each round starts while
+// the namespace of the previous round, whose Ingress has the same paths, is still being deleted.
 
 import { beforeAll, describe, expect, inject, it } from 'vitest';
 import { clientFor } from '#test/support/api-server.ts';
@@ -59,7 +59,7 @@ interface Told {
 }
 type Address = { readonly ip?: string; readonly hostname?: string };
 
-/** The first address, the moment it is there. */
+/** Resolves with the first address as soon as it appears. */
 async function addressOf(space: TestSpace): Promise<string> {
   using api = await clientFor(inject('cluster').kubeconfig);
   const end = new AbortController();
@@ -97,7 +97,10 @@ interface Echo {
   readonly pod: string;
 }
 
-/** An Ingress gets its address without backends that have no endpoint after ten seconds: this machine is slow, not we. */
+/**
+ * After ten seconds an Ingress gets its address even if a backend has no endpoint. If backends take that long, the
+ * machine is slow, not the gateway.
+ */
 const startedInTimeMs = 9_000;
 
 async function untilServed(address: string, { scenarios }: Feature): Promise<void> {
@@ -121,7 +124,7 @@ it.each(rounds)(
     await space.apply(backends(['echo-service']));
     const spec = { ingressClassName: 'some-invalid-class-name', defaultBackend: backend('echo-service') };
     await applyIngress(space, spec);
-    // One of our class, applied later, has its address: what is to come would have come.
+    // An Ingress of our class that is applied later gets its address, so the first one would have had its own by then.
     const other = await TestSpace.create();
     await other.apply(backends(['echo-service']));
     const rules = [{ host: `class-${round}.test`, paths: [['Prefix', '/', 'echo-service']] }] as const;
@@ -147,7 +150,7 @@ describe.each(inTurn)('$name, round $round', (feature) => {
       const metadata = { name: 'conformance-tls' };
       await space.apply([{ apiVersion: 'v1', kind: 'Secret', type: 'kubernetes.io/tls', metadata, data }]);
     }
-    // Ready only after the Ingress is there: its address may not come before they are.
+    // The backends only become ready after the Ingress exists, and its address must not appear before they are.
     await space.apply(backends(servicesOf(feature)));
     const began = performance.now();
     await applyIngress(space, ingressOf(feature));
@@ -180,7 +183,7 @@ it.each(rounds)('load_balancing, round %i: 100 requests are spread over all 10 P
   const address = await addressOf(space);
   await space.kubectl('scale', 'deployment/echo-service', '--replicas=10');
   await space.kubectl('rollout', 'status', 'deployment/echo-service', '--timeout=90s');
-  // The suite waits for a minute here; that all proxies know of all of them is what it waits for.
+  // The suite waits a minute here, so that all proxies know all Pods. This test waits for that directly.
   await until('the proxies know all of them', async () => {
     return podsOf(await client.ask(address, { method: 'GET', url: 'http://balanced', count: 40 })) === 10;
   });

@@ -1,5 +1,5 @@
-// The memory that a Pod has for its units is full: what proxies serve does not depend on it, and they say that they would
-// come back with something older.
+// The memory volume that a Pod has for its units is full. Proxies keep serving regardless, and report that a restart
+// would bring back an older state.
 
 import { open, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -28,7 +28,7 @@ async function proxies(): Promise<Proxy[]> {
     });
 }
 
-/** Until not one more byte fits. */
+/** Fills the volume to the last byte. */
 async function fill({ volume }: Proxy): Promise<void> {
   await using file = await open(join(volume, 'filler'), 'w');
   for (const size of [1024 * 1024, 4096]) {
@@ -50,13 +50,13 @@ async function isBehind({ pod }: Proxy): Promise<boolean> {
   return value === '1';
 }
 
-/** At the end of a unit: what is torn does not have it. */
+/** Placed at the end of a unit, so a torn write does not contain it. */
 const mark = 'and this is its end';
 
 const onDisk = async ({ volume }: Proxy): Promise<boolean> =>
   (await readFile(join(volume, 'units.journal'), 'utf8')).includes(mark);
 
-it('proxies whose volume is full serve what comes, say that it is not kept, and keep it once there is room', async () => {
+it('proxies whose volume is full serve new changes, report that they are not stored, and store them once there is room', async () => {
   const space = await TestSpace.create();
   const address = await proxyAddress();
   const all = await proxies();

@@ -48,7 +48,7 @@ async function waitFor(name: string, what: string): Promise<void> {
   });
 }
 
-/** When an object of the collection first fits, by `performance.now()`. */
+/** The time, by `performance.now()`, at which an object of the collection first matches. */
 async function watchFor(path: string, fits: (object: ApiObject) => boolean): Promise<{ at: Promise<number> }> {
   const client = await clientFor(inject('cluster').kubeconfig);
   const [listed, seen] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];

@@ -85,7 +85,7 @@ afterAll(async () => {
   await command('kubectl', ['delete', 'namespace', namespace, '--ignore-not-found', '--wait=false']);
 });
 
-/** Under the names that the suite's manifests use. */
+/** Imports the images under the names that the suite's manifests use. */
 async function importTestImages(suite: string): Promise<void> {
   const echo = join(suite, 'echo-basic');
   const programs = {
@@ -107,7 +107,7 @@ async function importTestImages(suite: string): Promise<void> {
   }
 }
 
-/** The exit code is 1 if any case fails. The tests below say which. */
+/** The exit code is 1 if any case fails. The tests below show which. */
 function runSuite(program: string, further: readonly string[]): Promise<string> {
   const flags = [
     '-test.run=^TestConformance$',

@@ -1,5 +1,5 @@
-// One cluster for the whole run of the ring "cluster", with the chart installed as a user does it: the image of this
-// tree, two operators, two proxies. A test takes a namespace of its own for what it applies.
+// One cluster for the whole run of the ring "cluster", with the chart installed as a user would: the image of this
+// tree, two operators and two proxies. Each test applies its objects in its own namespace.
 
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -65,14 +65,14 @@ function imagesOfCaller(env: NodeJS.ProcessEnv): { image: string; echo: string }
   return { image, echo };
 }
 
-/** The chart names the product's image itself. */
+/** The chart uses the product's image by default. */
 function imageFlags(image: string): string[] {
   if (image === productImage) return [];
   const [, registry = '', repository = '', tag = ''] = /^(.*)\/([^/]+):([^:]+)$/.exec(image) ?? [];
   return Object.entries({ registry, repository, tag }).flatMap(([key, value]) => ['--set', `image.${key}=${value}`]);
 }
 
-/** As the README does it. Gives what became of the Pods. */
+/** Installs as the README describes. Returns what happened to the Pods. */
 async function installChart(access: Place): Promise<string[]> {
   const env = { ...process.env, KUBECONFIG: access.kubeconfig, PATH: `${access.path}:${process.env['PATH'] ?? ''}` };
   const kubectl = (line: string): Promise<string> =>
@@ -80,7 +80,7 @@ async function installChart(access: Place): Promise<string[]> {
       ({ stdout }) => stdout.trim(),
       (error: unknown) => String(error),
     );
-  // Proxies are to be ready within a minute.
+  // Proxies must be ready within a minute.
   const line = 'upgrade --install easegress charts/easegress --create-namespace --wait --timeout 60s --namespace';
   const began = performance.now();
   try {

@@ -1,4 +1,4 @@
-// The image of operator and proxy, as it lies in the node's store and as a Pod sees it.
+// The image of operator and proxy, as stored on the node and as a Pod sees it.
 
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm, stat } from 'node:fs/promises';
@@ -35,7 +35,7 @@ async function member(name: string): Promise<string> {
   return (await run('tar', ['-xOf', archive, name], { maxBuffer: 1024 * 1024 })).stdout;
 }
 
-/** Lines of `tar -tv`, of all layers. */
+/** The lines of `tar -tv` for all layers. */
 async function files(): Promise<string[]> {
   const manifests: Manifest[] = JSON.parse(await member('manifest.json'));
   const lists = (manifests[0]?.Layers ?? []).map(
@@ -45,19 +45,19 @@ async function files(): Promise<string[]> {
 }
 
 describe('the image', () => {
-  it('runs the command as a user that is not root', async () => {
+  it('runs the command as a non-root user', async () => {
     const manifests: Manifest[] = JSON.parse(await member('manifest.json'));
     const config: Config = JSON.parse(await member(manifests[0]?.Config ?? ''));
     expect(config).toMatchObject({ os: 'linux', config: { User: '65532:65532', Entrypoint: ['/usr/bin/easegress'] } });
   });
 
-  it('has at most 180 MB, and nothing that anybody but root may change', async () => {
+  it('is at most 180 MB, and is writable only by root', async () => {
     expect((await stat(archive)).size).toBeLessThan(180_000_000);
     const loose = (await files()).filter((line) => /^-.{7}w|^-.*[sS]/.test(line.slice(0, 10)));
     expect(loose).toEqual([]);
   });
 
-  it('holds Node, its libraries and the bundle: no shell, and no program beside them', async () => {
+  it('contains Node, its libraries and the bundle, but no shell and no other program', async () => {
     const paths = (await files()).filter((line) => line.startsWith('-')).map((line) => line.replace(/^.* \.\//, '/'));
     const expected = [
       /^\/usr\/bin\/(node|easegress)$/,
@@ -71,7 +71,7 @@ describe('the image', () => {
     expect(paths).toContain('/usr/bin/node');
   });
 
-  it('is made alike twice', async () => {
+  it('is reproducible', async () => {
     const twice = ['one.tar', 'two.tar'].map((name) => join(dir, name));
     const [one = '', two = ''] = twice;
     const dist = join(dir, 'dist');
@@ -81,7 +81,7 @@ describe('the image', () => {
     await run('cmp', [one, two]);
   });
 
-  it('tells its parts', async () => {
+  it('contains a software bill of materials', async () => {
     const { image, namespace } = inject('cluster');
     const script = 'process.stdout.write(require("node:fs").readFileSync("/usr/share/easegress/sbom.spdx.json"))';
     const kubectl = (line: string, ...more: string[]): Promise<string> =>

@@ -1,5 +1,5 @@
-// The shortest way through the whole product: the chart is installed, an Ingress applied, and a client outside the Pod
-// network is answered by a Pod of its backend.
+// The shortest path through the whole product: the chart is installed, an Ingress is applied, and a client outside the
+// Pod network gets a response from a Pod of its backend.
 
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
@@ -31,7 +31,7 @@ describe('a chart that was installed by helm', () => {
     expect((await askAt(address, 'other.test')).status).toBe(404);
   });
 
-  it('is reached at external addresses of its Service as well, and Ingresses get these too', async () => {
+  it('is also reachable at the external addresses of its Service, which Ingresses get too', async () => {
     const space = await TestSpace.create();
     await space.echo('web');
     await space.ingress('web', 'external.test', 'web');
@@ -52,14 +52,14 @@ describe('a chart that was installed by helm', () => {
     }
   });
 
-  it('shows figures of every Pod', async () => {
+  it('shows the stats of every Pod', async () => {
     const { namespace } = inject('cluster');
     for (const [component, port] of [
       ['operator', 9091],
       ['proxy', 9090],
     ] as const) {
       const of = `app.kubernetes.io/component=${component}`;
-      // The rollback before this test replaces Pods, and those that end are still listed.
+      // The rollback before this test replaces Pods, and terminating Pods are still listed.
       const listed = async (path: string) => kubectl('get', 'pods', '-l', of, '-o', `jsonpath={.items[*].${path}}`);
       await kubectl('rollout', 'status', 'deployment', '-l', of);
       await until('no Pod is ending', async () => (await listed('metadata.deletionTimestamp')) === '', 100);

@@ -63,13 +63,14 @@ beforeAll(async () => {
     `-dockerrepo=${repository}`,
     '-tag=1',
   ];
-  // The exit code is 1 if any case fails. The tests below say which.
+  // The exit code is 1 if any case fails. The tests below show which.
   const printed = await new Promise<string>((resolve) => {
     execFile(join(suite, 'conformance'), flags, { maxBuffer: 2 ** 28 }, (_, stdout, stderr) =>
       resolve(stdout + stderr),
     );
   });
-  // Without the marks of test2json, the stacks after a panic, and a warning that the API server repeats at every poll.
+  // Removes the markers of test2json, the stacks after a panic, and a warning that the API server repeats at every
+  // poll.
   const [whole = ''] = printed.replaceAll('\u0016', '').split(/^goroutine /m, 1);
   output = whole.replaceAll(/^.*v1 Endpoints is deprecated.*\n/gm, '');
   if (!/^PASS$/m.test(output)) console.error(output);

@@ -95,7 +95,7 @@ afterAll(async () => {
   await enable(false);
 });
 
-it('lets a Job call a service with its first request, and complete (M1)', async () => {
+it('lets a Job call a service with its first request, and complete', async () => {
   const script = `require('node:http').get('http://stock/items', (response) => response.pipe(process.stdout))`;
   await startJob('orders', script);
   await waitFor('Complete', 'job/orders');
@@ -107,7 +107,7 @@ it('lets a Job call a service with its first request, and complete (M1)', async 
   });
 });
 
-it('loses no call when a Pod without preStop is deleted, whose own port is closed (M10)', async () => {
+it('loses no call when a Pod without preStop is deleted, whose own port is closed', async () => {
   const server = `process.on('SIGTERM', () => process.exit());
     require('node:http').createServer((_, response) => response.end(process.env.HOSTNAME)).listen(3000, '127.0.0.1')`;
   await space.apply(serviceOf('rates', { ...nodeContainer('app', server), ports: [{ containerPort: 3000 }] }, 2));
@@ -142,7 +142,7 @@ it('loses no call when a Pod without preStop is deleted, whose own port is close
   ).toEqual([]);
 });
 
-it('leads from an Ingress through the sidecar to the service (M25)', async () => {
+it('routes from an Ingress through the sidecar to the service', async () => {
   const annotation = '--annotation=easegress.ingress.kubernetes.io/mesh=true';
   await space.kubectl('create', 'ingress', 'shop', '--class=easegress', '--rule=mesh.test/*=stock:80', annotation);
   const address = await proxyAddress();

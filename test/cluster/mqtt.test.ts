@@ -1,4 +1,4 @@
-// MQTT as the chart installs it. The cluster has no Redis, so each of the two proxies is a broker of its own.
+// MQTT as the chart installs it. The cluster has no Redis, so each of the two proxies is a separate broker.
 
 import { join } from 'node:path';
 import { connectAsync } from 'mqtt';
@@ -71,7 +71,7 @@ it('delivers the messages of a client and of a service through the Services', as
   await expect.poll(() => [...received]).toEqual(['21.5', 'on']);
 });
 
-it('says in its status that the proxies have no common store', async () => {
+it('reports in its status that the proxies have no shared store', async () => {
   const flags = ['--kubeconfig', inject('cluster').kubeconfig, '-n', space.name];
   await vi.waitFor(async () => {
     const { out } = await runCommand(statusCommand, flags);

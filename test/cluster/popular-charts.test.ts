@@ -121,7 +121,7 @@ describe('Ingresses of popular charts, with stand-ins as backends', () => {
     ['registry', 'PUT', '/v2/group/app/blobs/uploads/1', {}],
     ['gitlab', 'POST', '/group/app.git/git-receive-pack', chunked],
     ['nextcloud', 'PUT', '/remote.php/dav/files/me/film.mp4', { expect: '100-continue' }],
-  ])('%s takes a large %s to %s', async (name, method, path, headers) => {
+  ])('%s accepts a large %s to %s', async (name, method, path, headers) => {
     expect(await ask(name, path, { method, headers, body: upload })).toMatchObject({ status: 200, seen: { digest } });
   });
 
@@ -194,7 +194,7 @@ describe('Ingresses of popular charts, with stand-ins as backends', () => {
     expect((await login('wrong')).headers['www-authenticate']).toContain('Basic realm="Authentication Required"');
   });
 
-  it('nextcloud leads calendar clients to WebDAV, and hides X-Powered-By', async () => {
+  it('nextcloud redirects calendar clients to WebDAV, and hides X-Powered-By', async () => {
     const found = await ask('nextcloud', '/.well-known/caldav', { method: 'PROPFIND' });
     expect([found.status, found.headers.location]).toEqual([301, 'https://nextcloud.test/remote.php/dav']);
     for (const method of ['PROPFIND', 'MKCOL', 'MOVE', 'REPORT', 'SEARCH']) {

@@ -1,4 +1,4 @@
-// What operation does to a cluster every day, while clients go on: none of them may notice.
+// Everyday operations on a cluster under load. No client may notice them.
 
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ beforeAll(async () => {
   address = await proxyAddress();
 });
 
-/** Until the new Pods are ready and the old ones gone. */
+/** Waits until the new Pods are ready and the old Pods are gone. */
 function rollout(namespace: string, deployment: string, selector: string): Promise<void> {
   const inNamespace = ['--namespace', namespace, 'rollout'];
   return untilReplaced(namespace, selector, async () => {
@@ -58,12 +58,12 @@ async function podsOf(component: string, path: string): Promise<string[]> {
   return told.trim().split('\n');
 }
 
-describe('nothing is lost', () => {
-  it('while the Pods of a backend are replaced', async () => {
+describe('the gateway', () => {
+  it('loses no request while the Pods of a backend are replaced', async () => {
     expectNothingLost(await under(sites, () => rollout(space.name, 'web', 'app=web')));
   });
 
-  it('while a cache is purged', async () => {
+  it('loses no request while a cache is purged', async () => {
     const isHit = async (): Promise<boolean> =>
       String((await askAt(address, cachedHost, '/news')).headers.get('cache-status')).includes('; hit');
     await until('the page is cached', isHit);
@@ -77,15 +77,15 @@ describe('nothing is lost', () => {
     expectNothingLost(result);
   });
 
-  it('while the proxies are replaced', async () => {
+  it('loses no request while the proxies are replaced', async () => {
     const { namespace } = inject('cluster');
     const result = await under(sites, () => rollout(namespace, 'easegress-proxy', componentLabel('proxy')));
     expectNothingLost(result);
-    // Those on kept connections were told to go elsewhere.
+    // Clients on keep-alive connections were told to reconnect.
     expect(result.moved).toBeGreaterThan(0);
   });
 
-  it('while the operators are replaced', async () => {
+  it('loses no request while the operators are replaced', async () => {
     const { namespace } = inject('cluster');
     const result = await under(sites, () => rollout(namespace, 'easegress-operator', componentLabel('operator')));
     expectNothingLost(result);
@@ -93,7 +93,7 @@ describe('nothing is lost', () => {
     await until('a new Ingress is served', async () => (await askAt(address, 'after.test')).status === 200);
   });
 
-  it('while all Pods of ours are evicted as by a drain of their nodes, which the budgets allow one by one', async () => {
+  it('loses no request while all its Pods are evicted as in a node drain, one by one as the budgets allow', async () => {
     const all = 'app.kubernetes.io/component in (operator, proxy)';
     let refused = 0;
     const result = await under(sites, () =>
@@ -114,13 +114,13 @@ describe('nothing is lost', () => {
     await kubectl('rollout', 'status', 'deployment/easegress-proxy', '--timeout=60s');
   });
 
-  it('while the leading operator is killed, and another one writes status in its place', async () => {
+  it('loses no request while the leading operator is killed, and another operator takes over writing status', async () => {
     const holder = await kubectl('get', 'lease/easegress-leader', '-o', 'jsonpath={.spec.holderIdentity}');
     const pods = await podsOf('operator', '.metadata.name} {.metadata.uid');
     const [leader = ''] = pods.find((pod) => holder.includes(pod.split(' ')[1] ?? '-'))?.split(' ') ?? [];
     expect(leader).not.toBe('');
     const result = await under(sites, async () => {
-      // Without a chance to give its Lease back.
+      // The leader gets no chance to release its Lease.
       const killed = await processesOf('operator', leader);
       expect(killed).toHaveLength(1);
       for (const pid of killed) process.kill(pid, 'SIGKILL');
@@ -138,7 +138,7 @@ describe('nothing is lost', () => {
     await kubectl('rollout', 'status', 'deployment/easegress-operator', '--timeout=60s');
   });
 
-  it('while the kubelet is away, and objects change', async () => {
+  it('loses no request while the kubelet is down and objects change', async () => {
     const restarts = (): Promise<string[]> => podsOf('proxy', '.status.containerStatuses[0].restartCount');
     const before = await restarts();
     const result = await under(sites, async () => {
@@ -148,8 +148,8 @@ describe('nothing is lost', () => {
     });
     await control('kubelet', 'start');
     expectNothingLost(result);
-    // It takes up its Pods again rather than start them anew. At first it calls all of them unready, and no Service has
-    // an endpoint; what clients are told then is not judged here.
+    // The kubelet adopts its Pods again instead of restarting them. At first it reports all of them as unready, so no
+    // Service has an endpoint. The responses during that time are not checked here.
     await space.kubectl('scale', 'deployment/web', '--replicas=5');
     await space.kubectl('rollout', 'status', 'deployment/web', '--timeout=60s');
     expect(await restarts()).toEqual(before);

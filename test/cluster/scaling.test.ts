@@ -1,4 +1,4 @@
-// What changes how many Pods there are, or where the only one may be, while clients go on.
+// Changes to the number of Pods, or to where the only Pod may run, under load.
 
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -42,12 +42,12 @@ beforeAll(async () => {
 afterAll(async () => {
   const { namespace } = inject('cluster');
   await command('helm', ['rollback', 'easegress', revision, '--namespace', namespace, '--wait', '--timeout', '110s']);
-  // Those that end take their grace period, and the next test counts proxies.
+  // Terminating Pods use their grace period, and the next test counts proxies.
   await until('the former ones are gone', async () => (await proxies()).length === 2, 100);
 });
 
-describe('nothing is lost', () => {
-  it('while a backend is scaled from three Pods to one', async () => {
+describe('the gateway', () => {
+  it('loses no request while a backend is scaled from three Pods to one', async () => {
     const result = await under(target, async () => {
       await space.kubectl('scale', 'deployment/web', '--replicas=1');
       const pods = async (): Promise<number> =>
@@ -57,7 +57,7 @@ describe('nothing is lost', () => {
     expectNothingLost(result);
   });
 
-  it('but what cannot be repeated when a Pod falls silent, as if its node had died', async () => {
+  it('loses only requests that cannot be retried when a Pod goes silent, as if its node had died', async () => {
     await space.kubectl('scale', 'deployment/web', '--replicas=3');
     await space.kubectl('rollout', 'status', 'deployment/web', '--timeout=60s');
     const pods = await space.kubectl('get', 'pods', '-l', 'app=web', '-o', 'jsonpath={.items[*].metadata.name}');
@@ -70,11 +70,11 @@ describe('nothing is lost', () => {
     });
     expect(failed.filter((line) => !line.includes(` POST ${target.host} 504 `))).toEqual([]);
     expect(ok + failed.length).toBe(sent);
-    // Those that were on their way to it.
+    // Only the requests that were in flight to that Pod.
     expect(failed.length).toBeLessThanOrEqual(10);
   });
 
-  it('while the port of a Service is renamed', async () => {
+  it('loses no request while the port of a Service is renamed', async () => {
     const rename = async (name: string): Promise<void> => {
       const body = JSON.stringify([{ op: 'replace', path: '/spec/ports/0/name', value: name }]);
       await space.kubectl('patch', 'service/web', '--type=json', '-p', body);
@@ -83,7 +83,7 @@ describe('nothing is lost', () => {
     expectNothingLost(await under(target, () => rename('web').then(() => rename('http'))));
   });
 
-  it('while an autoscaler takes over, which begins with the proxies that there are', async () => {
+  it('loses no request while an autoscaler takes over, starting from the existing proxies', async () => {
     await upgrade('proxy.replicaCount=3');
     const seen = new Set<string>();
     const result = await under(target, async () => {
@@ -97,7 +97,7 @@ describe('nothing is lost', () => {
     expect([...seen]).toEqual(['3']);
   });
 
-  it('for as long as the grace period says when the only proxy of a drained node ends', async () => {
+  it('loses no request during the grace period when the only proxy of a drained node terminates', async () => {
     const values = ['autoscaling.enabled=false', 'replicaCount=1', 'graceSeconds=40'];
     await upgrade(...values.map((value) => `proxy.${value}`), 'proxy.service.externalTrafficPolicy=Local');
     const node = (await command('kubectl', ['get', 'nodes', '-o', 'name'])).trim();

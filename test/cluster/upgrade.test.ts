@@ -1,5 +1,5 @@
-// The next version and back again, under load: operators and proxies of both speak with each other meanwhile, in a
-// protocol whose minor version differs.
+// An upgrade to the next version and a rollback, under load. Meanwhile operators and proxies of both versions talk to
+// each other, with different minor versions of the protocol.
 
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
@@ -46,7 +46,7 @@ async function buildNext(folder: string): Promise<string> {
   return archive;
 }
 
-/** Names of our Ingresses, once for each write of their status since `from`, which is a length of the log. */
+/** The names of our Ingresses, once for each write of their status after the offset `from` in the log. */
 async function statusWrites(from: number): Promise<string[]> {
   const { auditLog } = inject('cluster');
   const lines = (await readFile(auditLog, 'utf8')).slice(from).trim().split('\n');
@@ -77,8 +77,8 @@ async function tags(): Promise<string[]> {
   return [...new Set(told.trim().split('\n'))];
 }
 
-describe('nothing is lost, and no status is written twice', () => {
-  it('in an upgrade', async () => {
+describe('the gateway', () => {
+  it('loses no request and writes no status twice in an upgrade', async () => {
     await exchange(
       'upgrade',
       'easegress',
@@ -90,7 +90,7 @@ describe('nothing is lost, and no status is written twice', () => {
     expect(await tags()).toEqual(['easegress:next']);
   });
 
-  it('in a rollback', async () => {
+  it('loses no request and writes no status twice in a rollback', async () => {
     await exchange('rollback', 'easegress');
     expect(await tags()).not.toContain('easegress:next');
   });

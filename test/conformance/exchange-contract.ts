@@ -7,11 +7,11 @@ export interface ContractRequest {
   readonly method?: string;
   readonly target?: string;
   readonly headers?: HeaderList;
-  /** Length of a body that follows by send() and finish(); -1 = unknown; left out = none. */
+  /** The length of a body that follows through send() and finish(); -1 = unknown; absent = no body. */
   readonly bodyLength?: number;
   readonly acceptsTrailers?: boolean;
   readonly upgrade?: boolean;
-  /** The client ends its side with the request and still reads. */
+  /** The client half-closes after the request and keeps reading. */
   readonly halfClose?: boolean;
 }
 
@@ -40,7 +40,7 @@ export interface ContractServer {
 
 export interface ContractAdapter {
   readonly name: string;
-  /** Whether the protocol knows half-closed connections and upgrades. */
+  /** Whether the protocol supports half-closed connections and upgrades. */
   readonly connections: boolean;
   serve(handler: ExchangeHandler): Promise<ContractServer>;
 }

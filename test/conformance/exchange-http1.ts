@@ -119,7 +119,7 @@ class Http1Client implements ContractClient {
   private close(clean: boolean): void {
     if (this.ending === 'open') {
       this.ending = clean ? 'clean' : 'broken';
-      // A client with nothing more to ask for leaves.
+      // A client with no more requests disconnects.
       if (clean && (this.whole || this.status >= 400) && !this.socket.writableEnded) this.socket.end();
     }
     this.changes.notify();

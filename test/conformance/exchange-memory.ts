@@ -1,4 +1,4 @@
-// The adapter in memory under the contract suite.
+// The in-memory adapter under the contract suite.
 
 import { requestInMemory } from '#proxy/exchange/memory.ts';
 import { Changes, type ContractAdapter, type ContractClient, type ContractRequest } from './exchange-contract.ts';

@@ -9,7 +9,7 @@ export const block: Buffer = Buffer.alloc(64 * 1024, 0x61);
 /** More than the socket buffers of both sides and one connection can hold. */
 export const tooMuch: number = 64 * 1024 * 1024;
 
-/** An exchange as the handler got it, with what happened to it. */
+/** An exchange as the handler received it, with a record of its events. */
 export class Seen {
   readonly exchange: Exchange;
   readonly aborts: ProxyError[] = [];
@@ -26,7 +26,7 @@ export class Seen {
     exchange.onDone = (outcome) => this.note(() => this.outcomes.push(outcome));
   }
 
-  /** Reads a body and writes down what comes: chunks as text while they are short. */
+  /** Reads a body and records what arrives. Chunks are recorded as text while they are short. */
   read(body: Body | null): void {
     body?.start({
       chunk: (data) =>

@@ -38,7 +38,7 @@ export function exchangeContract(adapter: ContractAdapter): void {
       return (request = {}) => opened.request(request);
     }
 
-    /** Starts a server whose handler only notes the exchange; `act` may answer it at once. */
+    /** Starts a server whose handler only records the exchange. `act` may respond at once. */
     async function exchangeOf(
       request: ContractRequest,
       act: (seen: Seen) => void = () => {},

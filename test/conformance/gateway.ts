@@ -8,7 +8,7 @@ import { testAuthority } from '#test/support/tls.ts';
 import { inline } from '#test/support/tls-manifests.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-/** The host name in the certificate, besides the address. */
+/** The host name that the certificate lists in addition to the IP address. */
 export const host = 'localhost';
 
 export interface JudgedGateway extends AsyncDisposable {

@@ -4,18 +4,21 @@
 export interface SuiteSetting {
   /** Seed for all random values. */
   readonly seed: number;
-  /** One part of the suite only, by its own names. */
+  /** Runs only part of the suite, selected by the suite's own case names. */
   readonly only: string | undefined;
-  /** Whether a suite that measures latencies judges them: a machine that is shared cannot. */
+  /**
+   * Whether a suite that measures latencies enforces its limits or only reports them. A shared machine cannot enforce
+   * them.
+   */
   readonly latency: 'judged' | 'told';
 }
 
 export interface SuiteResult {
   readonly passed: number;
   readonly of: number;
-  /** How many must pass. */
+  /** How many cases must pass. */
   readonly bar: number;
-  /** What fails the run, one line each. */
+  /** The failures of the run, one line each. */
   readonly failures: readonly string[];
   /** Notes for the reader, one line each: what was skipped, and why. */
   readonly notes?: readonly string[];

@@ -22,7 +22,7 @@ export interface ToolOptions {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** What `hack/conformance/<suite>.sh` prints, by line: commands. */
+/** Returns the commands that `hack/conformance/<suite>.sh` prints, one per line. */
 export async function install(suite: string): Promise<string[]> {
   const command = path.join(installers, `${suite}.sh`);
   const { code, stdout, stderr } = await runTool('bash', [command], { limitMs: installMs });

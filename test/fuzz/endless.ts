@@ -42,10 +42,10 @@ const senders: readonly Endless[] = [
   },
 ];
 
-/** Bytes after which everything must have been refused. */
+/** Every input must be rejected within this many bytes. */
 const bound = 4 * parserLimits.maxHeaderBytes;
 
-/** What is wrong, one line each. */
+/** Returns one line per problem. */
 export function checkEndless(): string[] {
   return senders.flatMap((sender) =>
     [1, 700, 16_384].flatMap((size) => {

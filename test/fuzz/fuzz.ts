@@ -15,7 +15,10 @@ import { tryMqtt } from './mqtt.ts';
 const folder = path.join(import.meta.dirname, 'cases');
 /** More failures would drown out the first ones. */
 const maxFindings = 10;
-/** Memory after a collection may grow by so much between the first fifth of the time and the end. */
+/**
+ * The factor by which memory, measured after garbage collection, may grow between the first fifth of the run and its
+ * end.
+ */
 const maxGrowth = 1.2;
 
 const { values } = parseArgs({
@@ -72,7 +75,7 @@ function memory(): number {
   return heapUsed + external;
 }
 
-/** True when there was a message to compare. */
+/** Returns true if there was a message to compare. */
 async function look(input: Input, wrongCuts: string, where: string): Promise<boolean> {
   const wrong = wrongCuts === '' ? await withNode(input) : wrongCuts;
   if (wrong === null || wrong === '') return wrong === '';
@@ -83,7 +86,7 @@ async function look(input: Input, wrongCuts: string, where: string): Promise<boo
   return true;
 }
 
-/** null when nothing was accepted. */
+/** Returns null if no message was accepted. */
 async function withNode(input: Input): Promise<string | null> {
   try {
     return await checkWithNode(input);

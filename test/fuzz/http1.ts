@@ -20,7 +20,7 @@ export interface Input {
 
 const judge = new NodeServerJudge();
 
-/** Fields that the parser takes out of a head (RFC 9110 7.6.1), as the names of what Connection lists. */
+/** Fields that the parser removes from a head (RFC 9110 7.6.1), in addition to those that Connection lists. */
 const taken: ReadonlySet<string> = new Set([
   'connection',
   'keep-alive',
@@ -37,12 +37,12 @@ export function drawInput(draw: Draw): Input {
   return { role, text: draw.below(10) === 9 ? noise(draw) : mutated(role, draw) };
 }
 
-/** Valid messages; each is cut at every byte. */
+/** Valid messages. Each is split at every byte. */
 export function validInputs(): Input[] {
   return (['request', 'response'] as const).flatMap((role) => seedsOf(role).map((text) => ({ role, text })));
 }
 
-/** `` or what is wrong. */
+/** Returns an empty string, or what is wrong. */
 export function checkCuts({ role, text }: Input, draw: Draw | null): string {
   const input = Buffer.from(text, 'latin1');
   try {
@@ -83,7 +83,7 @@ export async function checkWithNode({ role, text }: Input): Promise<string | nul
   return more === undefined ? '' : `Node reads a further message ${more.method} ${more.target}`;
 }
 
-/** The client of Node reads one answer, and takes a 101 only when it asked. */
+/** Node's client reads only one response, and only accepts a 101 if it requested an upgrade. */
 function acceptedOf(role: Role, { messages }: OwnReading): OwnMessage[] {
   const accepted: OwnMessage[] = [];
   for (const message of messages) {
@@ -94,25 +94,25 @@ function acceptedOf(role: Role, { messages }: OwnReading): OwnMessage[] {
   return accepted;
 }
 
-/** A trailer section with a field about framing or the connection. */
+/** Matches a trailer section that contains a framing or connection field. */
 const framingTrailer = /\r\n0+(?:;[^\r\n]*)?\r\n(?:[^\r\n]+\r\n)*(?:transfer-encoding|content-length|connection):/i;
 
 /** Where Node may differ, and why. */
 function agreed(accepted: readonly OwnMessage[], { problem }: NodeReading, text: string): boolean {
   switch (problem) {
     case 'HPE_INVALID_METHOD':
-      // It knows a closed list of methods; any token is one (RFC 9110 9.1).
+      // Node only accepts a fixed list of methods, but any token is a valid method (RFC 9110 9.1).
       return accepted.some(({ method }) => !METHODS.includes(method));
     case 'HPE_INVALID_URL':
-      // It refuses targets beyond ASCII, which people type and curl sends; ours are percent-encoded from there on.
+      // Node rejects non-ASCII targets, which people type and curl sends. Our parser percent-encodes them.
       return accepted.some(({ target }) => /%[89a-f]/i.test(target));
     case 'HPE_INVALID_TRANSFER_ENCODING':
     case 'HPE_INVALID_CONTENT_LENGTH':
     case 'HPE_UNEXPECTED_CONTENT_LENGTH':
-      // It rejects framing fields in trailers; a recipient may ignore them (RFC 9110 6.5.1).
+      // Node rejects framing fields in trailers; a recipient may ignore them (RFC 9110 6.5.1).
       return framingTrailer.test(text);
     case 'HPE_CLOSED_CONNECTION':
-      // It honours `close` in trailers and in interim responses, which loses the final response (RFC 9110 15.2).
+      // Node honours `close` in trailers and in interim responses, which loses the final response (RFC 9110 15.2).
       return accepted.some(({ status }) => status >= 100 && status < 200) || framingTrailer.test(text);
     default:
       return false;
@@ -137,7 +137,7 @@ function compare(
     : `Node reads the fields ${fields}, we ${JSON.stringify(own.fields)}`;
 }
 
-/** The parser takes scheme and authority off, and adds the path that an absolute form may lack. */
+/** Our parser strips the scheme and authority, and adds the path that an absolute-form target may lack. */
 function targetFits(own: string, other: string): boolean {
   if (own === other || other.endsWith(own)) return true;
   return /^https?:\/\//i.test(other) && (own === '/' || own === '*' || other.endsWith(own.slice(1)));

@@ -15,7 +15,7 @@ import { settingsFrame } from '#proxy/http2/peer-settings.ts';
 import { Http2ServerConnection } from '#proxy/http2/server.ts';
 import { fieldBlock, frame, get, number, post } from '#test/support/http2-peer.ts';
 
-/** A socket that takes everything and remembers whether it was closed. */
+/** A socket that accepts all writes and records whether it was closed. */
 class TestSocket extends EventEmitter {
   readonly remoteAddress = '127.0.0.1';
   readonly remotePort = 1;
@@ -100,7 +100,7 @@ const fromServer: readonly Buffer[] = [
   frame(frameType.headers, both, 5, fieldBlock([[':status', '204']])),
 ];
 
-/** Everything that was understood, in order, per exchange. */
+/** Everything that was parsed, in order, per exchange. */
 type Log = Map<number, string[]>;
 
 /** Runs one input. Returns an empty string, or what is wrong. */
@@ -218,7 +218,7 @@ function feed(socket: TestSocket, bytes: Buffer, cut: number): void {
   for (let at = 0; at < bytes.length && !socket.destroyed; at += cut) socket.emit('data', bytes.subarray(at, at + cut));
 }
 
-/** A body as one line, however it was cut. */
+/** Logs a body as one line, however it was split. */
 function readInto(body: Body | null, lines: string[], end: () => void): void {
   if (body === null) {
     end();

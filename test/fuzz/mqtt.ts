@@ -55,7 +55,7 @@ const later: readonly Packet[] = [
   { cmd: 'pingreq' },
   { cmd: 'disconnect', reasonCode: 4 },
 ];
-/** Boundaries of lengths, wildcards, and bytes that are not UTF-8. */
+/** Boundary values for lengths, wildcard characters, and bytes that are not valid UTF-8. */
 const spice = [0, 1, 2, 0x23, 0x26, 0x2b, 0x2f, 0x7f, 0x80, 0xc0, 0xed, 0xff];
 
 /** Returns what is wrong, or an empty string. */

@@ -27,7 +27,7 @@ const responses = [
   'HTTP/1.1 404 No\r\ntransfer-encoding: chunked\r\n\r\n1;a=b;c="d\\""\r\nx\r\n00\r\n\r\n',
 ];
 
-/** Bytes and words that parsers have stumbled over. */
+/** Bytes and tokens that have tripped up parsers. */
 const spice = [
   '\r',
   '\n',

@@ -8,12 +8,12 @@ export interface OwnMessage {
   readonly method: string;
   readonly target: string;
   readonly status: number;
-  /** Name, value, name, value …: the end-to-end fields. */
+  /** The end-to-end fields, as alternating names and values. */
   readonly fields: readonly string[];
   body: string;
   trailers: readonly string[];
   whole: boolean;
-  /** Bytes of the input up to its end, once it is whole. */
+  /** The offset in the input at which the message ends, once it is complete. */
   end: number;
   readonly keepAlive: boolean;
   readonly upgrade: string;
@@ -23,9 +23,9 @@ export interface OwnMessage {
 
 export interface OwnReading {
   readonly messages: OwnMessage[];
-  /** `` or why the rest was refused. */
+  /** Why the rest of the input was rejected, or an empty string. */
   failure: string;
-  /** The bytes end between two messages, or with the body that ends there. */
+  /** The input ends between two messages, or with a body that is delimited by the end of the input. */
   finished: boolean;
 }
 

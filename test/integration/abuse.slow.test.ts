@@ -10,8 +10,9 @@ import { SecondClient } from '#test/support/hostile/second-client.ts';
 import { testAuthority } from '#test/support/tls.ts';
 import { startWorld } from '#test/support/world.ts';
 
-// The abuse table over TLS through a whole gateway: how each hostile connection ends, how many of its requests reach
-// the back end, and that another client gets every answer meanwhile. What it costs is for the suite `abuse`.
+// Runs the table of attacks over TLS through a whole gateway. It checks how each hostile connection ends, how many of
+// its requests reach the backend, and that another client gets every response in the meantime. The suite `abuse`
+// measures the cost.
 
 const host = 'abuse.test';
 const rest = new AsyncDisposableStack();
@@ -37,7 +38,7 @@ afterAll(() => rest.disposeAsync());
 
 async function judge(attack: Attack): Promise<void> {
   await second.span();
-  // What the row before has sent may still be on its way to the back end, as the second client's requests are.
+  // Requests of the previous attack may still be on their way to the backend, like those of the second client.
   for (let seen = -1; seen !== honest.hostile;) {
     seen = honest.hostile;
     await second.answered(2);
@@ -52,14 +53,14 @@ async function judge(attack: Attack): Promise<void> {
 
 const named = (attacks: readonly Attack[]): [string, Attack][] => attacks.map((attack) => [attack.id, attack]);
 
-describe('a hostile client of HTTP/2', () => {
+describe('a hostile HTTP/2 client', () => {
   it.each(named(http2Attacks))('%s', (_, attack) => judge(attack));
 });
 
-describe('a hostile client of HTTP/1.1', () => {
+describe('a hostile HTTP/1.1 client', () => {
   it.each(named(http1Attacks))('%s', (_, attack) => judge(attack));
 });
 
-describe('a hostile', () => {
+describe('a hostile backend', () => {
   it.each(named(originAttacks))('%s', (_, attack) => judge(attack));
 });

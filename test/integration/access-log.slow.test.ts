@@ -1,4 +1,4 @@
-// The access log from objects and flags to a file and a collector.
+// Tests the access log end to end, from objects and flags to a file and a collector.
 
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -75,7 +75,7 @@ describe('the access log', () => {
     expect(files).toContain('access-0.log.1');
   });
 
-  it('reaches a collector that first asks to try again', async () => {
+  it('reaches a collector that first asks for a retry', async () => {
     const batches: { readonly url: unknown; readonly key: unknown; readonly body: unknown }[] = [];
     await using collector = createServer((request, response) => {
       void buffer(request).then((bytes) => {

@@ -74,7 +74,7 @@ function ask(method: string, path: string, body: Buffer | null = null, ...fields
 }
 
 describe('a request whose method was changed', () => {
-  it('has the response that its client can read', async () => {
+  it('gets a response that its client can read', async () => {
     expect(JSON.parse((await ask('POST', '/get', Buffer.from('abc'))).body)).toMatchObject({
       method: 'GET',
       body: 'abc',
@@ -93,7 +93,7 @@ describe('a request whose method was changed', () => {
 describe('a compressed request', () => {
   const coding = 'Content-Encoding: gzip';
 
-  it.each(['/decompressed', '/large'])('reaches the server of %s as it was before', async (path) => {
+  it.each(['/decompressed', '/large'])('reaches the server behind %s decompressed', async (path) => {
     const text = 'abc'.repeat(100);
     const answer = await ask('POST', path, gzipSync(Buffer.from(text)), coding);
     expect(JSON.parse(answer.body)).toMatchObject({
@@ -107,13 +107,13 @@ describe('a compressed request', () => {
     ['/large', 'broken', gzipSync(Buffer.from('abc')).subarray(0, 15), 400],
     ['/decompressed', 'large when it is unpacked', gzipSync(Buffer.alloc(50_000_000)), 413],
     ['/large', 'large when it is unpacked', gzipSync(Buffer.alloc(50_000_000)), 413],
-  ])('on %s that is %s is refused', async (path, _, body, status) => {
+  ])('is refused on %s if it is %s', async (path, _, body, status) => {
     expect((await ask('POST', path, body, coding)).status).toBe(status);
   });
 });
 
-describe('a response that is compressed', () => {
-  it('says the same to GET and HEAD', async () => {
+describe('a compressed response', () => {
+  it('has the same encoding headers for GET and HEAD', async () => {
     const got = await ask('GET', '/compressed', null, 'Accept-Encoding: gzip');
     const head = await ask('HEAD', '/compressed', null, 'Accept-Encoding: gzip');
     expect(JSON.parse(gunzipSync(Buffer.from(got.body, 'latin1')).toString())).toMatchObject({ method: 'GET' });
@@ -124,8 +124,8 @@ describe('a response that is compressed', () => {
   });
 });
 
-describe('an error of the gateway', () => {
-  it('can be read by a page of another origin', async () => {
+describe('a gateway error', () => {
+  it('can be read by a cross-origin page', async () => {
     const { status, headers } = await ask('GET', '/dead', null, 'Origin: https://shop.example');
     expect([status, headers.get('access-control-allow-origin')]).toEqual([503, ['https://shop.example']]);
   });
@@ -148,12 +148,12 @@ describe('CORS', () => {
     expect([status, headers.has('access-control-allow-origin')]).toEqual([expected, expected === 204]);
   });
 
-  it("lets the site's own form pass after a rewrite of the host", async () => {
+  it("lets the site's own form through after a host rewrite", async () => {
     const { body } = await ask('POST', '/moved', Buffer.from('a=1'), 'Origin: http://a.test');
     expect(JSON.parse(body)).toMatchObject({ body: 'a=1' });
   });
 
-  it('refuses a WebSocket of another origin with 403', async () => {
+  it('refuses a cross-origin WebSocket with 403', async () => {
     const upgrade = ['Connection: Upgrade', 'Upgrade: websocket', 'Sec-WebSocket-Version: 13'];
     expect((await ask('GET', '/moved', null, 'Origin: https://other.example', ...upgrade)).status).toBe(403);
   });
@@ -174,7 +174,7 @@ describe('a folder behind a rewrite', () => {
     expect((await ask('GET', path.replace(/\?|$/, '/$&'))).status).toBe(200);
   });
 
-  it.each(['/app/users/5', '/exact'])('is served at %s, where a slash would not help', async (path) => {
+  it.each(['/app/users/5', '/exact'])('is served at %s, where adding a slash would not help', async (path) => {
     expect((await ask('GET', path)).status).toBe(200);
   });
 });

@@ -79,7 +79,7 @@ describe('the admin API', () => {
     expect(await readdir(gateway.dir)).not.toContain('pipeline-new.yaml');
   });
 
-  it("takes a misspelt field in a new object of Easegress's form, but not in a manifest or as a change", async () => {
+  it('accepts a misspelt field in a new Easegress-style object, but not in a manifest or an update', async () => {
     const spec = { filters: [mock('')], flwo: [] };
     const slip = JSON.stringify({ kind: 'Pipeline', name: 'slip', ...spec });
     expect((await api('POST /objects', slip)).status).toBe(201);
@@ -90,7 +90,7 @@ describe('the admin API', () => {
     expect((await api('POST /objects', JSON.stringify(manifest))).status).toBe(400);
   });
 
-  it('changes only the document of the object, and keeps secrets that it has redacted', async () => {
+  it("changes only the object's own document, and preserves the secrets that it redacted", async () => {
     const shown = await api('GET /objects/signed');
     expect([shown.text, (await api('GET /objects?kind=all')).text].join()).not.toContain(canary);
     const object = shown.json();
@@ -128,7 +128,7 @@ describe('the admin API', () => {
     expect(() => readOperatorSettings(['--kubernetes', '--api-addr'], {})).toThrow('use kubectl');
   });
 
-  it('answers all routes that only read', async () => {
+  it('serves all read-only routes', async () => {
     const filters: string[] = (await api('GET /metadata/objects/pipeline/filters')).json();
     const plain: { path: string }[] = (await api('GET /'))
       .json()[0]
@@ -146,7 +146,7 @@ describe('the admin API', () => {
     ]);
   });
 
-  it("has Easegress's short names of kinds, which egctl reads from the server", async () => {
+  it("serves Easegress's short names for kinds, which egctl reads from the server", async () => {
     const resources: { Kind: string; Aliases: string[]; Category: string }[] = (
       await api('GET /object-api-resources')
     ).json();
@@ -159,7 +159,7 @@ describe('the admin API', () => {
     expect((await runCommand(getCommand, ['hs', ...server])).out).toMatch(/^web +HTTPServer/m);
   });
 
-  it('keeps custom data where filters read it, and passwords in a Secret', async () => {
+  it('stores custom data where filters read it, and passwords in a Secret', async () => {
     const kind = {
       name: 'credentials',
       idField: 'key',
@@ -250,7 +250,7 @@ describe('apply, get, describe and delete', () => {
     expect(await run(getCommand, 'cdk')).not.toMatch(/hosts|plans/);
   });
 
-  it('apply nothing from a file with a typo, and say what to do without a gateway', async () => {
+  it('apply nothing from a file with a typo, and explain what to do if no gateway is running', async () => {
     const typo = await runCommand(
       applyCommand,
       ['-f', '-', ...server],

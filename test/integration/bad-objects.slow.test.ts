@@ -4,12 +4,12 @@ import { manifest, mock, object, pipeline, proxying, route, server } from '#test
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld, type Via, type World } from '#test/support/world.ts';
 
-// Each bad object lies in a file of its own beside a healthy neighbour, which serves before, meanwhile and after.
+// Each bad object is in its own file next to a healthy object, which must serve before, during and after the test.
 
 describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
   let world: World;
   let port = 0;
-  /** Port of the server that each test states for itself. */
+  /** The port of the server that each test defines for itself. */
   let own = 0;
   let files = 0;
   const rest: AsyncDisposable[] = [];
@@ -25,7 +25,9 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
     for (const each of rest) await each[Symbol.asyncDispose]();
   });
 
-  /** Writes the file, and looks after the neighbour and the file's end once `judge` is through. */
+  /**
+   * Writes the file, runs `judge` and removes the file. Checks after each step that the healthy object still serves.
+   */
   async function withFile(text: (own: number) => string, judge: (name: string) => Promise<void>): Promise<void> {
     own = await reservePort();
     const name = `bad-${files++}.yaml`;
@@ -40,7 +42,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
     expect((await world.get(port, '/')).body).toBe('good');
   }
 
-  it('broken YAML: the line is named, the other documents serve, and once mended all do', () =>
+  it('broken YAML is reported with its line, the other documents serve, and all serve once it is fixed', () =>
     withFile(
       (at) =>
         `${manifest(server('web', at, [route('/a', 'a'), route('/b', 'b')]), mock('a', 'a'))}\n---\nkind: [Pipeline\nname: b\n`,
@@ -61,7 +63,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
       },
     ));
 
-  it('broken YAML where something served: its last readable version goes on serving', () =>
+  it('broken YAML leaves the last readable version serving', () =>
     withFile(
       (at) => manifest(server('web', at, [route('/', 'a')]), mock('a', 'before')),
       async (name) => {
@@ -71,7 +73,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
       },
     ));
 
-  it('an unknown kind: named with its place and the nearest known one', () =>
+  it('an unknown kind is reported with its location and the closest known kind', () =>
     withFile(
       (at) => manifest(server('web', at, [route('/', 'a')]), mock('a', 'a'), object('HttpSrever', 'x', { port: at })),
       async (name) => {
@@ -82,7 +84,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
       },
     ));
 
-  it('an unknown field: a warning with its path and the nearest name, and the object serves', () =>
+  it('an unknown field gets a warning with its path and the closest known name, and the object serves', () =>
     withFile(
       (at) => manifest(server('web', at, [route('/', 'a', { rewriteTraget: '/x' })]), mock('a', 'a')),
       async () => {
@@ -96,7 +98,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
       },
     ));
 
-  it('a missing pipeline: its path answers 503 with nothing in it, its siblings serve, and it heals', () =>
+  it('a path with a missing pipeline returns an empty 503 until the pipeline exists, and other paths serve', () =>
     withFile(
       (at) => manifest(server('web', at, [route('/gone', 'later'), route('/', 'a')]), mock('a', 'a')),
       async () => {
@@ -114,7 +116,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
       },
     ));
 
-  it('a rule with too many paths: one error and 503 there, its neighbour serves, as does a rule with 2,000 hosts', () =>
+  it('a rule with too many paths gets one error and returns 503, while its neighbour and a rule with 2,000 hosts serve', () =>
     withFile(
       (at) => {
         const paths = Array.from({ length: 2001 }, (_, i) => route(`/${i}`, 'a'));
@@ -135,7 +137,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
     ));
 
   it.each(['Ordered', 'RadixTree'])(
-    'a rule or pipeline that no message can hold: told, and 503 there alone (%s)',
+    'a rule or pipeline too large for a message is reported, and is the only one to return 503 (%s)',
     (routerKind) =>
       withFile(
         (at) => {
@@ -164,7 +166,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
       ),
   );
 
-  it('a filter of a kind that does not exist: refused with its path, 503 there, siblings serve', () =>
+  it('a filter of an unknown kind is rejected with its path and returns 503, while other paths serve', () =>
     withFile(
       (at) =>
         manifest(
@@ -184,7 +186,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
       },
     ));
 
-  it('a filter whose field has the wrong type: refused with the path of the field', () =>
+  it("a filter field of the wrong type is rejected with the field's path", () =>
     withFile(
       (at) =>
         manifest(
@@ -199,7 +201,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
       },
     ));
 
-  it('a backward jumpIf: refused with its path, never a loop', () =>
+  it('a backward jumpIf is rejected with its path, and never loops', () =>
     withFile(
       (at) => {
         const filters = ['one', 'two'].map((name) => ({ name, kind: 'Mock', rules: [{ match: {}, code: 200 }] }));
@@ -217,7 +219,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
       },
     ));
 
-  it('a bomb of aliases: refused as a file, in bounded memory, and its neighbour in the folder serves', () =>
+  it('a file with an alias bomb is rejected in bounded memory, and other files still serve', () =>
     withFile(
       () => {
         const lines = ['a0: &a0 [lol, lol, lol, lol, lol, lol, lol, lol, lol, lol]'];
@@ -235,7 +237,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
       },
     ));
 
-  it('two servers that claim one port with different settings: the first serves, the second is told which and why', () =>
+  it('if two servers claim one port with different settings, the first serves and the second reports the conflict', () =>
     withFile(
       (at) =>
         manifest(
@@ -257,7 +259,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
       },
     ));
 
-  it('what the proxy refuses is told on the object, and keeps the build that it had', () =>
+  it('an edit that the proxy rejects is reported on the object, and the previous build keeps serving', () =>
     withFile(
       (at) =>
         manifest(
@@ -277,7 +279,7 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
       },
     ));
 
-  it('what a proxy cannot build from the start answers 503, and its siblings serve', () =>
+  it('a route that the proxy could never build returns 503, while the other routes serve', () =>
     withFile(
       (at) => {
         const tls = { mtls: { rootCertBase64: Buffer.from('no certificate').toString('base64') } };

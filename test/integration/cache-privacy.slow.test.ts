@@ -85,17 +85,17 @@ it("never gives one user's private response to another", { timeout: 120_000 }, a
     }),
     { numRuns: 250 },
   );
-  // A cache that stores nothing would have this property too.
+  // Otherwise a cache that stores nothing would pass too.
   expect(shared).toBeGreaterThan(0);
 });
 
-it('shares among authenticated users on request, and still checks each of them', async () => {
+it('shares responses among authenticated users if configured to, and still authenticates each user', async () => {
   const page = site.page(counting(), 'shared');
   expect([(await page.get('X-User: ada')).body, (await page.get('X-User: bob')).body]).toEqual(['1', '1']);
   expect((await page.get('X-User: eve')).status).toBeGreaterThanOrEqual(400);
 });
 
-it('caches for each token with Authorization in keyHeaders', async () => {
+it('caches per token with Authorization in keyHeaders', async () => {
   const page = site.page(counting(), 'keyed');
   const bodies = [];
   for (const token of ['a', 'b', 'a']) bodies.push((await page.get(`Authorization: Bearer ${token}`)).body);

@@ -17,7 +17,7 @@ async function untilInFlight(count: number): Promise<void> {
     .toMatch(new RegExp(`^easegress_http_requests_in_flight.* ${count}$`, 'm'));
 }
 
-it('sends one request to the server for 1,000 clients of two threads', async () => {
+it('sends one request to the server for 1,000 clients on two threads', async () => {
   const { promise, resolve } = Promise.withResolvers<ServerResponse>();
   const page = site.page(resolve);
   const answers = Promise.all(Array.from({ length: 1000 }, () => page.get()));

@@ -84,13 +84,13 @@ describe('a fresh response', () => {
   });
 
   it.each([['soon'], ['-7200'], ['7200.0'], ['0, 7200'], [['0', '7200']], ['60, 60']])(
-    'stays so with the Age %j',
+    'stays fresh with the Age %j',
     async (age) => {
       expect(await bodies(site.page(counting({ ...fresh, Age: age })), '', '')).toBe('1 1');
     },
   );
 
-  it('to HEAD is not used for GET', async () => {
+  it('is not used for GET if it was a response to HEAD', async () => {
     const page = site.page(counting());
     await page.send('HEAD');
     expect(cacheStatus(await page.send('HEAD'))).toContain('hit');
@@ -104,7 +104,7 @@ describe('a fresh response', () => {
     expect(await bodies(page, '', 'If-None-Match: "b"')).toBe('1 1');
   });
 
-  it('arrives whole if it is large', async () => {
+  it('arrives intact if it is large', async () => {
     const text = Array.from({ length: 200_000 }, (_, i) => i).join(',');
     const page = site.page((response) => response.writeHead(200, fresh).end(text));
     expect((await bodies(page, '', '')) === `${text} ${text}`).toBe(true);
@@ -124,7 +124,7 @@ describe('a fresh response', () => {
     'X-Forwarded-Proto: https',
     'X-Original-URL: /b',
     'X-HTTP-Method-Override: PUT',
-  ])('to a request with %s is not served to others', async (field) => {
+  ])('is not served to others if its request had %s', async (field) => {
     expect(await bodies(site.page(counting()), field, '', field)).toBe('1 2 1');
   });
 
@@ -176,7 +176,7 @@ describe('CDN-Cache-Control', () => {
     expect(await bodies(page, 'Cookie: id=1', 'Cookie: id=2')).toBe(expected);
   });
 
-  it('is passed on, and ignored with ignoreServerCacheControl', async () => {
+  it('is forwarded, and ignored with ignoreServerCacheControl', async () => {
     const page = site.page(counting({ 'CDN-Cache-Control': 'no-store' }), 'bucket');
     await page.get();
     const { body, headers } = await page.get();
@@ -184,14 +184,14 @@ describe('CDN-Cache-Control', () => {
   });
 });
 
-describe('the four fields of Easegress', () => {
+describe("Easegress's four cache fields", () => {
   it.each([{}, fresh])('keep a response with %j for `expiration`', async (headers) => {
     const page = site.page(counting(headers, 201), 'simple');
     await page.get();
     expect(cacheStatus(await page.get())).toMatch(/hit; ttl=\d\d$/);
   });
 
-  it('leave out other codes and larger bodies', async () => {
+  it('exclude other status codes and larger bodies', async () => {
     expect(await bodies(site.page(counting(fresh, 404), 'simple'), '', '')).toBe('1 2');
     const page = site.page((response) => response.writeHead(200).end('x'.repeat(500_000)), 'simple');
     expect(await bodies(page, '', '')).toHaveLength(1_000_001);
@@ -209,14 +209,14 @@ describe('in front of an object store', () => {
     expect(cacheStatus(await page.get())).toMatch(expected);
   });
 
-  it('signed requests keep their conditions', async () => {
+  it('signed requests keep their conditional headers', async () => {
     const page = site.page(counting());
     await page.get('Authorization: AWS4-HMAC-SHA256 SignedHeaders=if-none-match', 'If-None-Match: "a"');
     expect(page.requests[0]?.headers['if-none-match']).toBe('"a"');
   });
 });
 
-it('warns about settings without effect', () => {
+it('warns about settings that have no effect', () => {
   const found = [...site.world.control.statuses.all.values()].flatMap(({ diagnostics }) => diagnostics);
   expect(found.map(({ code, path }) => `${code} ${path}`).toSorted()).toEqual(
     ['codes', 'ignoreServerCacheControl', 'methods'].map(
@@ -248,7 +248,7 @@ describe('a stale response', () => {
   });
 
   it.each(['stale-if-error', 'stale-while-revalidate'])(
-    'with %s spares a server that fails, and is replaced when that recovers',
+    'shields a failing server with %s, and is replaced when the server recovers',
     async (directive) => {
       let isDown = true;
       const page = site.page((response, count) => {
@@ -281,7 +281,7 @@ describe('a stale response', () => {
     ['tuned', ', proxy-revalidate', 503],
     ['tuned', ', no-cache', 503],
     ['tuned', ', s-maxage=10', 503],
-  ])('in pool %s with "%s" gives %i when the server fails', async (pipeline, more, status) => {
+  ])('is handled in pool %s with "%s" by returning %i when the server fails', async (pipeline, more, status) => {
     const page = site.page(
       (response, count) =>
         count > 2
@@ -305,18 +305,18 @@ describe('bad responses', () => {
     [{ 'Cache-Control': '', Expires: '3600' }, 'expired'],
     [{ 'Cache-Control': 'no-cache', ETag: 'not"quoted' }, 'expired'],
     [{ 'Content-Type': 'text/event-stream' }, 'stream'],
-  ])('with %j are forwarded and not stored', async (headers, detail) => {
+  ])('are forwarded but not stored if they have %j', async (headers, detail) => {
     const page = site.page(counting({ ...fresh, ...headers }));
     expect(cacheStatus(await page.get())).toBe(`easegress; fwd=uri-miss; detail=${detail}`);
     expect(await bodies(page, '')).toBe('2');
   });
 
-  it('with a broken ETag match no condition', async () => {
+  it('match no condition if their ETag is malformed', async () => {
     const page = site.page(counting({ ...fresh, ETag: '"a' }));
     expect(await bodies(page, '', 'If-None-Match: "a', 'If-None-Match: "a"')).toBe('1 1 1');
   });
 
-  it.each([{ 'Content-Length': 100 }, {}])('that end early (%j) are aborted and not stored', async (length) => {
+  it.each([{ 'Content-Length': 100 }, {}])('are aborted and not stored if they end early (%j)', async (length) => {
     const { page, first } = heldPage();
     const failure = page.get().catch(() => 'aborted');
     const response = await first;
@@ -331,7 +331,7 @@ describe('bad responses', () => {
     ['gzip', 'truncated', gzipSync('text').subarray(0, -3), 2],
     ['br', 'valid', brotliCompressSync('text'), 1],
     ['br', 'truncated', brotliCompressSync('text').subarray(0, -2), 2],
-  ])('are told from good ones in %s: %s', async (coding, _, bytes, requests) => {
+  ])('are distinguished from valid responses in the coding %s: %s', async (coding, _, bytes, requests) => {
     const page = site.page((response) => response.writeHead(200, { ...fresh, 'Content-Encoding': coding }).end(bytes));
     for (let i = 0; i < 2; i++)
       expect((await page.get(`Accept-Encoding: ${coding}`)).body).toBe(bytes.toString('latin1'));
@@ -368,7 +368,7 @@ describe('ranges', () => {
     expect(page.requests).toHaveLength(1);
   });
 
-  it('come as multipart/byteranges if there are several, and are ignored for POST', async () => {
+  it('are served as multipart/byteranges if there are several, and are ignored for POST', async () => {
     const page = file();
     await page.get();
     const answer = await page.get('Range: bytes=0-1,8-');
@@ -394,7 +394,7 @@ describe('ranges', () => {
 });
 
 describe('waiting requests', () => {
-  it.each(['head', 'body'])('get the response although the first client leaves before its %s', async (part) => {
+  it.each(['head', 'body'])('get the response even if the first client disconnects before its %s', async (part) => {
     const { page, first } = heldPage('patient');
     const leader = new KeptConnection(site.port);
     leader.raw.send(get(page.path));
@@ -418,7 +418,7 @@ describe('waiting requests', () => {
     expect(await bodies(page, '')).toBe('2');
   });
 
-  // The tests time out before the default of `maxWait`.
+  // These tests time out before the default `maxWait` expires.
   it.concurrent.each([{}, { 'Content-Length': 9 }])(
     'are not held back by a slow body (%j)',
     { timeout: 9000 },
@@ -433,7 +433,7 @@ describe('waiting requests', () => {
     },
   );
 
-  it('ask the server themselves after maxWait', async () => {
+  it('go to the server themselves after maxWait', async () => {
     const { page, first } = heldPage('hasty');
     const leader = page.get();
     const response = await first;
@@ -449,7 +449,7 @@ describe('a purge', () => {
     ['path', (path) => ({ url: path.replace('page', '%70age') })],
     ['prefix', (path) => ({ prefix: `http://a.test${path.slice(0, -1)}` })],
     ['tag', () => ({ tag: 'shoes' })],
-  ])('by %s removes all variants and nothing else, also behind a rewrite', async (name, selection) => {
+  ])('removes all variants and nothing else when done by %s, even behind a rewrite', async (name, selection) => {
     const page = site.page(
       counting({ ...fresh, Vary: 'X-A', 'Cache-Tag': name === 'tag' ? 'sale, shoes' : '' }),
       'rewritten',
@@ -462,7 +462,7 @@ describe('a purge', () => {
     expect([await bodies(page, ''), await bodies(other, '')]).toEqual(['3', '1']);
   });
 
-  it('covers a response that is under way', async () => {
+  it('covers a response that is in flight', async () => {
     const { page, first } = heldPage();
     const answer = page.get();
     const response = await first;
@@ -471,13 +471,13 @@ describe('a purge', () => {
     expect([(await answer).body, await bodies(page, '')]).toEqual(['old', '2']);
   });
 
-  it('must say what to remove', async () => {
+  it('must specify what to remove', async () => {
     await expect(site.purge({})).rejects.toThrow('exactly one of');
     await expect(site.purge({ url: 'a.test/x' })).rejects.toThrow('expected a URL');
   });
 });
 
-it('shows in metrics and live states, and a hit is no call of the upstream', async () => {
+it('the cache appears in metrics and live states, and a hit does not count as an upstream request', async () => {
   await bodies(site.page(counting(), 'counted'), '', '', '');
   await untilInFlight(0);
   const lines = (await site.world.metrics()).filter((line) => line.includes('counted')).join('\n');

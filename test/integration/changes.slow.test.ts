@@ -6,7 +6,7 @@ import { portStep, reservePort } from '#test/support/ports.ts';
 import { startWorld, type Via } from '#test/support/world.ts';
 
 describe.each<Via>(['stream', 'in-process'])('a folder of manifests, by %s', (via) => {
-  it('serves, and an edit changes the answer of every proxy', async () => {
+  it('is served, and an edit changes the response of every proxy', async () => {
     const port = await reservePort(2);
     const web = (body: string) => manifest(server('web', port, [route('/', 'hello')]), mock('hello', body));
     await using world = await startWorld({ via, proxies: 2, manifests: { 'web.yaml': web('first') } });
@@ -18,7 +18,7 @@ describe.each<Via>(['stream', 'in-process'])('a folder of manifests, by %s', (vi
     await world.until('it is told', () => world.condition('Pipeline hello', 'Programmed').status === 'True');
   });
 
-  it('loses no request of a kept connection over twenty edits, and no request sees half an edit', async () => {
+  it('loses no request on a keep-alive connection over twenty edits, and no request sees a partial edit', async () => {
     const port = await reservePort();
     await using even = await startEchoUpstream('even');
     await using odd = await startEchoUpstream('odd');
@@ -55,7 +55,7 @@ describe.each<Via>(['stream', 'in-process'])('a folder of manifests, by %s', (vi
     );
   });
 
-  it('deletes with the file: path, pipeline, then the whole server', async () => {
+  it('removes a path, a pipeline and then the whole server as they are deleted from the files', async () => {
     const port = await reservePort();
     const manifests = {
       'web.yaml': manifest(server('web', port, [route('/a', 'a'), route('/b', 'b')])),

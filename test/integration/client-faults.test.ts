@@ -6,8 +6,8 @@ import { RawClient } from '#test/support/raw-client.ts';
 import { answer, startRawOrigin, type RawConnection, type RawOrigin } from '#test/support/raw-origin.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// Clients that misbehave: what they get, that the origin hears nothing it should not, and that others are served
-// meanwhile.
+// Tests misbehaving clients: what they get, that nothing improper reaches the origin, and that other clients are served
+// in the meantime.
 
 const headerTimeout = 300;
 let world: World;
@@ -36,8 +36,8 @@ async function neighbourServes(): Promise<void> {
 
 const echo = (connection: RawConnection): void => connection.onRequest(() => connection.send(answer('ok')));
 
-describe('a client', () => {
-  it('that sends one byte at a time: 408 after the time for a head, however often it sends', async () => {
+describe('the gateway', () => {
+  it('returns 408 after the header timeout to a client that keeps sending one byte at a time', async () => {
     await using client = new RawClient(port);
     const text = get('/', 'slow.test', `X: ${'x'.repeat(1000)}`);
     let sent = 0;
@@ -49,14 +49,14 @@ describe('a client', () => {
     await neighbourServes();
   });
 
-  it('that connects and sends nothing costs the others nothing', async () => {
+  it('serves others while a client connects and sends nothing', async () => {
     const idle = Array.from({ length: 100 }, () => new RawClient(port));
     await Promise.all(idle.map((client) => new Promise((resolve) => client.socket.once('connect', resolve))));
     await neighbourServes();
     await Promise.all(idle.map((client) => client[Symbol.asyncDispose]()));
   });
 
-  it('with a hundred thousand header fields: 431 once the limit is passed, and the origin hears nothing', async () => {
+  it('returns 431 as soon as 100,000 header fields exceed the limit, and forwards nothing', async () => {
     const before = origin.connections.length;
     await using client = new RawClient(port);
     client.send(`GET / HTTP/1.1\r\nHost: a.test\r\n${'X: y\r\n'.repeat(100_000)}\r\n`);
@@ -67,7 +67,7 @@ describe('a client', () => {
     await neighbourServes();
   });
 
-  it('that announces 10 GB: 413 before it sends any of it, and the origin hears nothing', async () => {
+  it('returns 413 for an announced 10 GB body before any of it is sent, and forwards nothing', async () => {
     const before = origin.connections.length;
     await using client = new RawClient(port);
     client.send('POST /big HTTP/1.1\r\nHost: a.test\r\nContent-Length: 10737418240\r\n\r\n');
@@ -81,14 +81,14 @@ describe('a client', () => {
     await neighbourServes();
   });
 
-  it('that asks first, with Expect: 100-continue, is not invited to send 10 GB', async () => {
+  it('does not invite a 10 GB body that is announced with Expect: 100-continue', async () => {
     await using client = new RawClient(port);
     client.send('POST / HTTP/1.1\r\nHost: a.test\r\nExpect: 100-continue\r\nContent-Length: 10737418240\r\n\r\n');
     await client.untilReceived('\r\n\r\n');
     expect(client.received).toMatch(/^HTTP\/1\.1 413 /);
   });
 
-  it('that sends without end, unannounced: cut at the limit, and the origin never sees an end of it', async () => {
+  it('cuts off an endless body of unknown length at the limit, and the origin never sees it complete', async () => {
     act = () => {};
     await using client = new RawClient(port);
     client.send('POST /endless HTTP/1.1\r\nHost: a.test\r\nTransfer-Encoding: chunked\r\n\r\n');
@@ -111,14 +111,14 @@ describe('a client', () => {
     await neighbourServes();
   });
 
-  it('that ends its direction after the request (half-closed) still gets the whole answer', async () => {
+  it('sends the whole response to a client that half-closes after its request', async () => {
     act = echo;
     await using client = new RawClient(port);
     client.send(get('/')).end();
     expect(await client.untilEnd()).toMatch(/^HTTP\/1\.1 200 .*ok$/s);
   });
 
-  it('that ends its direction in the middle of a head, or of a body, gets no request through', async () => {
+  it('forwards no complete request from a client that half-closes in the middle of a head or body', async () => {
     act = () => {};
     for (const text of [
       'GET / HTTP/1.1\r\nHo',
@@ -134,7 +134,7 @@ describe('a client', () => {
     await neighbourServes();
   });
 
-  it('that resets in the middle of its body: the origin is let go, nobody is blamed but the client', async () => {
+  it('releases the origin and blames only the client if the client resets during its request body', async () => {
     act = () => {};
     await using client = new RawClient(port);
     const before = origin.connections.length;
@@ -150,7 +150,7 @@ describe('a client', () => {
     await neighbourServes();
   });
 
-  it('that resets in the middle of its answer: the origin is let go, and the next client is served', async () => {
+  it('releases the origin and serves the next client if a client resets during the response', async () => {
     act = (connection) =>
       connection.onRequest(() => connection.send('HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\npart'));
     await using client = new RawClient(port);
@@ -164,7 +164,7 @@ describe('a client', () => {
     expect((await world.get(port, '/')).body).toBe('ok');
   });
 
-  it('that pipelines garbage behind a request: the request is answered, then 400, then the end', async () => {
+  it('responds to a request with garbage pipelined after it, then sends 400 and closes', async () => {
     act = echo;
     await using connection = new KeptConnection(port);
     connection.raw.send(`${post('/', 'body')}\0\0garbage\r\n\r\n`);

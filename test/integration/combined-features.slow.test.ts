@@ -126,7 +126,7 @@ describe('a sticky cookie with its own name', () => {
     expect([hit.body, cookiesOf(hit)]).toEqual(['a1', []]);
   });
 
-  it('is personal if it has a value of the application', async () => {
+  it('is treated as personal if its value comes from the application', async () => {
     const own = page('keyed');
     await own.get('Cookie: route=ada');
     expect((await own.get('Cookie: route=bob')).body).toBe('a2');
@@ -148,7 +148,7 @@ describe('a sticky cookie with its own name', () => {
 });
 
 describe('a cached page', () => {
-  it.each([10, 100_000])('of %i lines is compressed once per coding, until it is replaced', async (lines) => {
+  it.each([10, 100_000])('is compressed once per coding until it is replaced (%i lines)', async (lines) => {
     const content = Array.from({ length: lines }, (_, line) => line).join('\n');
     const popular = page('all', (response, count) => response.writeHead(200, fresh).end(content + count));
     for (const version of [1, 2]) {
@@ -156,7 +156,7 @@ describe('a cached page', () => {
       for (const coding of ['gzip', 'br', 'zstd']) {
         const hits = [await popular.get(`Accept-Encoding: ${coding}`), await popular.get(`Accept-Encoding: ${coding}`)];
         expect(hits.map((hit) => decoded(hit) === content + version)).toEqual([true, true]);
-        // Only a body that is compressed already has a known length.
+        // Only an already compressed body has a known length.
         expect(hits.map(({ headers }) => headers.has('content-length'))).toEqual([false, true]);
       }
     }
@@ -171,7 +171,7 @@ describe('a cached page', () => {
     }
   });
 
-  it('that the server compressed without Vary only goes to clients that accept it (kong#12796)', async () => {
+  it('only goes to clients that accept its coding if the server compressed it without Vary (kong#12796)', async () => {
     const packed = page('all', (response, _, { headers }) =>
       headers['accept-encoding'] === 'gzip'
         ? response.writeHead(200, { ...fresh, 'Content-Encoding': 'gzip' }).end(gzipSync('text'))
@@ -204,7 +204,7 @@ describe('a cached page', () => {
     expect(pages.get(failing.path)?.count).toBe(3);
   });
 
-  it('needs a login, and brings each user their own refreshed cookies (higress#3928)', async () => {
+  it('requires a login, and gives each user their own refreshed cookies (higress#3928)', async () => {
     const asset = page('login', (response, count) =>
       response.writeHead(200, { 'Cache-Control': 's-maxage=600' }).end(String(count)),
     );
@@ -263,7 +263,7 @@ describe('a retried upload', () => {
     ['beside a failing mirror (traefik#12988)', 'all', []],
     ['with Expect, after a login (traefik#2899)', 'login', ['Expect: 100-continue', 'X-User: ada']],
     ['at a pool that takes one request at a time', 'single', []],
-  ])('arrives whole and is mirrored once, %s', async (_, name, fields) => {
+  ])('arrives intact and is mirrored once, %s', async (_, name, fields) => {
     const { path } = page(name, async (response, count, request) =>
       response.writeHead(count === 1 ? 503 : 200).end(await text(request)),
     );

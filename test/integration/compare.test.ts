@@ -68,7 +68,7 @@ describe('easegress compare', () => {
     expect([code, out.match(/(?<=^ {4}).*/gm)]).toEqual([1, [expect.stringMatching(expected)]]);
   });
 
-  it('ignores what always differs, and what it is told to', async () => {
+  it('ignores what always differs, and what it is told to ignore', async () => {
     const flags = ['--requests', '-', '--host', 'a.test', '--ignore-headers', 'X-Frame-Options'];
     const { code, out } = await compare(flags, '/ü\r\n/varies\r\n/page\r\n/header\r\nb.test/status');
     expect([code, out]).toEqual([0, 'Host a.test: 4 equal (status 200, 403)\n4 of 4 requests got the same answer\n']);
@@ -79,7 +79,7 @@ describe('easegress compare', () => {
     expect(out).toMatch(/^Host b.test: 1 equal.*certificate: [\w:]+ → \(none\)/s);
   });
 
-  it('makes up requests from Ingresses', async () => {
+  it('generates requests from Ingresses', async () => {
     const { out, seen } = await compare(['-f', '-'], ingresses);
     expect([...new Set(seen)]).toEqual([
       'GET a.test/',
@@ -91,14 +91,14 @@ describe('easegress compare', () => {
     expect(out).toMatch(/^Ingress default\/api: 2 equal \(status 200\)$.*^Ingress default\/web: 1 of 1 differ$/ms);
   });
 
-  it('also asks hosts without paths, aliases and the default backend', async () => {
+  it('also requests hosts without paths, aliases and the default backend', async () => {
     const keys = { 'server-alias': 'b.test', 'from-to-www-redirect': 'true' };
     const spec = { rules: [{ host: 'a.test' }], defaultBackend: backend('app') };
     const { seen } = await compare(['-f', '-'], manifest(nginxIngress('bare', keys, { spec })));
     expect(seen).toEqual(['GET a.test/', 'GET b.test/', 'GET easegress-compare.invalid/', 'GET www.a.test/']);
   });
 
-  it('finds the hosts for a log of ingress-nginx, and only replays GET and HEAD', async () => {
+  it('finds the hosts for an ingress-nginx log, and only replays GET and HEAD', async () => {
     await using folder = await mkdtempDisposable(join(tmpdir(), 'easegress-compare-'));
     const file = join(folder.path, 'access.log');
     const known = ['GET /api/1?a', 'GET /api/1?a', 'HEAD /api', 'DELETE /api/1'].map((one) =>

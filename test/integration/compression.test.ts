@@ -133,12 +133,12 @@ describe('a compressed response', () => {
     });
   });
 
-  it.each(codings)('of several megabytes arrives whole with %s', async (coding) => {
+  it.each(codings)('arrives intact with %s if it has several megabytes', async (coding) => {
     serve({}, 200, page.repeat(400));
     expect(await ask(coding)).toMatchObject({ coding, text: page.repeat(400) });
   });
 
-  it('in many parts is valid for the gzip program', async () => {
+  it('is valid for the gzip program if it comes in many parts', async () => {
     serve({}, 200, page.repeat(50));
     const { status, stdout } = spawnSync('gzip', ['-d'], { input: await buffer(await open('gzip')) });
     expect([status, stdout.toString()]).toEqual([0, page.repeat(50)]);
@@ -151,7 +151,7 @@ describe('a compressed response', () => {
   });
 });
 
-describe('a response is not compressed', () => {
+describe('compression', () => {
   it.each<[string, Fields, number, string]>([
     ['with no-transform', { 'cache-control': 'public, No-Transform' }, 200, page],
     ['if it is encoded already', { 'content-encoding': 'deflate' }, 200, page],
@@ -159,12 +159,12 @@ describe('a response is not compressed', () => {
     ['without content', {}, 204, ''],
     ['if it is empty', {}, 200, ''],
     ['below minLength', {}, 200, 'a'.repeat(99)],
-  ])('%s', async (_, fields, status, text) => {
+  ])('skips a response %s', async (_, fields, status, text) => {
     serve(fields, status, text);
     expect(await ask('gzip')).toMatchObject({ coding: undefined, text, headers: { ...fields, etag: '"a"' } });
   });
 
-  it('for HEAD', async () => {
+  it('skips a response to HEAD', async () => {
     serve();
     const headers = { 'content-length': String(page.length), etag: '"a"' };
     expect(await ask('gzip', { method: 'HEAD' })).toMatchObject({ coding: undefined, headers });
@@ -176,7 +176,7 @@ describe('streams', () => {
     ['text/event-stream', 'zstd, br, gzip', 'gzip'],
     ['application/x-ndjson', 'br', 'br'],
     ['application/x-ndjson', 'zstd', 'zstd'],
-  ] as const)('of %s deliver each message before the next is written, for %s', async (type, accepted, coding) => {
+  ] as const)('deliver each %s message before the next is written, for %s', async (type, accepted, coding) => {
     const [origin, response] = await stream(accepted, type);
     const decoded = response.pipe(decoders[coding]()).setEncoding('utf8');
     for (const message of ['data: one\n\n', 'data: two\n\n', 'data: one\n\n']) {
@@ -187,7 +187,7 @@ describe('streams', () => {
     await once(decoded, 'end');
   });
 
-  it('get gzip while all other encoders are in use, which are freed when clients leave', async () => {
+  it('fall back to gzip while all other encoders are busy, and free their encoders when clients disconnect', async () => {
     const responses: IncomingMessage[] = [];
     for (let i = 0; i <= maxEncoderStreams; i++) responses.push((await stream('br, gzip', 'text/plain'))[1]);
     expect(responses.slice(-2).map(({ headers }) => headers['content-encoding'])).toEqual(['br', 'gzip']);

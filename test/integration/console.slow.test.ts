@@ -1,4 +1,4 @@
-// The API of the console, on a gateway that runs from a folder.
+// Tests the console's API on a gateway that runs from a folder.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { consoleCommand } from '#operator/commands/console.ts';
@@ -108,7 +108,7 @@ describe('access', () => {
     await expect(client.explain({ url: 'x'.repeat(70_000) })).rejects.toThrow(/^413/);
   });
 
-  it('slows down only the person whose requests take too much CPU time', async () => {
+  it('throttles only the user whose requests take too much CPU time', async () => {
     let cpuMs = 0;
     const source = { control: world.control, loadRouter, portOffset: 0, now: Date.now };
     using views = new Views(source, 'files', () => (cpuMs += 60_000));
@@ -195,7 +195,7 @@ describe('configuration', () => {
     expect(steps.at(-1)).toMatchObject({ layer: 'upstream', ok: true });
   });
 
-  it('shows the live state of the servers of a route, and no findings of other routes', async () => {
+  it("shows the live state of a route's servers, and no findings of other routes", async () => {
     await expect
       .poll(() => client.explain({ url: `localhost:${port}/down` }), soon)
       .toMatchObject({
@@ -247,7 +247,7 @@ describe('traffic', () => {
     expect(JSON.stringify(rows)).not.toContain('card=4111');
   });
 
-  it('says what fails, since when and why, as far as the person may see it', async () => {
+  it('reports what is failing, since when and why, as far as the user may see it', async () => {
     const [problem] = await client.get('/api/problems');
     expect(problem).toMatchObject({
       kind: 'failing',

@@ -1,4 +1,5 @@
-// One gateway serves Ingresses, and then what `easegress convert ingress` makes of them. Clients must see no difference.
+// One gateway serves Ingresses, and then the output of `easegress convert ingress` for them. Clients must see no
+// difference.
 
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
@@ -52,7 +53,7 @@ const requests = [
   'away /other',
 ];
 
-it('answers with converted objects as with the Ingresses', async () => {
+it('responds the same with the converted objects as with the Ingresses', async () => {
   await using gateway = await startNginxWorld([secret, ...ingresses]);
   const { world, http, https } = gateway;
   const answers = async (): Promise<Record<string, string>> => {

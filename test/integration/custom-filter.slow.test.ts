@@ -1,5 +1,5 @@
-// Filters that people write themselves, from a file beside a manifest to the answer: they load, take edits under traffic, and
-// what is wrong with them is told with file and line.
+// Tests user-written filters, from a file next to a manifest to the response. They load, can be edited under traffic,
+// and their errors are reported with file and line.
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
@@ -30,8 +30,8 @@ export default defineFilter({
 const custom = (file: string, spec: object = {}, flow: readonly object[] = []) =>
   pipeline('own', [{ name: 'own', kind: 'Custom', module: file, spec }], { flow });
 
-describe('a filter of your own', () => {
-  it('responds, and takes edits without losing a request', async () => {
+describe('a custom filter', () => {
+  it('responds, and can be edited without losing a request', async () => {
     const port = await reservePort();
     const web = manifest(server('web', port, [route('/', 'own')]), custom('./hello.ts', { name: 'Ada' }));
     const manifests = { 'web.yaml': web, 'hello.ts': hello('Hello') };
@@ -69,7 +69,7 @@ describe('a filter of your own', () => {
     expect((await world.get(port, '/')).body, world.condition('Pipeline own', 'Programmed').message).toBe('cjs');
   });
 
-  it('takes edits without cutting a WebSocket that went through it', async () => {
+  it('can be edited without closing a WebSocket that went through it', async () => {
     const port = await reservePort();
     await using origin = await startEchoSocket();
     const proxy = { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: `http://127.0.0.1:${origin.port}` }] }] };
@@ -88,7 +88,7 @@ describe('a filter of your own', () => {
     expect(origin.opened()).toBe(1);
   });
 
-  it('keeps its former version when an edit does not load, and says where', async () => {
+  it('keeps its previous version when an edit fails to load, and reports the location', async () => {
     const port = await reservePort();
     const web = manifest(server('web', port, [route('/', 'own')]), custom('hello.ts'));
     await using world = await startWorld({
@@ -111,7 +111,7 @@ describe('a filter of your own', () => {
     expect((await world.get(port, '/')).body).toBe('Hi world');
   });
 
-  it('can be replaced although its dispose throws, also by a file in UTF-16', async () => {
+  it('can be replaced even if its dispose throws, and by a UTF-16 file', async () => {
     const port = await reservePort();
     const web = manifest(server('web', port, [route('/', 'own')]), custom('hello.ts'));
     const broken = hello('Hello').replace('handle:', "dispose() { throw new Error('no'); }, handle:");
@@ -125,7 +125,7 @@ describe('a filter of your own', () => {
     await expect.poll(async () => (await world.get(port, '/')).body).toBe('Hey world');
   });
 
-  it('jumps by its results, counts its events, and is named in the log when it fails', async () => {
+  it('drives jumps with its results, counts its events, and is named in the log when it fails', async () => {
     const port = await reservePort();
     const web = (result: string) =>
       manifest(

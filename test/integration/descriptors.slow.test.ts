@@ -11,12 +11,13 @@ import { reservePort } from '#test/support/ports.ts';
 import { RawClient } from '#test/support/raw-client.ts';
 import { answer, startRawOrigin } from '#test/support/raw-origin.ts';
 
-// A process that has few file descriptors: clients are turned away before they have taken all, and what was let in is
-// served through its origins. When there are none all the same, what is open goes on. Each shortage is told once.
+// Tests a process with few file descriptors. Clients are turned away before they use them all up, so that admitted
+// clients can still reach their origins. If descriptors run out anyway, open connections keep working. Each shortage is
+// logged once.
 
 const rest = new AsyncDisposableStack();
 const limit = 128;
-/** Half of what the process does not need for itself. */
+/** Half of the descriptors that the process does not need for itself. */
 const maxClients = 24;
 const told = 'out of file descriptors';
 const over = 'file descriptors are available again';
@@ -25,7 +26,7 @@ const authority = [':authority', 'a.test'] as const;
 afterEach(() => rest.disposeAsync());
 
 describe('a proxy with few file descriptors', () => {
-  it('serves as many clients as it can, answers its own pages, and tells each shortage once', async () => {
+  it('serves as many clients as it can, still serves its own pages, and logs each shortage once', async () => {
     const origin = rest.use(
       await startRawOrigin((connection) => connection.onRequest(() => connection.send(answer('ok')))),
     );
@@ -57,7 +58,7 @@ describe('a proxy with few file descriptors', () => {
     const kept = (): RawClient[] => crowd.filter(({ closed, ended }) => !closed && !ended);
     await until(() => kept().length < maxClients);
     expect(kept().length).toBeGreaterThan(maxClients / 2);
-    // Each of them has a connection of its own to the origin.
+    // Each client has its own connection to the origin.
     await Promise.all([early, ...kept()].map((client) => ask(client, '/up', ' 200 ')));
     expect(await status(`http://127.0.0.1:${admin}/readyz`)).toBe(200);
     expect(await metrics(admin)).toMatch(/turned_away_total\{[^}]*reason="descriptors"\} [1-9]/);
@@ -65,12 +66,12 @@ describe('a proxy with few file descriptors', () => {
     for (const client of crowd) await client[Symbol.asyncDispose]();
     await until(() => lines(over) === 1);
 
-    // Few clients, and requests for which many connections to an origin are needed.
+    // A few clients whose requests need many connections to the origin.
     const peers = [Http2Peer.client(port).hello(), Http2Peer.client(port).hello()];
     for (const peer of peers) {
       for (let n = 0; n < 100; n++) peer.headers(1 + 2 * n, [...request.slice(0, 2), [':path', '/silent'], authority]);
     }
-    // No descriptor for the origin: ours is the lack, and the client hears of it at once.
+    // No descriptor is left for the origin. The shortage is the gateway's own, so the client gets an error at once.
     await Promise.race(
       peers.map((peer) => peer.until(() => [...peer.heads.keys()].some((id) => peer.status(id) === 503))),
     );

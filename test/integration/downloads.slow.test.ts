@@ -10,7 +10,7 @@ import { manifest, pipeline, proxying, route, server } from '#test/support/manif
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld } from '#test/support/world.ts';
 
-// Answers stream, so they may be of any size unless the object states a bound.
+// Responses are streamed, so they may be of any size unless the object sets a limit.
 
 const total = 24 * 1024 * 1024;
 const pieceSize = 64 * 1024;
@@ -27,7 +27,7 @@ function hashOf(data: Iterable<Buffer>): Hash {
   return hash;
 }
 
-/** Speaks HTTP/1.1 and HTTP/2, each on a port of its own; states the length where the path says `announced`. */
+/** Serves HTTP/1.1 and HTTP/2 on separate ports. It sends Content-Length if the path contains `announced`. */
 async function startOrigins(): Promise<AsyncDisposable & { readonly ports: readonly [number, number] }> {
   const http1Server = http.createServer((request, response) => {
     if (request.url?.includes('announced') === true) response.setHeader('content-length', total);
@@ -82,8 +82,8 @@ async function overHttp2(port: number, path: string): Promise<Download> {
   }
 }
 
-describe('a download of 24 MiB', () => {
-  it('arrives whole over HTTP/1.1 and HTTP/2, announced or not', async () => {
+describe('a 24 MiB download', () => {
+  it('arrives intact over HTTP/1.1 and HTTP/2, with or without Content-Length', async () => {
     await using origins = await startOrigins();
     const port = await reservePort();
     const [http1Port, http2Port] = origins.ports;
@@ -104,7 +104,7 @@ describe('a download of 24 MiB', () => {
     }
   });
 
-  it('is refused when the pool or the filter states a smaller bound', async () => {
+  it('is refused when the pool or the filter sets a lower limit', async () => {
     await using origins = await startOrigins();
     const port = await reservePort();
     const [origin] = origins.ports;

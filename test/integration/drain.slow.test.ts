@@ -10,7 +10,7 @@ import { startWorld } from '#test/support/world.ts';
 const switching = 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: test\r\n\r\nhello';
 
 describe.each<0 | 2>([0, 2])('a proxy with %i data threads that drains', (threads) => {
-  it('is not ready, ends what is under way, lets idle connections go and takes no new ones', async () => {
+  it('is not ready, finishes requests in flight, closes idle connections and accepts no new connections', async () => {
     const port = await reservePort();
     await using origin = await startRawOrigin(() => {});
     const web = manifest(
@@ -43,20 +43,23 @@ describe.each<0 | 2>([0, 2])('a proxy with %i data threads that drains', (thread
   it.each([
     ['close', null],
     ['sigterm', 'shutting down'],
-  ] as const)('goes on accepting for the grace period, and is ready until %s', async (readyUntil, expected) => {
-    const port = await reservePort();
-    const web = manifest(server('web', port, [route('/', 'a')]), mock('a', 'a'));
-    await using world = await startWorld({ threads, manifests: { 'web.yaml': web } });
-    const { runtime } = world.proxy();
-    // Longer than the time in which requests may end, which begins later.
-    const drained = runtime.drain(600, 400, readyUntil);
-    expect([(await world.get(port, '/')).body, runtime.notReady()]).toEqual(['a', expected]);
-    await drained;
-    expect(runtime.notReady()).toBe('shutting down');
-    await expect(world.get(port, '/')).rejects.toThrow('ECONNREFUSED');
-  });
+  ] as const)(
+    'keeps accepting connections for the grace period, and is ready until %s',
+    async (readyUntil, expected) => {
+      const port = await reservePort();
+      const web = manifest(server('web', port, [route('/', 'a')]), mock('a', 'a'));
+      await using world = await startWorld({ threads, manifests: { 'web.yaml': web } });
+      const { runtime } = world.proxy();
+      // The grace period is longer than the time allowed for requests to finish, which only starts after it.
+      const drained = runtime.drain(600, 400, readyUntil);
+      expect([(await world.get(port, '/')).body, runtime.notReady()]).toEqual(['a', expected]);
+      await drained;
+      expect(runtime.notReady()).toBe('shutting down');
+      await expect(world.get(port, '/')).rejects.toThrow('ECONNREFUSED');
+    },
+  );
 
-  it('cuts what has not ended at the deadline', async () => {
+  it('aborts whatever has not finished by the deadline', async () => {
     const port = await reservePort();
     await using origin = await startRawOrigin(() => {});
     const web = manifest(server('web', port, [route('/', 'up')]), proxying('up', origin.port));
@@ -69,7 +72,7 @@ describe.each<0 | 2>([0, 2])('a proxy with %i data threads that drains', (thread
     await origin.connections[0]?.until(({ closed, ended }) => closed || ended);
   });
 
-  it('says at the end what it has cut', async () => {
+  it('reports at the end what it aborted', async () => {
     const port = await reservePort();
     const begun = 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\npart\r\n';
     await using origin = await startRawOrigin((connection) => connection.onRequest(() => connection.send(begun)));
@@ -98,7 +101,7 @@ describe.each<0 | 2>([0, 2])('a proxy with %i data threads that drains', (thread
     expect(ends.map(({ fields }) => fields)).toEqual([{ cutConnections: 3, cutRequests: 3, cutTunnels: 1 }]);
   });
 
-  it('says that it has cut nothing when all ended in time', async () => {
+  it('reports that it aborted nothing when everything finished in time', async () => {
     const port = await reservePort();
     const web = manifest(server('web', port, [route('/', 'a')]), mock('a', 'a'));
     await using world = await startWorld({ threads, manifests: { 'web.yaml': web } });
@@ -109,8 +112,8 @@ describe.each<0 | 2>([0, 2])('a proxy with %i data threads that drains', (thread
   });
 });
 
-describe('a kept connection of a proxy that drains', () => {
-  it('has every request answered that comes before its end, and is told with the answer that it ends', async () => {
+describe('a keep-alive connection to a draining proxy', () => {
+  it('gets a response to every request sent before it closes, and the response announces the close', async () => {
     const port = await reservePort();
     const web = manifest(server('web', port, [route('/', 'a')]), mock('a', 'a'));
     await using world = await startWorld({ manifests: { 'web.yaml': web } });
@@ -127,7 +130,7 @@ describe('a kept connection of a proxy that drains', () => {
     await drained;
   });
 
-  it('ends without a reset for a request that crosses the end, so that its client may ask elsewhere', async () => {
+  it('closes without a reset if a request races with the close, so that the client can retry elsewhere', async () => {
     const port = await reservePort();
     const web = manifest(server('web', port, [route('/', 'a')]), mock('a', 'a'));
     await using world = await startWorld({ manifests: { 'web.yaml': web } });
@@ -143,8 +146,8 @@ describe('a kept connection of a proxy that drains', () => {
   });
 });
 
-describe('a connection of HTTP/2 of a proxy that drains', () => {
-  it('takes streams until its client has heard of the end, and none afterwards', async () => {
+describe('an HTTP/2 connection to a draining proxy', () => {
+  it('accepts streams until the client has seen the GOAWAY, and none afterwards', async () => {
     const port = await reservePort();
     await using origin = await startRawOrigin(() => {});
     const web = manifest(
@@ -173,7 +176,7 @@ describe('a connection of HTTP/2 of a proxy that drains', () => {
 });
 
 describe('a tunnel', () => {
-  it('is given until the deadline of a drain, and then cut', async () => {
+  it('stays open until the drain deadline, and is then closed', async () => {
     const port = await reservePort();
     await using origin = await startRawOrigin((connection) => {
       void connection.until(({ received }) => received.includes('\r\n\r\n')).then(() => connection.send(switching));
@@ -207,8 +210,8 @@ describe('connections over maxConnections', () => {
   });
 });
 
-describe('a server that is removed', () => {
-  it('ends what is under way and refuses new connections after the grace period', async () => {
+describe('a removed server', () => {
+  it('finishes requests in flight, and refuses new connections after the grace period', async () => {
     const port = await reservePort();
     await using origin = await startRawOrigin(() => {});
     const web = manifest(server('web', port, [route('/', 'up')]), proxying('up', origin.port));
@@ -230,7 +233,7 @@ describe('a server that is removed', () => {
     while (!(await refused())) await new Promise((resolve) => setTimeout(resolve, 50));
   });
 
-  it('and comes back within it goes on as if nothing had been', async () => {
+  it('keeps serving as before if it is restored within the grace period', async () => {
     const port = await reservePort();
     const web = manifest(server('web', port, [route('/', 'a')]), mock('a', 'a'));
     await using world = await startWorld({ graceMs: 60_000, manifests: { 'web.yaml': web } });

@@ -1,5 +1,5 @@
-// Answers that come while the request is still on its way, through listener, route and Proxy filter. What decides is
-// when the kernel resets a connection, so that these cases are repeated.
+// Tests responses that arrive while the request is still being sent, through listener, route and Proxy filter. The
+// outcome depends on when the kernel resets a connection, so these cases are repeated.
 
 import { once } from 'node:events';
 import {
@@ -33,7 +33,9 @@ afterEach(async () => {
 
 const megabyte = Buffer.alloc(1024 * 1024, 'X');
 
-/** Answers as soon as it has a head, and closes while the rest of the request lies unread in its kernel. */
+/**
+ * Responds as soon as it has the request head, and closes while the rest of the request is still unread in the kernel.
+ */
 function refuse(answer: string): (socket: Socket) => void {
   return (socket) => {
     socket.setNoDelay(true);
@@ -67,7 +69,7 @@ async function gatewayTo(
   });
 }
 
-/** Sends three megabytes, whatever comes back meanwhile, and then reads the answer. */
+/** Sends three megabytes regardless of what comes back, and then reads the response. */
 async function upload(port: number, framing: 'length' | 'chunked'): Promise<string> {
   await using client = new RawClient(port);
   const chunked = framing === 'chunked';
@@ -102,7 +104,7 @@ describe('an origin that refuses an upload and closes without reading the rest',
     ['http', 'chunked'],
     ['https', 'length'],
     ['https', 'chunked'],
-  ] as const)('is heard by the client: %s, %s', async (scheme, framing) => {
+  ] as const)('gets its response to the client: %s, %s', async (scheme, framing) => {
     const { port, world } = await gatewayTo(scheme, refuse(said));
     for (let time = 0; time < 10; time++) {
       expect(await upload(port, framing)).toMatch(/^HTTP\/1\.1 413 Payload Too Large\r\n[^]*\r\n\r\ntoo much$/);
@@ -110,25 +112,26 @@ describe('an origin that refuses an upload and closes without reading the rest',
     expect(new Set(world.records.map(({ error }) => error))).toEqual(new Set([null]));
   });
 
-  it.each(['http', 'https'] as const)('is heard by a client of HTTP/2: %s', async (scheme) => {
+  it.each(['http', 'https'] as const)('gets its response to an HTTP/2 client: %s', async (scheme) => {
     const { port } = await gatewayTo(scheme, refuse(said));
     const session = connectHttp2(`http://127.0.0.1:${port}`, { maxSessionMemory: 1000 });
     open.defer(() => session.destroy());
-    // Each upload is reset only after a second, so they run side by side: twice, to see that the connection goes on.
+    // Each upload takes a second to be reset, so they run concurrently. The second round shows that the connection
+    // survives.
     for (let time = 0; time < 2; time++) {
       const answers = await Promise.all(Array.from({ length: 5 }, () => upload2(session)));
       expect(new Set(answers)).toEqual(new Set(['413 too much']));
     }
   });
 
-  it('is heard when its answer ends with the connection', async () => {
+  it('gets a close-delimited response to the client', async () => {
     const { port } = await gatewayTo('http', refuse('HTTP/1.0 403 Forbidden\r\n\r\nnot you'));
     for (let time = 0; time < 10; time++) {
       expect(await upload(port, 'length')).toMatch(/^HTTP\/1\.1 403 Forbidden\r\n[^]*\r\n7\r\nnot you\r\n0\r\n\r\n$/);
     }
   });
 
-  it.each(['http', 'https'] as const)('is heard when it speaks HTTP/2: %s', async (scheme) => {
+  it.each(['http', 'https'] as const)('gets its response to the client if it speaks HTTP/2: %s', async (scheme) => {
     const settings = Buffer.concat([Buffer.of(0, setting.initialWindowSize), number(8 * megabyte.length)]);
     const answer = Buffer.concat([
       frame(frameType.headers, flag.endHeaders, 1, fieldBlock([[':status', '413']])),
@@ -161,8 +164,8 @@ describe('an origin that refuses an upload and closes without reading the rest',
   });
 });
 
-describe('an origin that breaks off in the middle of an upload', () => {
-  it('is not taken for one that has said all of a good answer', async () => {
+describe('an origin that aborts in the middle of an upload', () => {
+  it('does not have its truncated 200 response passed on as complete', async () => {
     const { port } = await gatewayTo('http', refuse('HTTP/1.1 200 OK\r\n\r\nthe first half'));
     for (let time = 0; time < 10; time++) {
       expect(await upload(port, 'length')).not.toMatch(/\r\n0\r\n\r\n$/);
@@ -175,7 +178,7 @@ describe('an origin that breaks off in the middle of an upload', () => {
       socket.once('data', () => {
         socket.write(switching);
         if (when !== 'at once') socket.end();
-        // Node resets no connection whose end has been sent, but the kernel answers what comes after the close.
+        // Node cannot reset a connection after sending FIN, but the kernel resets it when data arrives after the close.
         socket.once('data', () => (when === 'at once' ? socket.resetAndDestroy() : socket.destroy()));
       });
       socket.on('error', () => {});
@@ -198,9 +201,11 @@ describe('an origin that breaks off in the middle of an upload', () => {
 
 const whole = 3 * megabyte.length;
 
-/** Answers well as soon as it has a head, all or but for the body, and then takes the whole upload. */
+/**
+ * Sends a successful response, or just its head, as soon as it has the request head. It then reads the whole upload.
+ */
 class GoodOrigin {
-  /** Bytes of each upload that has come to its end. */
+  /** The size of each completed upload, in bytes. */
   readonly uploads: number[] = [];
   private readonly answer: string;
 
@@ -228,13 +233,13 @@ class GoodOrigin {
   };
 }
 
-describe('a good answer that comes before the upload has ended', () => {
+describe('a successful response that arrives before the upload has ended', () => {
   it.each([
     ['whole', 'Content-Length: 2\r\n\r\nok'],
     ['whole, before a close', 'Content-Length: 2\r\nConnection: close\r\n\r\nok'],
     ['begun, before a close', 'Content-Length: 2\r\nConnection: close\r\n\r\n'],
     ['begun, until the close', 'Connection: close\r\n\r\n'],
-  ])('leaves the upload alone: %s', async (_name, rest) => {
+  ])('does not interrupt the upload: %s', async (_name, rest) => {
     const origin = new GoodOrigin(`HTTP/1.1 200 OK\r\n${rest}`);
     const { port, world } = await gatewayTo('http', origin.serve);
     await using client = new RawClient(port);
@@ -256,7 +261,7 @@ describe('a good answer that comes before the upload has ended', () => {
     expect(world.records.map(({ status, error }) => `${status} ${error}`)).toEqual(world.records.map(() => '200 null'));
   });
 
-  it('leaves it alone towards an origin of HTTP/2 too', async () => {
+  it('does not interrupt an upload to an HTTP/2 origin', async () => {
     const uploads: number[] = [];
     const server = createHttp2Server();
     server.on('stream', (stream: ServerHttp2Stream) => {
@@ -286,7 +291,7 @@ describe('a good answer that comes before the upload has ended', () => {
   });
 });
 
-describe('a refusal of the gateway itself', () => {
+describe('a refusal by the gateway itself', () => {
   const refusal = (exchange: Exchange): void => {
     exchange.respond({ status: 413, reason: '', headers: new HeaderList() }, new BufferBody(Buffer.from('too much')));
   };
@@ -302,21 +307,24 @@ describe('a refusal of the gateway itself', () => {
     return kit.listener.port;
   }
 
-  it.each(['http', 'https'] as const)('waits for a client that sends all before it reads: %s', async (scheme) => {
-    const port = await place(scheme);
-    for (let time = 0; time < 5; time++) {
-      const to = { port, host: '127.0.0.1', rejectUnauthorized: false, allowHalfOpen: true };
-      const socket = scheme === 'http' ? connect(to) : connectTls(to);
-      open.defer(() => void socket.destroy());
-      socket.write(`POST / HTTP/1.1\r\nHost: a.test\r\nContent-Length: ${whole}\r\n\r\n`);
-      for (let part = 0; part < 3; part++) await new Promise((resolve) => socket.write(megabyte, resolve));
-      let text = '';
-      for await (const data of socket) text += String(data);
-      expect(text).toMatch(/^HTTP\/1\.1 413 [^]*too much$/);
-    }
-  });
+  it.each(['http', 'https'] as const)(
+    'waits for a client that sends everything before it reads: %s',
+    async (scheme) => {
+      const port = await place(scheme);
+      for (let time = 0; time < 5; time++) {
+        const to = { port, host: '127.0.0.1', rejectUnauthorized: false, allowHalfOpen: true };
+        const socket = scheme === 'http' ? connect(to) : connectTls(to);
+        open.defer(() => void socket.destroy());
+        socket.write(`POST / HTTP/1.1\r\nHost: a.test\r\nContent-Length: ${whole}\r\n\r\n`);
+        for (let part = 0; part < 3; part++) await new Promise((resolve) => socket.write(megabyte, resolve));
+        let text = '';
+        for await (const data of socket) text += String(data);
+        expect(text).toMatch(/^HTTP\/1\.1 413 [^]*too much$/);
+      }
+    },
+  );
 
-  it.each(['http', 'https'] as const)('is the last word on a connection of HTTP/2: %s', async (scheme) => {
+  it.each(['http', 'https'] as const)('reaches a client that is uploading over HTTP/2: %s', async (scheme) => {
     const port = await place(scheme);
     const uploads = Array.from({ length: 5 }, async () => {
       const session = connectHttp2(`${scheme}://127.0.0.1:${port}`, {

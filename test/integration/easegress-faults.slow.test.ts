@@ -6,7 +6,7 @@ import { RawClient } from '#test/support/raw-client.ts';
 import { answer, startRawOrigin, type RawConnection, type RawOrigin } from '#test/support/raw-origin.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// What went wrong in Easegress 2.11, asked of this gateway through real sockets.
+// Checks over real sockets that this gateway does not have the bugs of Easegress 2.11.
 
 let world: World;
 let port = 0;
@@ -27,8 +27,8 @@ beforeAll(async () => {
 
 afterAll(() => rest.disposeAsync());
 
-describe('a bad rewriteTarget of the tree router', () => {
-  it('is told on the object, harms no neighbour, and is no trap at the next start', async () => {
+describe('a bad rewriteTarget in the tree router', () => {
+  it('is reported on the object, affects no other server, and does not break the next start', async () => {
     const own = await reservePort();
     const paths = [{ path: '/users/{id}', rewriteTarget: '/u/{nobody}', backend: 'good' }, route('/', 'good')];
     await world.write('tree.yaml', manifest(server('tree', own, paths, { routerKind: 'RadixTree' })));
@@ -47,7 +47,7 @@ describe('a bad rewriteTarget of the tree router', () => {
 });
 
 describe('HEAD', () => {
-  it('of an origin that states a Content-Length is answered with it, without a body, and the connection goes on', async () => {
+  it("returns the origin's Content-Length without a body, and the connection stays usable", async () => {
     act = (connection, request) =>
       connection.send(request.startsWith('HEAD') ? 'HTTP/1.1 200 OK\r\nContent-Length: 12345\r\n\r\n' : answer('ok'));
     await using connection = new KeptConnection(port);
@@ -58,7 +58,7 @@ describe('HEAD', () => {
 });
 
 describe('clients that hang up', () => {
-  it('64 of them count against nobody: the next is served, and no failure of the upstream is counted', async () => {
+  it('do not count as upstream failures, and the next client is served after 64 of them', async () => {
     act = () => {};
     const before = origin.requests.length;
     const clients = Array.from({ length: 64 }, () => new RawClient(port).send(get('/hung-up')));
@@ -79,7 +79,7 @@ describe('clients that hang up', () => {
   });
 });
 
-describe('what is unknown', () => {
+describe('unknown names', () => {
   it.each<[title: string, fields: Readonly<Record<string, unknown>>, finding: string]>([
     ['a filter kind', { filters: [{ name: 'x', kind: 'Nope' }] }, 'UnknownFilterKind spec.filters[0].kind'],
     [
@@ -101,7 +101,7 @@ describe('what is unknown', () => {
       },
       'UnknownPolicy spec.filters[0].pools[0].retryPolicy',
     ],
-  ])('%s is never accepted in silence', async (_, fields, finding) => {
+  ])('%s is never silently accepted', async (_, fields, finding) => {
     await world.write('unknown.yaml', manifest(object('Pipeline', 'unknown', fields)));
     expect(world.findings('Pipeline unknown').join()).toContain(finding);
     expect(world.condition('Pipeline unknown', 'Accepted').status).toBe('False');
@@ -109,8 +109,8 @@ describe('what is unknown', () => {
   });
 });
 
-describe('two answers in one flow', () => {
-  it('leave nothing of the first behind: one Content-Length, one set of fields', async () => {
+describe('two responses in one flow', () => {
+  it('leave nothing of the first response behind: one Content-Length, one set of fields', async () => {
     act = (connection, request) => {
       if (request.startsWith('GET /first')) connection.send(answer('no', 'HTTP/1.1 500 No\r\nX-First: yes'));
       else connection.send(answer('second answer'));
@@ -136,7 +136,7 @@ describe('two answers in one flow', () => {
 });
 
 describe('weight: 0', () => {
-  it('is accepted and takes a server out of the choice, without refusing the others', async () => {
+  it('is accepted, and takes the server out of rotation without rejecting the others', async () => {
     act = (connection, request) => connection.send(answer(request.split(' ')[1] ?? ''));
     const servers = [
       { url: `http://127.0.0.1:${origin.port}/none`, weight: 0 },
@@ -155,7 +155,7 @@ describe('weight: 0', () => {
 });
 
 describe('the access log', () => {
-  it('has the trace of the pipeline, filter by filter with result and time', async () => {
+  it('has the pipeline trace, with the result and duration of each filter', async () => {
     act = (connection) => connection.send(answer('no', 'HTTP/1.1 500 No'));
     await world.get(port, '/traced');
     const line = await world.logged('/traced');

@@ -1,4 +1,5 @@
-// Objects of Easegress name their users and custom data by texts of their own. They work as they are, once the data is there.
+// Easegress objects refer to their users and custom data by names of their own. They work unchanged once the data
+// exists.
 
 import { describe, expect, it } from 'vitest';
 import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
@@ -20,8 +21,8 @@ async function statuses(world: World, port: number): Promise<number[]> {
   return [without, response.status];
 }
 
-describe('users of Easegress', () => {
-  it('are in the file that `userFile` names, and its changes count', async () => {
+describe('Easegress users', () => {
+  it('are read from the file that `userFile` names, and changes to it take effect', async () => {
     const port = await reservePort();
     const web = guarded(port, { mode: 'FILE', userFile: 'users.htpasswd' });
     await using world = await startWorld({ manifests: { 'web.yaml': web }, via: 'in-process' });
@@ -33,7 +34,7 @@ describe('users of Easegress', () => {
     expect(await statuses(world, port)).toEqual([401, 401]);
   });
 
-  it('are in the Secret custom-data for `mode: ETCD`', async () => {
+  it('are read from the Secret custom-data with `mode: ETCD`', async () => {
     const port = await reservePort();
     const credentials = '1: {key: ada, password: sesame}\n2: {key: 2, username: bob, password: x}\n';
     const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'custom-data' }, stringData: { credentials } };
@@ -44,7 +45,7 @@ describe('users of Easegress', () => {
   });
 });
 
-describe('malformed data of a filter', () => {
+describe('malformed filter data', () => {
   it('is reported with its line, while the previous users stay valid', async () => {
     const port = await reservePort();
     const manifests = { 'web.yaml': guarded(port, { userFile: 'users' }), users: '# staff\nada:abnqrLigH.z/s\n' };
@@ -77,7 +78,7 @@ describe('malformed data of a filter', () => {
     ['ConfigMap', 'a: {}\nb: canary: x', 'cannot be read: invalid YAML (line 2)'],
     ['ConfigMap', '- name: a\n- b: canary', 'has an entry without `name` on line 2'],
     ['ConfigMap', 'a: {}\ncanary: {b: "\\n"}', 'has an entry on line 2 whose `b` has line breaks'],
-  ] as const)('in a %s with %j lets nobody in', async (kind, all, message) => {
+  ] as const)('admits nobody if it is in a %s with %j', async (kind, all, message) => {
     const port = await reservePort();
     const data = {
       apiVersion: 'v1',

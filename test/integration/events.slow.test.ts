@@ -11,7 +11,7 @@ import { RawClient } from '#test/support/raw-client.ts';
 import { startRawOrigin } from '#test/support/raw-origin.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// Answers that come bit by bit: server-sent events and long polls, to clients of HTTP/1.1 and of HTTP/2.
+// Tests responses that arrive gradually: server-sent events and long polls, with HTTP/1.1 and HTTP/2 clients.
 
 interface EventOrigin extends AsyncDisposable {
   readonly port: number;
@@ -19,7 +19,7 @@ interface EventOrigin extends AsyncDisposable {
   until(condition: () => boolean): Promise<void>;
 }
 
-/** Answers every request with the head of a stream of events, and then waits for the test. */
+/** Responds to every request with the head of an event stream, and then waits for the test. */
 async function startEventOrigin(): Promise<EventOrigin> {
   const streams: EventOrigin['streams'] = [];
   let waiting: (() => void)[] = [];
@@ -55,9 +55,9 @@ async function startEventOrigin(): Promise<EventOrigin> {
   };
 }
 
-/** A client of one stream, whatever it speaks. */
+/** A client of one event stream, in either protocol. */
 interface Listening extends AsyncDisposable {
-  /** The head of the answer has come. */
+  /** Resolves when the response head has arrived. */
   opened(): Promise<unknown>;
   received(text: string): Promise<unknown>;
   over(): Promise<unknown>;
@@ -108,14 +108,14 @@ async function startGateway(pool: Fields = {}, more: Fields = {}): Promise<Gatew
   return { port, origin, world, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }
 
-describe.each(Object.keys(clients))('a stream of events to a client of %s', (protocol) => {
+describe.each(Object.keys(clients))('an event stream to a client that uses %s', (protocol) => {
   const open = (port: number, fields?: readonly (readonly [string, string])[]): Listening => {
     const client = clients[protocol]?.(port, fields);
     if (client === undefined) throw new Error(protocol);
     return client;
   };
 
-  it('begins with its head, and each event is there before the next is written', async () => {
+  it('starts with its head, and delivers each event before the next is written', async () => {
     await using gateway = await startGateway();
     const { port, origin } = gateway;
     await using client = open(port);
@@ -130,7 +130,7 @@ describe.each(Object.keys(clients))('a stream of events to a client of %s', (pro
     await client.over();
   });
 
-  it('goes on where it broke off: Last-Event-ID and Accept pass', async () => {
+  it('resumes where it broke off, because Last-Event-ID and Accept are forwarded', async () => {
     await using gateway = await startGateway();
     const { port, origin } = gateway;
     await using client = open(port, [
@@ -144,7 +144,7 @@ describe.each(Object.keys(clients))('a stream of events to a client of %s', (pro
     });
   });
 
-  it('that its client leaves is left at the origin too, though nothing is written', async () => {
+  it('is closed at the origin when its client disconnects, even if nothing is being written', async () => {
     await using gateway = await startGateway();
     const { port, origin } = gateway;
     await using client = open(port);
@@ -153,12 +153,12 @@ describe.each(Object.keys(clients))('a stream of events to a client of %s', (pro
     await origin.until(() => origin.streams[0]?.closed === true);
   });
 
-  it('outlives the limits on idle connections and on answers', async () => {
+  it('outlives the idle timeout and the response timeout', async () => {
     await using gateway = await startGateway({ timeout: '500ms' }, { keepAliveTimeout: '300ms' });
     const { port, origin } = gateway;
     await using client = open(port);
     await client.opened();
-    // Both limits are over when a connection that says nothing, opened later, and a call without an answer have ended.
+    // Both timeouts have expired once two idle connections, opened later and in sequence, have been closed.
     await using silent = new RawClient(port);
     await silent.untilEnd();
     await using silentToo = new RawClient(port);
@@ -167,7 +167,7 @@ describe.each(Object.keys(clients))('a stream of events to a client of %s', (pro
     await client.received('still here');
   });
 
-  it('is finished whole when its route, upstream and pipeline are swapped', async () => {
+  it('completes when its route, upstream and pipeline are swapped', async () => {
     await using gateway = await startGateway();
     const { port, origin, world } = gateway;
     await using client = open(port);
@@ -189,7 +189,7 @@ describe.each(Object.keys(clients))('a stream of events to a client of %s', (pro
 
 describe('a stream of more than 4 MiB', () => {
   const bound = 4 * 1024 * 1024;
-  /** Events of 64 KiB, and whether the client of HTTP/1.1 got the end. */
+  /** Sends 64 KiB events, and returns whether the HTTP/1.1 client got the end of the stream. */
   const pour = async (gateway: Gateway): Promise<boolean> => {
     await using client = new RawClient(gateway.port).send(get('/'));
     await client.untilReceived('\r\n\r\n');
@@ -200,7 +200,7 @@ describe('a stream of more than 4 MiB', () => {
     return client.received.includes('data: last');
   };
 
-  it('goes on, unless the object states a bound', async () => {
+  it('continues, unless the object sets a limit', async () => {
     await using unbounded = await startGateway();
     expect(await pour(unbounded)).toBe(true);
     await using bounded = await startGateway({ serverMaxBodySize: bound });
@@ -209,7 +209,7 @@ describe('a stream of more than 4 MiB', () => {
 });
 
 describe('a long poll', () => {
-  it.each(['ends', 'resets'] as const)('whose client %s its connection is given up at the origin', async (how) => {
+  it.each(['ends', 'resets'] as const)('is cancelled at the origin when the client %s its connection', async (how) => {
     const left = Promise.withResolvers<void>();
     const port = await reservePort();
     await using origin = await startRawOrigin((connection) => {
@@ -228,8 +228,8 @@ describe('a long poll', () => {
   });
 });
 
-describe('a thousand streams that say nothing', () => {
-  it('are held with little memory, get their events, and are let go of when their clients leave', async () => {
+describe('a thousand idle streams', () => {
+  it('use little memory, get their events, and are released when their clients disconnect', async () => {
     await using gateway = await startGateway();
     const { port, origin } = gateway;
     const before = process.memoryUsage().rss;

@@ -3,8 +3,8 @@ import { manifest, mock, object, pipeline, route, server } from '#test/support/m
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// What cannot be honoured is not served open. On the port lies a server for every host that answers `open`: a request
-// for a guarded host or path must never end there.
+// Configuration that cannot be honoured must fail closed. The port has a catch-all server that responds with `open`,
+// and a request for a guarded host or path must never reach it.
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -21,7 +21,7 @@ beforeAll(async () => {
 
 afterAll(() => rest.disposeAsync());
 
-/** Objects for a host of their own; `judge` sees what the host answers. Afterwards they are gone. */
+/** Creates objects for a host of their own, lets `judge` check the host's responses, and then removes the objects. */
 async function guarded(
   make: (host: string) => readonly Fields[],
   judge: (host: string) => Promise<void>,
@@ -42,7 +42,7 @@ function hosted(host: string, paths: readonly Fields[], more: Fields = {}, rule:
 }
 
 const closed = { status: 503, body: '' };
-/** All that a port with TLS says to who speaks none. */
+/** The only response that a TLS port gives to a cleartext client. */
 const inTheClear = { status: 400, body: expect.stringContaining('uses HTTPS') };
 
 describe('a server', () => {
@@ -70,7 +70,7 @@ describe('a server', () => {
     ['with globalFilter misspelt', { globalFitler: 'x' }, 'UnknownProtectingField spec.globalFitler'],
     ['whose globalFilter is missing', { globalFilter: 'nobody' }, 'GlobalFilterNotFound spec.globalFilter'],
     ['whose clientMaxBodySize is no number', { clientMaxBodySize: 'small' }, 'InvalidField spec.clientMaxBodySize'],
-  ])('%s is not served open', (_, fields, finding) =>
+  ])('fails closed: %s', (_, fields, finding) =>
     guarded(
       (host) => [hosted(host, [route('/', 'open')], fields)],
       async (host) => {
@@ -83,7 +83,7 @@ describe('a server', () => {
     ),
   );
 
-  it('whose globalFilter was refused is not served open', () =>
+  it('fails closed if its globalFilter was rejected', () =>
     guarded(
       (host) => [
         hosted(host, [route('/', 'open')], { globalFilter: 'guard' }),
@@ -95,7 +95,7 @@ describe('a server', () => {
       },
     ));
 
-  it('with https on a port of its own does not open it in the clear', async () => {
+  it('does not serve cleartext on its own port if it has https', async () => {
     const own = await reservePort();
     const web = manifest(server('secure', own, [route('/', 'open')], { https: true }));
     await world.write('secure.yaml', web);
@@ -109,7 +109,7 @@ describe('a rule', () => {
   it.each<[title: string, rule: Fields, finding: string]>([
     ['with ipFilter misspelt', { ipfliter: { blockByDefault: true } }, 'UnknownProtectingField spec.rules[0].ipfliter'],
     ['with an ipFilter of the wrong type', { ipFilter: 'everybody' }, 'InvalidField spec.rules[0].ipFilter'],
-  ])('%s is not served open', (_, rule, finding) =>
+  ])('fails closed: %s', (_, rule, finding) =>
     guarded(
       (host) => [hosted(host, [route('/', 'open')], {}, rule)],
       async (host) => {
@@ -119,7 +119,7 @@ describe('a rule', () => {
     ),
   );
 
-  it('whose host cannot be read closes the rules behind it, which its requests could reach', () =>
+  it('blocks the later rules that its requests could reach if its host is invalid', () =>
     guarded(
       (host) => {
         const rules = [
@@ -158,7 +158,7 @@ describe('a path', () => {
       { ...secret, backend: 'open', headers: [{ key: 'X-Token', regexp: '([' }] },
       'InvalidField spec.rules[0].paths[0].headers[0].regexp',
     ],
-  ])('%s is not served, and its sibling is', (_, path, finding) =>
+  ])('is not served, while its sibling is: %s', (_, path, finding) =>
     guarded(
       (host) => [hosted(host, [path, route('/', 'open')])],
       async (host) => {
@@ -169,7 +169,7 @@ describe('a path', () => {
     ),
   );
 
-  it('whose text cannot be read takes everything behind it in its rule', () =>
+  it('blocks all later paths of its rule if its pattern is invalid', () =>
     guarded(
       (host) => [
         hosted(host, [route('/first', 'open'), { pathRegexp: '^/se(cret', backend: 'nobody' }, route('/', 'open')]),
@@ -206,7 +206,7 @@ describe('a pipeline', () => {
       },
       'UnknownProtectingField spec.filters[0].mtsl',
     ],
-  ])('%s is not served without that filter', (_, filter, finding) =>
+  ])('is not served without its invalid filter: %s', (_, filter, finding) =>
     guarded(
       (host) => [hosted(host, [route('/', 'limited')]), pipeline('limited', [filter, answer])],
       async (host) => {
@@ -216,7 +216,7 @@ describe('a pipeline', () => {
     ),
   );
 
-  it('whose RateLimiter has its policies misspelt is not served unlimited', () =>
+  it('is not served without limits if the policies of its RateLimiter are misspelt', () =>
     guarded(
       (host) => {
         const limiter = {

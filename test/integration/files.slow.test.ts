@@ -7,14 +7,14 @@ import { reservePort } from '#test/support/ports.ts';
 import { badAnswers } from '#test/support/steady-client.ts';
 import { startWorld } from '#test/support/world.ts';
 
-// What people and tools do to files, seen by a client that asks all the while.
+// Tests what people and tools do to files, as seen by a client that keeps sending requests.
 
 function web(port: number, body = 'a'): string {
   return manifest(server('web', port, [route('/', 'a')]), mock('a', body));
 }
 
 describe('a manifest', () => {
-  it('that is renamed changes nothing for a client', async () => {
+  it('can be renamed without affecting clients', async () => {
     const port = await reservePort();
     await using world = await startWorld({ manifests: { 'web.yaml': web(port) } });
     const at = (name: string): string => path.join(world.manifests, name);
@@ -25,7 +25,7 @@ describe('a manifest', () => {
         ['zz.yaml', 'm.yaml'],
       ] as const) {
         renameSync(at(from), at(to));
-        // Nothing that matters has changed, so no event tells it.
+        // Nothing relevant has changed, so there is no event to wait for.
         while (world.control.store.get('HTTPServer/default/web')?.location.startsWith(to) !== true) await sleep(10);
       }
       await world.write('m.yaml', web(port, 'still followed'));
@@ -35,7 +35,7 @@ describe('a manifest', () => {
     expect([...world.control.store.placeDiagnostics()]).toEqual([]);
   });
 
-  it('that an editor empties and then writes is never served empty', async () => {
+  it('is never served empty while an editor truncates and rewrites it', async () => {
     const port = await reservePort();
     await using world = await startWorld({ manifests: { 'web.yaml': web(port, 'a0') } });
     const file = path.join(world.manifests, 'web.yaml');
@@ -54,7 +54,7 @@ describe('a manifest', () => {
     expect(lost).toEqual([]);
   });
 
-  it('that is moved to another file together with an edit is followed', async () => {
+  it('is followed when it is edited and moved to another file at the same time', async () => {
     const port = await reservePort();
     const manifests = {
       'web.yaml': manifest(server('web', port, [route('/', 'a')])),
@@ -69,7 +69,7 @@ describe('a manifest', () => {
     expect((await world.get(port, '/')).body).toBe('new');
   });
 
-  it('that is too large, links out of the folder, or is no regular file costs itself and nothing else', async () => {
+  it('affects nothing else if it is too large, links outside the folder or is not a regular file', async () => {
     const port = await reservePort();
     await using world = await startWorld({ manifests: { 'web.yaml': web(port) } });
     const outside = path.join(world.dir, 'outside.yaml');
@@ -89,7 +89,7 @@ describe('a manifest', () => {
 
 describe('a storm of edits', () => {
   it.each<0 | 2>([0, 2])(
-    'with %i data threads, broken ones among them, ends with the last, and costs no request',
+    'ends with the last edit and loses no request, with %i data threads and some broken edits',
     async (threads) => {
       const port = await reservePort();
       await using world = await startWorld({ threads, manifests: { 'web.yaml': web(port, 'a0') } });
@@ -113,7 +113,7 @@ describe('a storm of edits', () => {
 });
 
 describe('the folder', () => {
-  it('that is taken away and put back is followed', async () => {
+  it('is followed when it is removed and put back', async () => {
     const port = await reservePort();
     await using world = await startWorld({ manifests: { 'web.yaml': web(port) } });
     const away = `${world.manifests}-away`;
@@ -131,8 +131,8 @@ describe('the folder', () => {
   });
 });
 
-describe('a folder that is mounted from a ConfigMap', () => {
-  it('is swapped whole by its link, without a gap', async () => {
+describe('a folder mounted from a ConfigMap', () => {
+  it('is swapped atomically through its symlink, without a gap', async () => {
     const port = await reservePort();
     await using world = await startWorld({ manifests: {} });
     const at = (name: string): string => path.join(world.manifests, name);

@@ -1,5 +1,5 @@
-// Takes every kind of HTTP filter through the messages that are not a GET with a whole 200: alone, with the cache and with
-// compression. A test sends its requests to all filters at once, and lists those that break the rule.
+// Runs every kind of HTTP filter against exchanges other than a GET with a complete 200: alone, with the cache and with
+// compression. Each test sends its requests to all filters at once, and lists the filters that break the rule.
 
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
@@ -97,7 +97,7 @@ async function logIn(host: string): Promise<string> {
   return cookies(end.headers.get('set-cookie')?.filter((line) => !/^[^=]+=;/.test(line)));
 }
 
-/** One filter in one setting, with a URL that nobody has asked for. */
+/** One filter in one setting, with a URL that has not been requested yet. */
 class Trial {
   readonly subject: Subject;
   readonly path: string;
@@ -130,7 +130,7 @@ class Trial {
     return whole(await this.start(method, headers).reply, method);
   }
 
-  /** The filter's own answer, or else what the origin's becomes. */
+  /** The filter's own response if it has one, and otherwise the given response. */
   expected(status: number, body: string): [status: number, text: string] {
     const { answers } = this.subject;
     return [answers?.status ?? status, answers?.body ?? body];
@@ -164,7 +164,7 @@ function decoded({ headers, body }: Reply): Readable {
   return headers['content-encoding'] === 'gzip' ? body.pipe(createGunzip()).on('error', () => {}) : body;
 }
 
-/** Returns once that many bytes have arrived, and leaves the rest. */
+/** Returns once `length` bytes have arrived, and leaves the rest unread. */
 async function take(stream: Readable, length: number): Promise<string> {
   for (;;) {
     const bytes = stream.read(length) as Buffer | null;
@@ -188,7 +188,7 @@ const scenarios: readonly Scenario[] = [
       const [first, full, again] = [await trial.ask('HEAD'), await trial.page(), await trial.ask('HEAD')];
       for (const { status, headers, text: body } of [first, again]) {
         expect([status, body, headers['content-type']]).toEqual([full.status, '', full.headers['content-type']]);
-        // Compression may leave a HEAD alone, which then describes the plain body.
+        // Compression may skip a HEAD response, which then describes the uncompressed body.
         const length = headers['content-encoding'] === undefined ? Buffer.byteLength(full.text) : full.bytes.length;
         expect(Number(headers['content-length'] ?? length), 'Content-Length').toBe(length);
       }
@@ -326,7 +326,7 @@ const scenarios: readonly Scenario[] = [
         return expect(gist(await trial.ask())).toEqual(trial.expected(0, ''));
       }
       const { closed } = await servers.visit(trial.path);
-      // A filter that holds the stream shows nothing, so another request gives its start the time to arrive.
+      // A filter that buffers the stream sends nothing, so wait for another request to give the stream time to start.
       if (scene === 'events') await (readsResponse ? trial.another('page').page() : reply);
       leave();
       await closed;
@@ -334,7 +334,7 @@ const scenarios: readonly Scenario[] = [
   })),
 ];
 
-/** Such a filter has no reason to take ranges and conditions from the client. */
+/** Such a filter has no reason to strip the client's range and conditional headers. */
 function isTransparent({ answers, page: edited, readsResponse }: Subject): boolean {
   return answers === undefined && edited === undefined && readsResponse === undefined;
 }
@@ -382,7 +382,7 @@ describe.each(protocols)('over $name', (protocol) => {
 
   const possible = scenarios.filter((scenario) => carries(protocol, scenario));
   it.each(possible.map((scenario) => [scenario.rule, scenario] as const))('%s', async (_, scenario) => {
-    // Filters do not know the protocol, so one that can carry the scenario is enough for all settings.
+    // Filters are protocol-independent, so only one protocol that can carry the scenario runs all settings.
     const isFirst = protocol === protocols.find((each) => carries(each, scenario));
     expect(await failuresOf(scenario, client.open, isFirst ? settings : ['compressed'])).toEqual([]);
   });

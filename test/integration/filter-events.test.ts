@@ -12,7 +12,7 @@ const limiter = (name: string, limitForPeriod: number) => ({
 });
 const hello = { name: 'hello', kind: 'Mock', rules: [{ match: {}, code: 200, body: 'hello' }] };
 
-it('shows what filters count, over all threads and over changes of the pipeline', async () => {
+it('shows filter event counts across all threads and across pipeline changes', async () => {
   const port = await reservePort();
   const web = (...filters: Parameters<typeof pipeline>[1]) =>
     manifest(server('web', port, [route('/', 'a')]), pipeline('a', [...filters, hello]));

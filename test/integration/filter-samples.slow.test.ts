@@ -32,14 +32,14 @@ beforeAll(async () => {
 
 afterAll(() => rest.disposeAsync());
 
-describe('the samples of filters', () => {
+describe('the filter samples', () => {
   it('are accepted without a warning', () => {
     const statuses = [...world.control.statuses.all.values()];
     expect(statuses.length).toBeGreaterThan(names.length);
     expect(statuses.flatMap(({ diagnostics }) => diagnostics)).toEqual([]);
   });
 
-  it.each(names)('%s states a request and what comes of it', (name) => {
+  it.each(names)('%s lists a request and its expected result', (name) => {
     const requests = sampleRequests(samples.get(name) ?? '');
     expect(requests.flatMap(({ facts }) => facts)).not.toEqual([]);
   });

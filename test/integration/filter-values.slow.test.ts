@@ -1,5 +1,5 @@
-// What filters take from elsewhere, from a folder of manifests to the answer: until it is there the pipeline answers 503,
-// and it is taken up by itself when it comes or changes.
+// Tests values that filters load from other sources, from a folder of manifests to the response. The pipeline returns
+// 503 until the value exists, and picks it up automatically when it appears or changes.
 
 import type { TLSSocket } from 'node:tls';
 import { describe, expect, it } from 'vitest';
@@ -21,8 +21,8 @@ function key(name: string): Readonly<Record<string, unknown>> {
   return { valueFrom: { secretKeyRef: { name: 'client', key: name } } };
 }
 
-describe('a value of a Secret', () => {
-  it('is awaited, used, and taken up anew', async () => {
+describe('a value from a Secret', () => {
+  it('is awaited, used, and reloaded when it changes', async () => {
     await using origin = await startRawOrigin(
       (connection) => connection.onRequest(() => connection.send(answer('in'))),
       {
@@ -56,7 +56,7 @@ describe('a value of a Secret', () => {
 });
 
 describe('a file beside the manifest', () => {
-  it('is awaited, used, and followed', async () => {
+  it('is awaited, used, and reloaded when it changes', async () => {
     const port = await reservePort();
     const rules = [{ match: {}, code: 200, body: { valueFrom: { file: 'hello.txt' } } }];
     const web = manifest(

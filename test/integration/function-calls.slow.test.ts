@@ -1,5 +1,6 @@
-// Container functions behind two proxies, one of which has two data threads. The test plays Kubernetes: it lists its own
-// servers as Pods. Some cases come from public reports about other function gateways, which their titles name.
+// Tests container functions behind two proxies, one of which has two data threads. The test stands in for Kubernetes by
+// listing its own servers as Pods. Some cases come from public bug reports about other function gateways, which their
+// titles name.
 
 import { once } from 'node:events';
 import { createServer, type RequestListener, type Server } from 'node:http';
@@ -33,7 +34,7 @@ const logged: string[] = [];
 const log = logTo((_level, { reason }, message) => void logged.push(`${message}: ${String(reason)}`));
 const sessions = new Sessions({ log, build: 'test', onAcks() {} });
 const proxies: Proxy[] = [];
-/** Called with the function whose revisions need another number of replicas. */
+/** Called with the function whose revisions need a different number of replicas. */
 let rescale = (_name: string): void => {};
 const scaling = new Scaling({ clock: systemClock, expected: () => 2, changed: (name) => rescale(name) });
 let compiler: Compiler;
@@ -71,7 +72,7 @@ async function apply(...objects: RawObject[]): Promise<void> {
   await soon(() => expect(sessions.rows().filter(({ version, wanted }) => version === wanted)).toHaveLength(2));
 }
 
-/** With ready revisions that have a Service, but no Pod. */
+/** Deploys a function with ready revisions that have a Service but no Pod. */
 function deploy(name: string, spec: object = {}, revisions = 1): Promise<void> {
   const labels = { [functionLabel]: name, [readyLabel]: 'true' };
   const parts = Array.from({ length: revisions }, (_, index) => [
@@ -107,7 +108,7 @@ async function listen(handle: RequestListener, at = 0): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** A Pod that takes `ms` for a request, and notes the most requests that it had at a time. */
+/** A Pod that takes `ms` per request, and records its peak number of concurrent requests. */
 async function slowPod(ms: number) {
   const seen = { active: 0, most: 0 };
   const at = await listen((_, response) => {
@@ -127,7 +128,7 @@ async function metrics(): Promise<string> {
 const waiting = (name: string, count: number) =>
   soon(async () => expect(await metrics()).toContain(`waiting_requests{revision="default/${name}-00001"} ${count}\n`));
 
-it('bounds the requests that wait for a Pod that never gets ready, and explains their failures (F7)', async () => {
+it('limits the requests that wait for a Pod that never becomes ready, and explains their failures', async () => {
   await deploy('never', { coldStart: { queue: 10, timeout: '2s' } });
   const began = performance.now();
   const answers = await times(20, async () => ({ ...(await call('never')), ms: performance.now() - began }));
@@ -149,7 +150,7 @@ it('bounds the requests that wait for a Pod that never gets ready, and explains 
   );
 });
 
-it('scales from zero for a burst, and gives each Pod one request at a time (F8)', async () => {
+it('scales from zero for a burst, and gives each Pod one request at a time', async () => {
   const pods = await times(3, () => slowPod(1000));
   await deploy('single', { concurrency: 1, scale: { max: 3 } });
   const policy = {
@@ -179,7 +180,7 @@ it('scales from zero for a burst, and gives each Pod one request at a time (F8)'
   reportFigure('time for all calls in ms', ms, 3000);
 });
 
-it('splits traffic by percent, and routes a tag by host and by header (F15)', async () => {
+it('splits traffic by percent, and routes a tag by host and by header', async () => {
   const traffic = [
     { revision: 'split-00001', percent: 10, tag: 'v1' },
     { revision: 'split-00002', percent: 0 },
@@ -199,7 +200,7 @@ it('splits traffic by percent, and routes a tag by host and by header (F15)', as
   }
 });
 
-it('runs asynchronous calls from zero Pods (openfaas/faas-idler#26), and cancels one at another proxy (F13)', async () => {
+it('runs asynchronous calls from zero Pods (openfaas/faas-idler#26), and cancels a call through another proxy', async () => {
   const [ran, results] = [[] as string[], [] as unknown[]];
   const receiver = `http://127.0.0.1:${await listen(
     (request, response) =>
@@ -252,7 +253,7 @@ it('keeps long uploads for a Pod that is listed before it listens (openfaas/faas
   expect((await answers).map(({ body }) => Number(body))).toEqual(all(5, 200_000));
 });
 
-it('waits for a new Pod instead of calling one that terminates (fission/fission#1463)', async () => {
+it('waits for a new Pod instead of calling a terminating Pod (fission/fission#1463)', async () => {
   await deploy('renewed');
   await apply(pod('renewed-00001', await listen((request) => request.socket.destroy()), 'terminating'));
   const answers = times(50, () => ask(port, post('/fn/default/renewed', 'order')));

@@ -15,7 +15,7 @@ const samples = readdirSync(path.join(root, 'config/samples/functions')).map(
   (name) => [name, read(`config/samples/functions/${name}`)] as const,
 );
 
-/** The YAML blocks of a page that are whole objects. */
+/** The YAML blocks of a page that are complete objects. */
 const objectsIn = (page: string): string[] =>
   [...read(page).matchAll(/^```yaml\n(apiVersion[^]*?)^```$/gm)].map(([, text = '']) => text);
 
@@ -65,7 +65,7 @@ describe('an inline function', () => {
     expect(await world.get(port, '/any')).toMatchObject({ status: 404 });
   });
 
-  it('with `methods` answers preflights through its CORSAdaptor, and is not called for OPTIONS', async () => {
+  it('answers preflights through its CORSAdaptor if it has `methods`, and is not called for OPTIONS', async () => {
     const own = { methods: ['POST'], pipelineRef: { name: 'cors' } };
     const cors = pipeline('cors', [{ name: 'cors', kind: 'CORSAdaptor' }]);
     await create('form', manifest(cors, fn('form', answering('called'), { route: own })));
@@ -76,7 +76,7 @@ describe('an inline function', () => {
     expect((await options()).status).toBe(405);
   });
 
-  it('with a syntax error is refused with line and column, and the others keep serving', async () => {
+  it('is rejected with line and column for a syntax error, while other functions keep serving', async () => {
     await world.write('broken.yaml', manifest(fn('broken', 'export default () => {\n  return 1 +;\n}')));
     expect(world.condition('FunctionSpec broken', 'Accepted')).toMatchObject({
       status: 'False',
@@ -87,7 +87,7 @@ describe('an inline function', () => {
     expect(await world.get(port, '/fn/default/hello')).toMatchObject({ status: 200 });
   });
 
-  it('answers 503 while it is stopped, and again 200 once it runs', async () => {
+  it('returns 503 while it is stopped, and 200 again once it runs', async () => {
     const inState = (state: string) => manifest(fn('switched', answering('on'), { state }));
     await create('switched', inState('running'));
     await world.write('switched.yaml', inState('stopped'));
@@ -109,14 +109,14 @@ describe('an inline function', () => {
     expect(await seen('/fn/default/echo/a')).toEqual({ url: 'http://a.test/x', mark: 'set' });
   });
 
-  it('learns the prefix that was removed, whatever the client says', async () => {
+  it('is given the stripped prefix, whatever the client claims', async () => {
     const code = 'export default (request) => new Response(request.headers.get("x-forwarded-prefix"))';
     await create('prefixed', manifest(fn('prefixed', code, { route: { path: '/$host/é/' } })));
     const answer = await world.ask(port, get('/$host/%C3%A9/a', 'a.test', 'X-Forwarded-Prefix: /other'));
     expect(answer).toMatchObject({ body: '/%24host/%C3%A9' });
   });
 
-  it('is only called if its `pipelineRef` lets the request pass, also when it is selected by name', async () => {
+  it('is only called if its `pipelineRef` lets the request through, even when it is selected by name', async () => {
     await create('report', objectsIn('docs/functions.md')[1] ?? '');
     expect(await world.get(port, '/report')).toMatchObject({ status: 400 });
     expect(await world.ask(port, get('/', 'a.test', 'X-FaaS-Func-Name: report'))).toMatchObject({ status: 400 });
@@ -143,7 +143,7 @@ describe('an inline function', () => {
 });
 
 describe('the function in the README', () => {
-  it('has ten lines and greets', async () => {
+  it('has ten lines and returns a greeting', async () => {
     const [text = ''] = objectsIn('README.md');
     expect(text.trimEnd().split('\n')).toHaveLength(10);
     await world.write('hello.yaml', text);

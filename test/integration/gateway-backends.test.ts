@@ -166,7 +166,7 @@ describe('a backendRef', () => {
     ['no-weight', '500'],
     ['undeclared', '500'],
     ['empty', '503'],
-  ])('of route %s answers %s', async (path, expected) => {
+  ])('route %s returns %s', async (path, expected) => {
     expect(await answer(path)).toBe(expected);
   });
 
@@ -175,17 +175,17 @@ describe('a backendRef', () => {
     ['wrong-port', 'BackendInvalid spec.rules[0].backendRefs[0].port'],
     ['wrong-kind', 'BackendInvalid spec.rules[0].backendRefs[0].kind'],
     ['undeclared', 'BackendTlsUnusable spec.rules[0].backendRefs[0].port'],
-  ])('of route %s is reported once', (name, finding) => {
+  ])('route %s is reported once', (name, finding) => {
     expect(world.findings(`HTTPRoute ${name}`)).toEqual([finding]);
   });
 
-  it('that is invalid keeps its share, and one of weight 0 has none', async () => {
+  it('keeps its share of traffic if it is invalid, and has none with weight 0', async () => {
     const seen = new Set<string>();
     for (let count = 0; count < 40; count++) seen.add(await answer('half'));
     expect([...seen].toSorted()).toEqual(['500', 'plain']);
   });
 
-  it('to another namespace works only while a grant allows it', async () => {
+  it('reaches another namespace only while a grant allows it', async () => {
     expect(await answer('far')).toBe('500');
     const grant = (kind: string) => {
       const from = [{ group: 'gateway.networking.k8s.io', kind, namespace: 'default' }];
@@ -207,17 +207,17 @@ describe('a BackendTLSPolicy', () => {
     ['misnamed', '502'],
     ['other-uri', '502'],
     ['system', '502'],
-  ])('of Service %s leads to %s', async (path, expected) => {
+  ])('makes Service %s return %s', async (path, expected) => {
     expect(await answer(path)).toBe(expected);
   });
 
-  it('for the port wins over one for the Service, and the older of two wins', async () => {
+  it('takes precedence if it targets the port rather than the Service, or is the older of two', async () => {
     expect(await answer('twice')).toBe('cart.test nobody');
     const findings = ['twice', 'twice-old', 'twice-new'].map((name) => world.findings(`BackendTLSPolicy ${name}`));
     expect(findings).toEqual([[], [], [expect.stringContaining('BackendTlsPolicyInvalid')]]);
   });
 
-  it.each(Object.keys(invalidPolicies))('that is invalid (%s) is reported and closes its Service', async (name) => {
+  it.each(Object.keys(invalidPolicies))('is reported and blocks its Service if it is invalid (%s)', async (name) => {
     expect(await answer(name)).toBe('500');
     expect(plainRequests).not.toContain(`/${name}`);
     expect(world.findings(`BackendTLSPolicy ${name}`)).not.toEqual([]);

@@ -135,7 +135,10 @@ const extensions = [
 ];
 const password = `Authorization: Basic ${btoa('ada:secret')}`;
 
-/** The query says how to respond: `hang`, `trickle` for so many milliseconds, or `status` for the first `times` requests with this URL. */
+/**
+ * The query selects the behaviour: `hang`, `trickle` for the given milliseconds, or `status` for the first `times`
+ * requests with this URL.
+ */
 async function respond(name: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { url = '', headers } = request;
   seen[name]?.push({ url, headers, body: await text(request) });
@@ -209,7 +212,7 @@ describe('the filters of a rule', () => {
     expect(requestsFor('/new/host')[0]?.headers.host).toBe('inner.test');
   });
 
-  it('redirect with the port of the listener, or the standard one of a new scheme', async () => {
+  it("redirect to the listener's port, or to the default port of a new scheme", async () => {
     const answers = await Promise.all(['/moved/a?b', '/secure', '/away'].map((target) => ask(target)));
     expect(
       answers.map(({ status, headers }) => [status, headers.get('location')?.join(), headers.has('x-rule')]),
@@ -226,7 +229,7 @@ describe('the filters of a rule', () => {
     await expect.poll(() => requestsFor('/copied', 'shadow')).toMatchObject([{ body: 'abc' }]);
   });
 
-  it('answer a preflight request with all that is allowed', async () => {
+  it('answer a preflight request with everything that is allowed', async () => {
     const request = get('/cors', 'a.test', 'Origin: https://x.y.a.test', 'Access-Control-Request-Method: PUT');
     const { status, headers } = await world.ask(port, request.replace('GET', 'OPTIONS'));
     const values = ['allow-origin', 'allow-methods', 'allow-headers', 'allow-credentials', 'max-age'].map((name) =>
@@ -265,7 +268,7 @@ describe('timeouts and retries', () => {
     expect([status, headers.has('x-rule'), (await ask('/slow-attempt?hang')).status]).toEqual([504, true, 504]);
   });
 
-  it.each(['/trickle', '/trickle-attempt'])('abort a body of %s that is not complete in time', async (path) => {
+  it.each(['/trickle', '/trickle-attempt'])('abort a body from %s that does not complete in time', async (path) => {
     const response = await fetch(`http://127.0.0.1:${port}${path}?trickle=60000`);
     await expect(response.text()).rejects.toThrow('terminated');
   });
@@ -274,13 +277,13 @@ describe('timeouts and retries', () => {
     const headers = { connection: 'Upgrade', upgrade: 'websocket' };
     const asked = httpGet({ host: '127.0.0.1', port, path: '/trickle', headers, agent: false });
     const [, socket] = (await once(asked, 'upgrade')) as [IncomingMessage, Socket];
-    // This takes as long as the timeout, and began later.
+    // This request starts later and runs into the timeout, so the WebSocket has outlived the timeout too.
     expect((await ask('/trickle?hang')).status).toBe(504);
     socket.end('still open');
     expect(await text(socket)).toBe('still open');
   });
 
-  it('let a body finish within a timeout that is longer than any timer', async () => {
+  it('let a body finish under a timeout that exceeds the maximum timer delay', async () => {
     expect(await (await fetch(`http://127.0.0.1:${port}/patient?trickle=50`)).text()).toMatch(/\.end$/);
   });
 
@@ -293,7 +296,7 @@ describe('timeouts and retries', () => {
     expect([(await ask(target)).status, requestsFor(target).length]).toEqual([status, attempts]);
   });
 
-  it('last through a burst of failures', async () => {
+  it('survive a burst of failures', async () => {
     const answers = await Promise.all(Array.from({ length: 20 }, (_, n) => ask(`/retried?status=500&times=2&${n}`)));
     expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([200]));
   });
@@ -386,11 +389,11 @@ describe('a Pipeline as ExtensionRef', () => {
 });
 
 describe('an invalid filter', () => {
-  it.each(['/wrong-kind', '/broken', '/bad-value', '/both', '/exact'])('makes %s answer 500', async (target) => {
+  it.each(['/wrong-kind', '/broken', '/bad-value', '/both', '/exact'])('makes %s return 500', async (target) => {
     expect([(await ask(target)).status, requestsFor(target)]).toEqual([500, []]);
   });
 
-  it('is left out if it is a mirror', async () => {
+  it('is skipped if it is a mirror', async () => {
     expect((await ask('/no-mirror')).status).toBe(200);
   });
 

@@ -81,14 +81,17 @@ describe('an HTTPS listener', () => {
   it.each([
     ['required', [true, false, false]],
     ['fallback', [true, true, true]],
-  ] as const)('on the port %s admits valid, foreign and absent client certificates: %j', async (port, expected) => {
-    const pairs = [clients.client('alice'), servers.client('mallory')];
-    const asks = [...pairs.map(({ certificate, key }) => ({ cert: certificate, key })), {}];
-    const answers = await Promise.all(asks.map((ask) => askTls({ port: ports[port], servername: 'a.test', ...ask })));
-    expect(answers.map(({ text }) => text.startsWith('HTTP/1.1 404'))).toEqual(expected);
-  });
+  ] as const)(
+    'admits clients on port %s with a valid, foreign or absent certificate as follows: %j',
+    async (port, expected) => {
+      const pairs = [clients.client('alice'), servers.client('mallory')];
+      const asks = [...pairs.map(({ certificate, key }) => ({ cert: certificate, key })), {}];
+      const answers = await Promise.all(asks.map((ask) => askTls({ port: ports[port], servername: 'a.test', ...ask })));
+      expect(answers.map(({ text }) => text.startsWith('HTTP/1.1 404'))).toEqual(expected);
+    },
+  );
 
-  it('of a ListenerSet has the certificate of its namespace, and the client validation of its Gateway', async () => {
+  it('uses the certificate of its namespace and the client validation of its Gateway when in a ListenerSet', async () => {
     const set = (name: string, listeners: readonly Fields[]): Fields => ({
       apiVersion: 'gateway.networking.k8s.io/v1',
       kind: 'ListenerSet',
@@ -137,7 +140,7 @@ describe('with strict tenancy, the certificate for the host of a route', () => {
       spec: { parentRefs: [{ namespace: 'platform', name: 'web' }], hostnames: [`${name}.eu.shop.test`], rules: [{}] },
     });
     const objects = manifest(
-      // The first by name opens the port, and supplies its default certificate.
+      // The first in name order opens the port and supplies its default certificate.
       secret('admin', 'tls', 'default.test'),
       gateway('admin', { listeners: [listener('any', port, ['tls'])] }),
       secret('intruder', 'tls', 'www.eu.shop.test', 'api.eu.shop.test', 'own.eu.shop.test'),

@@ -7,7 +7,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { askTls, testAuthority } from '#test/support/tls.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// Which route, Ingress or HTTPServer gets a request, through a real proxy. The answer names its Service.
+// Tests which route, Ingress or HTTPServer gets a request, through a real proxy. The response names its Service.
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -133,7 +133,7 @@ describe('a backend', () => {
     ['open.d.test', '/admin/../public', '/public'],
     ['other.test', '/any//a%2Fb..', '/any//a%2Fb..'],
     ['y.c.test', '/a/../b', '/a/../b'],
-  ])('gets no `..` that routes have resolved: %s%s', async (host, target, expected) => {
+  ])('receives no `..` that routing has resolved: %s%s', async (host, target, expected) => {
     const { body } = await world.ask(ports.http, get(target, host));
     expect(body).toContain(JSON.stringify(expected));
   });
@@ -154,7 +154,7 @@ describe('listeners on one port', () => {
     ['two.shop.test', 'three.shop.test', 200],
     ['two.shop.test', 'one.shop.test', 421],
     ['one.shop.test', 'two.shop.test', 421],
-  ])('answer a connection for %s and a request for %s with %i', async (servername, host, status) => {
+  ])('respond to a connection for %s and a request for %s with %i', async (servername, host, status) => {
     const { text } = await askTls({ port: ports.https, servername, send: get('/', host, 'Connection: close') });
     expect(text.slice(0, 12)).toBe(`HTTP/1.1 ${status}`);
   });
@@ -173,7 +173,7 @@ describe('a GRPCRoute', () => {
     ['/shop.Cart/Get', 'service'],
     ['/shop.Carts/Get', 'method'],
     ['/shop.Carts/Add', 'any'],
-  ])('prefers the service to the method: %s', async (target, expected) => {
+  ])('ranks a service match above a method match: %s', async (target, expected) => {
     expect(await served(ports.own, 'other.test', target, 'Content-Type: application/grpc+proto')).toBe(expected);
   });
 

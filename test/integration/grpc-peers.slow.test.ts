@@ -1,4 +1,4 @@
-// gRPC between grpc-js on both sides, through a gateway that is a process of its own, in cleartext and over TLS.
+// Tests gRPC with grpc-js on both sides, through a gateway in its own process, in cleartext and over TLS.
 
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -41,7 +41,7 @@ describe.each(['cleartext', 'TLS'])('gRPC in %s', (kind) => {
   });
   afterAll(() => rest.disposeAsync());
 
-  it('unary, with metadata both ways, binary ones as they are', async () => {
+  it('carries a unary call with metadata in both directions, and leaves binary metadata unchanged', async () => {
     const metadata = new Metadata();
     metadata.add('x-text', 'a');
     metadata.add('x-text', 'b');
@@ -51,21 +51,21 @@ describe.each(['cleartext', 'TLS'])('gRPC in %s', (kind) => {
     expect([trailer.get('x-text'), trailer.get('x-raw-bin')]).toEqual([['a, b'], [Buffer.from([0, 255, 10, 13])]]);
   });
 
-  it('a message without a byte, and one of 6 MiB', async () => {
+  it('carries an empty message and a 6 MiB message', async () => {
     expect((await client.unary('')).messages).toEqual(['']);
     const large = 'm'.repeat(6 * 1024 * 1024);
     const { code, messages } = await client.unary(large);
     expect([code, messages[0] === large]).toEqual([status.OK, true]);
   });
 
-  it('a stream of the client, and one of the server', async () => {
+  it('carries a client stream and a server stream', async () => {
     expect((await client.collect(['a', 'b', 'c'])).messages).toEqual(['abc']);
     const { code, messages } = await client.count(500);
     expect([code, messages.length, messages.at(-1)]).toEqual([status.OK, 500, '500']);
     expect((await client.count(0)).messages).toEqual([]);
   });
 
-  it('messages that follow each other in both directions', async () => {
+  it('carries consecutive messages in both directions', async () => {
     const call = client.chat();
     const end = endOf(call);
     for (let i = 0; i < 20; i++) {
@@ -80,7 +80,7 @@ describe.each(['cleartext', 'TLS'])('gRPC in %s', (kind) => {
     [status.INVALID_ARGUMENT, 'plain'],
     [status.UNKNOWN, '\t\ntest with whitespace\r\nand Unicode BMP ☺ and non-BMP 😈\t\n'],
     [status.DATA_LOSS, '100% lost'],
-  ])("an error of the server's own, %i %j", async (wanted, details) => {
+  ])("forwards the server's own error, %i %j", async (wanted, details) => {
     const metadata = new Metadata();
     metadata.set('x-status', String(wanted));
     metadata.set('x-details-bin', Buffer.from(details));
@@ -88,31 +88,31 @@ describe.each(['cleartext', 'TLS'])('gRPC in %s', (kind) => {
     expect([answer.code, answer.details]).toEqual([wanted, details]);
   });
 
-  it('methods that nobody has: the server says so, or the gateway', async () => {
+  it('returns UNIMPLEMENTED for unknown methods, from the server or from the gateway', async () => {
     expect((await client.unary('x', undefined, '/test.Echo/Other')).code).toBe(status.UNIMPLEMENTED);
     const { code, details } = await client.unary('x', undefined, '/other.Service/Method');
     expect([code, details]).toEqual([status.UNIMPLEMENTED, 'gateway: 404 Not Found']);
   });
 
-  it('a server that cannot be reached is UNAVAILABLE', async () => {
+  it('returns UNAVAILABLE for an unreachable server', async () => {
     const { code, details } = await client.unary('x', undefined, '/test.Echo/Nobody');
     expect([code, details]).toEqual([status.UNAVAILABLE, 'gateway: 503 Service Unavailable']);
   });
 
-  it('the calls of one connection go to both servers in turn', async () => {
+  it('sends the calls of one connection to both servers in turn', async () => {
     const answers = await Promise.all(Array.from({ length: 20 }, () => client.unary('x')));
     const names = answers.map(({ trailer }) => String(trailer.get('server')[0]));
     expect([names.filter((name) => name === 'first').length, names.length]).toEqual([10, 20]);
   });
 
-  it('the server gets what is left of the time, and not more', async () => {
+  it('gives the server no more than the remaining time', async () => {
     const { trailer } = await client.unary('x', undefined, '/test.Echo/Unary', 30_000);
     const left = Number(trailer.get('left')[0]);
     expect(left).toBeGreaterThan(0);
     expect(left).toBeLessThanOrEqual(30_000);
   });
 
-  it('a call that the client cancels is cancelled at its server', async () => {
+  it('cancels a call at the server when the client cancels it', async () => {
     const before = first.cancelled + second.cancelled;
     const calls = [client.chat(), client.chat()];
     const ends = calls.map(endOf);
@@ -126,7 +126,7 @@ describe.each(['cleartext', 'TLS'])('gRPC in %s', (kind) => {
     expect(first.cancelled + second.cancelled).toBe(before + 2);
   });
 
-  it('a server that dies in the middle ends its calls, and the next ones go to the other', async () => {
+  it('fails the calls of a server that dies, and sends later calls to the other server', async () => {
     const calls = [client.chat(), client.chat()];
     const ends = calls.map(endOf);
     for (const call of calls) {
@@ -138,7 +138,7 @@ describe.each(['cleartext', 'TLS'])('gRPC in %s', (kind) => {
     expect([status.CANCELLED, status.INTERNAL, status.UNAVAILABLE]).toContain(broken.code);
     for (const call of calls) call.cancel();
     const codes = (await Promise.all([1, 2, 3, 4].map(() => client.unary('x')))).map(({ code }) => code);
-    // Also those whose turn it is at the one that nobody can connect to.
+    // This includes the calls that were first assigned to the unreachable server.
     expect(codes).toEqual([status.OK, status.OK, status.OK, status.OK]);
   });
 });

@@ -1,5 +1,5 @@
-// gRPC calls as frames, through router, pipeline and both engines: what the gateway answers itself, the time of a call,
-// cancellation both ways, and that nothing of a call is limited by default.
+// Tests gRPC calls at frame level, through the router, the pipeline and both engines: the gateway's own responses,
+// deadlines, cancellation in both directions, and that calls have no limits by default.
 
 import { afterEach, describe, expect, it } from 'vitest';
 import { errorCode, setting } from '#proxy/http2/frames.ts';
@@ -49,7 +49,7 @@ function ownAnswer(client: Http2Peer, stream: number): unknown[] {
 
 const words = (status: string, message: string): unknown[] => [200, 'application/grpc', status, message, 0];
 
-describe("the gateway's own answer to a gRPC call", () => {
+describe("the gateway's own response to a gRPC call", () => {
   it.each([
     ['no route', { paths: [{ path: '/other' }] }, words('12', 'gateway: 404 Not Found'), 'NoRoute'],
     [
@@ -70,7 +70,7 @@ describe("the gateway's own answer to a gRPC call", () => {
       words('14', 'gateway: 503 Service Unavailable'),
       'RouteUnavailable',
     ],
-  ] as const)('to %s is trailers only', async (_title, world, expected, error) => {
+  ] as const)('is trailers-only for %s', async (_title, world, expected, error) => {
     const { client, world: seen } = await place({
       world: { ...world, pipelines: { main: { filters: [proxyFilter] } } } as never,
     });
@@ -80,7 +80,7 @@ describe("the gateway's own answer to a gRPC call", () => {
     expect(seen.record).toMatchObject({ status: 200, error });
   });
 
-  it('when no endpoint can be reached says UNAVAILABLE, and the log says why', async () => {
+  it('is UNAVAILABLE when no endpoint is reachable, and the log gives the reason', async () => {
     const { client, world } = await place({ server: { port: await reservePort(), protocol: 'http2' } });
     await client.headers(1, call).untilDone(1);
     expect(ownAnswer(client, 1)).toEqual(words('14', 'gateway: 503 Service Unavailable'));
@@ -88,7 +88,7 @@ describe("the gateway's own answer to a gRPC call", () => {
     expect(world.record).toMatchObject({ error: 'ConnectFailed', errorLayer: 'upstream', errorDetail: 'ECONNREFUSED' });
   });
 
-  it('when the origin is slow says DEADLINE_EXCEEDED', async () => {
+  it('is DEADLINE_EXCEEDED when the origin is slow', async () => {
     const { client, origin } = await place({ content: { timeout: 100 } });
     client.headers(1, call);
     const peer = await origin.request(0, 1);
@@ -97,7 +97,7 @@ describe("the gateway's own answer to a gRPC call", () => {
     await peer.until(() => peer.resetCode(1) === errorCode.cancel);
   });
 
-  it('to a request that must not be forwarded at all', async () => {
+  it('is INVALID_ARGUMENT for a request that must not be forwarded', async () => {
     const { client } = await place();
     const fields = call.map(([name, value]) => [name, name === ':path' ? 'no-slash' : value] as const);
     await client.headers(1, fields).untilDone(1);
@@ -110,7 +110,7 @@ describe("the gateway's own answer to a gRPC call", () => {
     expect(ownAnswer(client, 1)).toEqual([503, undefined, undefined, undefined, 0]);
   });
 
-  it('is plain HTTP for what only says that it is a call', async () => {
+  it('is plain HTTP for a request that only claims to be gRPC', async () => {
     const { client, port } = await place({ server: { port: await reservePort(), protocol: 'http2' } });
     const read = call.map(([name, value]) => [name, name === ':method' ? 'GET' : value] as const);
     await client.headers(1, read).untilDone(1);
@@ -121,7 +121,7 @@ describe("the gateway's own answer to a gRPC call", () => {
     await old.send(request).untilReceived('HTTP/1.1 503');
   });
 
-  it('stays away from what an origin answers, be it HTTP', async () => {
+  it("does not replace an origin's response, even if that is plain HTTP", async () => {
     const { client, origin } = await place();
     client.headers(1, call);
     const peer = await origin.request(0, 1);
@@ -142,7 +142,7 @@ describe("the gateway's own answer to a gRPC call", () => {
 });
 
 describe('grpc-timeout', () => {
-  it('before the head: DEADLINE_EXCEEDED, and the origin is told CANCEL', async () => {
+  it('gives DEADLINE_EXCEEDED if it expires before the response head, and the origin gets CANCEL', async () => {
     const { client, origin, world } = await place();
     client.headers(1, [...call, ['grpc-timeout', '1S']], 0);
     const peer = await origin.request(0, 1);
@@ -157,7 +157,7 @@ describe('grpc-timeout', () => {
     expect(world.record).toMatchObject({ error: 'DeadlineExceeded', errorLayer: 'listener' });
   });
 
-  it('in the middle of an answer: the same in trailers', async () => {
+  it('gives DEADLINE_EXCEEDED in the trailers if it expires during the response', async () => {
     const { client, origin, world } = await place();
     client.headers(1, [...call, ['grpc-timeout', '1S']], 0).data(1, 'ask', true);
     const peer = await origin.request(0, 1);
@@ -170,7 +170,7 @@ describe('grpc-timeout', () => {
     expect(world.record.error).toBe('DeadlineExceeded');
   });
 
-  it('that is kept says nothing', async () => {
+  it('has no effect on a call that finishes in time', async () => {
     const { client, origin, world } = await place();
     client.headers(1, [...call, ['grpc-timeout', '1H']], 0).data(1, 'ask', true);
     const peer = await origin.request(0, 1);
@@ -184,7 +184,7 @@ describe('grpc-timeout', () => {
     expect(world.record.error).toBe(null);
   });
 
-  it('that cannot be read is left to the origin', async () => {
+  it('is left to the origin if it cannot be parsed', async () => {
     const { client, origin } = await place();
     client.headers(1, [...call, ['grpc-timeout', 'soon']], 0);
     const peer = await origin.request(0, 1);
@@ -193,7 +193,7 @@ describe('grpc-timeout', () => {
 });
 
 describe('a cancelled call', () => {
-  it('by the client, in both halves of it, is CANCEL at the origin', async () => {
+  it('reaches the origin as CANCEL if the client cancels before or during the response', async () => {
     const { client, origin } = await place();
     client.headers(1, call, 0).headers(3, call, 0);
     const peer = await origin.request(0, 3);
@@ -204,7 +204,7 @@ describe('a cancelled call', () => {
     expect([client.over, peer.over]).toEqual([false, false]);
   });
 
-  it('by the origin is CANCELLED before the head, and CANCEL after it', async () => {
+  it('reaches the client as CANCELLED if the origin cancels before the head, and as CANCEL after it', async () => {
     const { client, origin, world } = await place();
     client.headers(1, call, 0).headers(3, call, 0);
     const peer = await origin.request(0, 3);
@@ -220,7 +220,7 @@ describe('a cancelled call', () => {
 });
 
 describe('metadata and messages', () => {
-  it('pass as they are: -bin with and without padding, and a message of 6 MiB each way', async () => {
+  it('pass unchanged: -bin with and without padding, and a 6 MiB message each way', async () => {
     const { client, origin } = await place({
       content: { serverMaxBodySize: 0 },
       world: { owner: { clientMaxBodySize: 0 }, pipelines: { main: { filters: [proxyFilter] } } },
@@ -255,7 +255,7 @@ describe('metadata and messages', () => {
     expect(client.heads.get(1)?.[1]?.headers.get('x-bin')).toBe('AAE=');
   });
 
-  it('have the limits that are stated', async () => {
+  it('are subject to the configured limits', async () => {
     const { client, origin } = await place({
       content: { serverMaxBodySize: 10 },
       world: { owner: { clientMaxBodySize: 10 }, pipelines: { main: { filters: [proxyFilter] } } },
@@ -272,7 +272,7 @@ describe('metadata and messages', () => {
     expect(ownAnswer(client, 3)).toEqual(words('8', 'gateway: 500 Internal Server Error'));
   });
 
-  it('may be far between, while other bodies that stand still are refused', async () => {
+  it('may have long gaps, while other stalled bodies are refused', async () => {
     const { client, origin } = await place({ limits: { bodyTimeout: 1 } });
     client.headers(1, call, 0);
     const peer = await origin.request(0, 1);
@@ -285,7 +285,7 @@ describe('metadata and messages', () => {
   });
 });
 
-/** Bytes that the peer on the other side has been allowed to send on a stream. */
+/** The number of bytes that the remote side has been allowed to send on a stream. */
 function windowOf(peer: Http2Peer, stream: number): number {
   const opened = peer.of(8, stream).reduce((sum, each) => sum + each.payload.readUInt32BE(0), 0);
   return 256 * 1024 + opened;

@@ -1,4 +1,4 @@
-// The warnings about the order of paths against the real router, which is asked every request of a small world.
+// Checks the warnings about path order against the real router, by routing every possible request of a small model.
 
 import { expect, it } from 'vitest';
 import type { OwnerContent, RuleContent } from '#proxy/contract/units.ts';
@@ -83,7 +83,7 @@ it.each([
   );
 });
 
-it('every path that no request reaches is reported, if only hosts, texts and methods decide', () => {
+it('every unreachable path is reported, if only hosts, literal paths and methods decide', () => {
   fc.assert(
     fc.property(rulesOf(plainHosts, merged(plainTexts, methods)), (rules) => {
       const { reported, unreached } = compare(rules, 'Ordered');

@@ -1,4 +1,4 @@
-// The record of host holders of an operator that runs from a folder, and the command that changes it.
+// Tests the record of host holders in an operator that runs from a folder, and the command that changes it.
 
 import { mkdir, mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -41,7 +41,7 @@ it('the state folder keeps the holder across a restart, until an administrator c
   expect(await hosts(operator, 'assign', 'bücher.test', 'b')).toContain('xn--bcher-kva.test belongs to namespace b');
 });
 
-it('memory keeps the holder if the state folder cannot', async () => {
+it('the holder is kept in memory if the state folder cannot store it', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'easegress-hosts-'));
   await using fleet = fleetIn(folder.path);
   await mkdir(join(folder.path, 'operator'), { mode: 0o700 });

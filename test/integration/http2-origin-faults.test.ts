@@ -1,5 +1,5 @@
-// Origins that break HTTP/2 in every way, behind a whole request path: the client gets a clean answer or a reset, the
-// access log names the reason, the next request is served, and nothing is left.
+// Tests origins that violate HTTP/2 in every way, behind the whole request path. The client gets a clean response or a
+// reset, the access log names the reason, the next request is served, and nothing leaks.
 
 import { afterEach, describe, expect, it } from 'vitest';
 import { errorCode, flag, frameType, setting } from '#proxy/http2/frames.ts';
@@ -32,7 +32,9 @@ async function place(onConnection?: (peer: Http2Peer) => void): Promise<Place> {
 
 type Act = (peer: Http2Peer) => unknown;
 
-/** Faults before the head of an answer. Connection = the origin loses the connection, not only the stream. */
+/**
+ * Faults before the response head. `connection` means that the origin loses the whole connection, not just the stream.
+ */
 const faults: readonly (readonly [string, Act, number, string, RegExp, 'connection' | 'stream'])[] = [
   ['HEADERS on an odd stream', (peer) => peer.headers(9, ok), 502, 'UpstreamProtocol', /PROTOCOL_ERROR/, 'connection'],
   [
@@ -58,7 +60,7 @@ const faults: readonly (readonly [string, Act, number, string, RegExp, 'connecti
   ],
   [
     'a block that grows when it is decoded',
-    // One long field in the table, and then its index ten thousand times.
+    // Adds one long field to the table, and then refers to it ten thousand times.
     (peer) => peer.frame(frameType.headers, 5, 1, Buffer.concat([Buffer.of(0x88), bomb()])),
     502,
     'UpstreamProtocol',
@@ -174,15 +176,15 @@ const faults: readonly (readonly [string, Act, number, string, RegExp, 'connecti
   ],
 ];
 
-/** A field of 3 KB, put into the table, and 2,000 times its index. */
+/** Adds a 3 KB field to the table, and refers to it 2,000 times. */
 function bomb(): Buffer {
   const value = Buffer.alloc(3000, 'a');
   const literal = Buffer.concat([Buffer.of(0x40, 1, 0x78, 0x7f, 3000 - 127 - 128 * 22 + 128, 22), value]);
   return Buffer.concat([literal, Buffer.alloc(2000, 0xbe)]);
 }
 
-describe('an origin', () => {
-  it.each(faults)('%s', async (...[, act, status, error, detail, costs]) => {
+describe('the gateway, with a faulty HTTP/2 origin,', () => {
+  it.each(faults)('handles %s', async (...[, act, status, error, detail, costs]) => {
     const { client, origin, world, upstream } = await place();
     client.headers(1, post);
     const peer = await origin.request(0, 1);
@@ -200,7 +202,7 @@ describe('an origin', () => {
     expect(upstream.stats()).toMatchObject({ active: 0, open: 1, idle: 1 });
   });
 
-  it('that resets every request is answered for each, and costs no memory of them', async () => {
+  it('responds to every request that the origin resets, and retains none of them', async () => {
     const { client, origin, world, upstream } = await place();
     client.headers(1, post);
     const peer = await origin.request(0, 1);
@@ -217,7 +219,7 @@ describe('an origin', () => {
     expect(client.over).toBe(false);
   });
 
-  it('that says GOAWAY in the middle gets nothing more, and what it did not look at is served elsewhere', async () => {
+  it('sends no more requests after a GOAWAY, and retries unprocessed requests on another connection', async () => {
     const { client, origin } = await place();
     client.headers(1, post).headers(3, post).headers(5, get);
     const peer = await origin.request(0, 5);
@@ -232,7 +234,7 @@ describe('an origin', () => {
     await peer.untilOver();
   });
 
-  it('that allows no streams is a 503', async () => {
+  it('returns 503 if the origin allows no streams', async () => {
     const { client, world } = await place((peer) => peer.settings([[setting.maxConcurrentStreams, 0]]));
     client.headers(1, get);
     await client.untilDone(1);
@@ -240,13 +242,13 @@ describe('an origin', () => {
     expect([client.status(1), world.record.error]).toEqual([503, 'PoolExhausted']);
   });
 
-  it('that changes its windows in the middle of a body gets just what they allow', async () => {
+  it('sends exactly what the windows allow if they change in the middle of a body', async () => {
     const { client, origin } = await place();
     client.headers(1, post, 0);
     const peer = await origin.request(0, 1);
     times(16, () => client.data(1, Buffer.alloc(8_192)));
     await peer.until(() => peer.text(1).length === 65_535);
-    // Less than is used: the window is negative, and what opens it has to make up for that first.
+    // This is less than is already used, so the window turns negative. Later updates must first make up the deficit.
     peer.settings([[setting.initialWindowSize, 10]]).window(0, 1 << 20);
     peer.window(1, 65_525).window(1, 5);
     await peer.until(() => peer.text(1).length === 65_540);
@@ -256,7 +258,7 @@ describe('an origin', () => {
     expect(peer.text(1).length).toBe(16 * 8_192);
   });
 
-  it('that sends DATA beyond its window after the head loses its connection, for a client of HTTP/1.1 as well', async () => {
+  it('closes the connection if DATA exceeds the window after the head, even for an HTTP/1.1 client', async () => {
     const { origin, port, world, client } = await place();
     const other = open.use(new RawClient(port));
     other.send('GET / HTTP/1.1\r\nHost: a.test\r\n\r\n');

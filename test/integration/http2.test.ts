@@ -1,5 +1,5 @@
-// Router, pipeline, Proxy filter and both engines on real sockets: what HTTP/2 becomes on its way to an origin that
-// speaks HTTP/1.1, the other way round, and what stays of it between two that speak HTTP/2.
+// Tests the router, the pipeline, the Proxy filter and both engines on real sockets: translation from HTTP/2 to
+// HTTP/1.1 and back, and what is preserved when both sides speak HTTP/2.
 
 import { afterEach, describe, expect, it } from 'vitest';
 import { errorCode } from '#proxy/http2/frames.ts';
@@ -29,7 +29,7 @@ describe('HTTP/2 to HTTP/1.1', () => {
     return { client: open.use(Http2Peer.client(port)).hello(), origin };
   }
 
-  it('a head: Host from :authority, cookies in one field, and nothing of HTTP/2', async () => {
+  it('takes Host from :authority, joins cookies into one field, and drops HTTP/2-specific fields', async () => {
     const { client, origin } = await place((connection) =>
       connection.onRequest(() =>
         connection.send(
@@ -50,7 +50,7 @@ describe('HTTP/2 to HTTP/1.1', () => {
     expect(client.heads.get(1)?.[0]?.headers.has('connection')).toBe(false);
   });
 
-  it('a body without content-length is chunked, with its trailers; so is the answer', async () => {
+  it('sends a body without content-length as chunked with its trailers, and likewise carries the response', async () => {
     const { client, origin } = await place((connection) =>
       connection.onRequest(() =>
         connection.send('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\ngrpc-status: 0\r\n\r\n'),
@@ -68,7 +68,7 @@ describe('HTTP/2 to HTTP/1.1', () => {
     expect(client.heads.get(1)?.[1]?.headers.get('grpc-status')).toBe('0');
   });
 
-  it('interim answers come through, and a HEAD keeps its content-length', async () => {
+  it('forwards interim responses, and keeps the content-length of a HEAD response', async () => {
     const { client } = await place((connection) =>
       connection.onRequest(() =>
         connection.send(
@@ -83,7 +83,7 @@ describe('HTTP/2 to HTTP/1.1', () => {
     expect(client.text(1)).toBe('');
   });
 
-  it('content-length that lies aborts the request at the origin', async () => {
+  it('aborts the request at the origin if content-length is wrong', async () => {
     const { client, origin } = await place((connection) => connection.onRequest(() => {}));
     client.headers(1, [...post, ['content-length', '10']], 0).data(1, 'hello');
     while ((origin.connections[0]?.received ?? '').includes('hello') === false)
@@ -93,7 +93,7 @@ describe('HTTP/2 to HTTP/1.1', () => {
     await origin.connections[0]?.until((each) => each.closed || each.ended);
   });
 
-  it('an origin that breaks off in the middle resets the stream, not the connection', async () => {
+  it('resets the stream, not the connection, if the origin aborts midway', async () => {
     let calls = 0;
     const { client } = await place((connection) =>
       connection.onRequest(() => {
@@ -111,7 +111,7 @@ describe('HTTP/2 to HTTP/1.1', () => {
 });
 
 describe('HTTP/1.1 to HTTP/2', () => {
-  it('head, chunked body, interim answer and trailers', async () => {
+  it('translates the head, a chunked body, an interim response and trailers', async () => {
     open = new AsyncDisposableStack();
     const origin = open.use(await Http2Origin.start());
     const { port } = await gateway(origin.port, 'http2');
@@ -151,7 +151,7 @@ describe('HTTP/2 to HTTP/2', () => {
     return { client: open.use(Http2Peer.client(port)).hello(), origin, world };
   }
 
-  it('a stream of messages in both directions at once, as gRPC has it', async () => {
+  it('streams messages in both directions at once, as gRPC does', async () => {
     const { client, origin } = await place();
     client.headers(1, [...post, ['content-type', 'application/grpc'], ['te', 'trailers'], ['x-bin', 'AAE']], 0);
     const peer = await origin.request(0, 1);
@@ -173,7 +173,7 @@ describe('HTTP/2 to HTTP/2', () => {
     expect(peer.heads.get(1)?.[0]?.headers.get('x-bin')).toBe('AAE');
   });
 
-  it('trailers alone are a head that ends the stream', async () => {
+  it('forwards a trailers-only response as a head that ends the stream', async () => {
     const { client, origin } = await place();
     client.headers(1, post, 0);
     (await origin.request(0, 1)).headers(1, [...ok, ['grpc-status', '12']]);
@@ -182,7 +182,7 @@ describe('HTTP/2 to HTTP/2', () => {
     expect(client.heads.get(1)?.[0]?.headers.get('grpc-status')).toBe('12');
   });
 
-  it('requests of one connection are balanced and multiplexed: one connection to the origin', async () => {
+  it('balances the requests of one connection, and multiplexes them on one connection to the origin', async () => {
     const { client, origin } = await place();
     await client.headers(1, get).until(() => true);
     (await origin.request(0, 1)).headers(1, ok);
@@ -194,7 +194,7 @@ describe('HTTP/2 to HTTP/2', () => {
     expect(origin.connections).toHaveLength(1);
   });
 
-  it('CANCEL of the client is CANCEL at the origin, and counts against nobody', async () => {
+  it("forwards the client's CANCEL to the origin, and counts no failure", async () => {
     const { client, origin, world } = await place();
     client.headers(1, get);
     const peer = await origin.request(0, 1);
@@ -205,7 +205,7 @@ describe('HTTP/2 to HTTP/2', () => {
     expect(world.records[0]?.error).toBe('ClientAbort');
   });
 
-  it('a reset of the origin is a 503 before the head, and a reset after it', async () => {
+  it("turns the origin's reset into a 503 before the head, and into a reset after it", async () => {
     const { client, origin } = await place();
     client.headers(1, get).headers(3, get);
     const peer = await origin.request(0, 3);
@@ -214,7 +214,7 @@ describe('HTTP/2 to HTTP/2', () => {
     expect([client.status(1), client.status(3), client.resetCode(3)]).toEqual([503, 200, errorCode.internalError]);
   });
 
-  it('a stream the origin refused to look at is sent once more on a new connection, and refused again is a 503', async () => {
+  it('retries a refused stream once on a new connection, and returns 503 if it is refused again', async () => {
     const { client, origin } = await place();
     client.headers(1, get);
     const peer = await origin.request(0, 1);
@@ -225,12 +225,12 @@ describe('HTTP/2 to HTTP/2', () => {
     expect(client.status(1)).toBe(503);
   });
 
-  it('an origin that is slow holds the client back', async () => {
+  it('applies backpressure to the client if the origin is slow', async () => {
     const { client, origin } = await place();
     client.headers(1, post, 0);
     const peer = await origin.request(0, 1);
     let sent = 0;
-    // What the origin (64 KiB), the gateway's queue and the window of the client's stream take together.
+    // As much as the origin (64 KiB), the gateway's queue and the client's stream window can hold together.
     for (; sent < 16; sent++) client.data(1, Buffer.alloc(16_384));
     await peer.until(() => peer.text(1).length === 65_535);
     client.frame(6, 0, 0, '12345678');

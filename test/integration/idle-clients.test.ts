@@ -1,5 +1,5 @@
-// How long idle connections stay where nobody states it. Load balancers keep theirs as well, and who closes first loses
-// the request that is just being sent.
+// Tests how long idle connections stay open by default. Load balancers keep idle connections too, and if the gateway
+// closes first, a request that is just being sent is lost.
 
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
@@ -21,7 +21,7 @@ afterEach(() => {
 const awsIdle = 60_000;
 const request = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';
 
-/** `alwaysOpen`: the ports of Ingresses are there without one. */
+/** `alwaysOpen`: the Ingress ports are open even if there is no Ingress. */
 function ofFiles(alwaysOpen: boolean, objects: readonly RawObject[]): ReturnType<typeof fleetCompiler> {
   const compiler = createCompiler({ portMode: 'files', ingress: { ...ingressOfFiles, alwaysOpen } });
   compiler.update(objects.map((object) => ({ type: 'upsert', object })));
@@ -32,7 +32,7 @@ it.each([
   ['a fleet', () => fleetCompiler([])],
   ['an HTTPServer', () => ofFiles(false, [rawObject('HTTPServer', 'a', { port: 8080 })])],
   ['Ingresses', () => ofFiles(true, [])],
-])('a connection to a port of %s outlives those that load balancers keep', async (_, compile) => {
+])('an idle connection to a port of %s outlives the idle timeouts of load balancers', async (_, compile) => {
   const units = [...compile().units().values()].map(({ unit }) => unit);
   const content = units.find(({ kind }) => kind === 'listener')?.content as ListenerContent;
   await using kit = await startHttp1({ content: { ...content, address: '127.0.0.1', port: 0, protocol: 'http' } });

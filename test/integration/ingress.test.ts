@@ -7,8 +7,8 @@ import { reservePort } from '#test/support/ports.ts';
 import { askTls, testAuthority } from '#test/support/tls.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// Ingress from manifests to answers, through a real proxy: the cases of Kubernetes' documentation and of its conformance
-// suite, TLS, and what becomes of what is wrong. Which Service answers is told by the answer.
+// Tests Ingress from manifests to responses, through a real proxy: the cases from the Kubernetes documentation and
+// conformance suite, TLS, and invalid objects. Each response names the Service that sent it.
 
 const rest = new AsyncDisposableStack();
 const authority = testAuthority('shop');
@@ -107,7 +107,7 @@ beforeAll(async () => {
 
 afterAll(() => rest.disposeAsync());
 
-/** Name of the Service that answers, else the status. */
+/** The name of the Service that responds, or else the status. */
 async function served(host: string, target: string, ...fields: string[]): Promise<string | number> {
   const { status, body } = await world.ask(http, get(target, host, ...fields));
   return status === 200 ? ((JSON.parse(body) as { server: string }).server ?? '') : status;
@@ -151,11 +151,11 @@ describe('an Ingress', () => {
     ['broken', '/absent', 503],
     ['broken', '/fine', 'prefix'],
     ['guarded', '/', 503],
-  ])('at %s has for %s: %s', async (host, target, expected) => {
+  ])('routes host %s and path %s to %s', async (host, target, expected) => {
     expect(await served(host, target)).toBe(expected);
   });
 
-  it('hands method, path, query, Host and body on as they came', async () => {
+  it('forwards the method, path, query, Host and body unchanged', async () => {
     const request = 'PUT /foo/x?y=%20z HTTP/1.1\r\nHost: prefix-path-rules:80\r\nContent-Length: 3\r\n\r\nabc';
     const { body } = await world.ask(http, request);
     expect(JSON.parse(body)).toMatchObject({
@@ -165,12 +165,12 @@ describe('an Ingress', () => {
     });
   });
 
-  it('rewrites by elements', async () => {
+  it('rewrites by path segments', async () => {
     const { body } = await world.ask(http, get('/foo/x?y', 'rewriting'));
     expect(JSON.parse(body)).toMatchObject({ url: '/v1/x?y' });
   });
 
-  it('tells what of it leads nowhere', async () => {
+  it('reports the parts that cannot be served', async () => {
     expect(world.findings('Ingress rules')).toEqual([
       'ServiceNotFound spec.rules[8].http.paths[0].backend.service.name',
     ]);
@@ -182,7 +182,7 @@ describe('an Ingress', () => {
 });
 
 describe('a host with TLS', () => {
-  it('is sent to https, unless the client came that way to somebody whom we trust', async () => {
+  it('is redirected to https, unless the client reached a trusted peer over https', async () => {
     const { status, headers } = await world.ask(http, get('/a?b=c', 'shop.test:80'));
     expect({ status, location: headers.get('location') }).toEqual({
       status: 308,
@@ -191,16 +191,16 @@ describe('a host with TLS', () => {
     expect(await served('shop.test', '/', 'X-Forwarded-Proto: https')).toBe('prefix');
   });
 
-  it('is served with its certificate, and others are served there too', async () => {
+  it('is served with its certificate, and other hosts are served on the same port', async () => {
     const ask = (host: string): ReturnType<typeof askTls> =>
       askTls({ port: https, servername: 'shop.test', ca: authority.ca, send: `${close(host)}` });
     expect(await ask('shop.test')).toMatchObject({ error: '', names: 'shop.test' });
     expect((await ask('shop.test')).text).toContain('x-server: prefix');
-    // Peers that are trusted, as this one is, may ask for any host; it has no path `/`.
+    // Trusted peers like this one may request any host. This host has no path `/`.
     expect((await ask('prefix-path-rules')).text).toMatch(/^HTTP\/1\.1 404 /);
   });
 
-  it('takes up another certificate without another version', async () => {
+  it('picks up a new certificate without a new version', async () => {
     const { version } = world.control.sessions.rows()[0] ?? {};
     const renewed = testAuthority('renewed');
     const text = manifest(
@@ -223,7 +223,7 @@ describe('a host with TLS', () => {
 });
 
 describe('a path that is a regular expression', () => {
-  it('is warned of, and what the warning says serves what was meant', async () => {
+  it('gets a warning, and the suggested fix serves the intended paths', async () => {
     const write = (path: string, pathType: string): Promise<void> => {
       const paths = [{ path, pathType, backend: backend('deep') }];
       return world.write('api.yaml', manifest(ingress('api', { rules: [{ host: 'api.test', http: { paths } }] })));
@@ -250,7 +250,7 @@ describe('a Secret', () => {
       ...more,
     );
 
-  it('that comes later is served then, and once it is gone its certificate goes on', async () => {
+  it('is served once it appears, and its certificate stays in use after it is deleted', async () => {
     await world.write('late.yaml', late());
     expect(world.findings('Ingress late')).toEqual(['SecretNotFound spec.tls[0].secretName']);
     const request = { port: https, servername: 'late.test', ca: authority.ca, send: close('late.test') };
@@ -272,13 +272,13 @@ describe('a Secret', () => {
 });
 
 describe('a challenge', () => {
-  it('is answered in the clear by the Ingress that was made for it, beside the one that has the host', async () => {
+  it('is answered in cleartext by its solver Ingress, alongside the Ingress that owns the host', async () => {
     expect(await served('shop.test', '/.well-known/acme-challenge/token')).toBe('acme');
     expect(await served('shop.test', '/.well-known/acme-challenge/other')).toBe('prefix');
     expect((await world.get(http, '/.well-known/acme', 'shop.test')).status).toBe(308);
   });
 
-  it('is answered for the host of an HTTPServer too, by its own namespace only', async () => {
+  it('is also answered for the host of an HTTPServer, but only from the same namespace', async () => {
     expect(await served('web.test', '/.well-known/acme-challenge/token')).toBe('acme');
     expect(await served('web.test', '/.well-known/acme-challenge/token2')).toBe(503);
     expect((await world.get(http, '/', 'web.test')).body).toBe('mocked');

@@ -39,7 +39,7 @@ beforeAll(async () => {
 afterAll(() => world[Symbol.asyncDispose]());
 
 describe('an update', () => {
-  it('fails no request, and only the new code answers once it is ready (F3)', async () => {
+  it('fails no request, and only the new code responds once it is ready', async () => {
     await deploy('hello', answering('one'));
     const answers: string[] = [];
     const stop = new AbortController();
@@ -60,7 +60,7 @@ describe('an update', () => {
     expect(answers.filter((answer) => !/^200 (one|two|three|four)$/.test(answer))).toEqual([]);
   });
 
-  it('that throws at load leaves the old code serving, and the condition names the line (F4)', async () => {
+  it('leaves the old code serving if it throws at load, and the condition names the line', async () => {
     await deploy('fragile', answering('good'));
     await deploy(
       'fragile',
@@ -76,7 +76,7 @@ describe('an update', () => {
   });
 });
 
-it('answers 504 at the time limit, and replaces a looping worker while others answer (F10)', async () => {
+it('returns 504 at the time limit, and replaces a looping worker while others respond', async () => {
   const code = `export default async ({ url }) => {
     if (url.endsWith('/sleep')) await new Promise((resolve) => setTimeout(resolve, 5000));
     if (url.endsWith('/loop')) for (;;);
@@ -97,7 +97,7 @@ it('answers 504 at the time limit, and replaces a looping worker while others an
   await expect.poll(ended).toMatchObject([{ fields: { function: 'default/slow' } }]);
 });
 
-describe('CloudEvents (F14)', () => {
+describe('CloudEvents', () => {
   const event = { specversion: '1.0', id: '1', source: '/shop', type: 'order.paid', subject: 'café au lait' };
   const structured = { ...event, datacontenttype: 'application/json', data: { total: 3 } };
   const binary = {
@@ -139,7 +139,7 @@ describe('CloudEvents (F14)', () => {
     await expect.poll(warnings).toContainEqual(expect.stringContaining('ce-datacontenttype is ignored'));
   });
 
-  it('of a batch are handled one by one', async () => {
+  it('are handled one by one in a batch', async () => {
     const batch = [structured, { ...structured, id: '2' }];
     const response = await post({ 'content-type': 'application/cloudevents-batch+json' }, batch);
     expect(await response.json()).toMatchObject(batch.map((data) => ({ type: 'seen', data })));
@@ -157,7 +157,7 @@ describe('CloudEvents (F14)', () => {
   });
 });
 
-it('starts the runner again when it exceeds its memory bound, and requests wait for it', async () => {
+it('restarts the runner when it exceeds its memory limit, and requests wait for it', async () => {
   const own = await reservePort();
   process.env['EASEGRESS_RUNNER_MEMORY'] = '350';
   const code = `const kept = [];

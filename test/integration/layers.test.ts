@@ -1,5 +1,5 @@
-// Each rule at its layer: what is meant for a server's response, for every response, for the whole time of a request, and
-// for the request as its server receives it.
+// Checks that each rule applies at the right layer: to a server's response, to every response, to the whole duration of
+// a request, or to the request as its server receives it.
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -115,7 +115,7 @@ const marks = ({ status, headers }: Answer): string =>
     ),
   ].join(' ');
 
-describe("edits of a backend's response", () => {
+describe("edits to a backend's response", () => {
   it('leave the redirect to the login page alone', async () => {
     const { headers } = await ask(ports.http, get('/', 'edits'));
     expect(headers.get('location')?.[0]).toMatch(/^http:\/\/app\.example\/start/);
@@ -130,14 +130,14 @@ describe("edits of a backend's response", () => {
 });
 
 describe("the gateway's own responses", () => {
-  it('get the headers for all responses, but not those behind a guard, if the flow does not start', async () => {
+  it('get the headers for all responses, except those behind a guard, if the flow does not start', async () => {
     const expected = 'x-global x-after x-all access-control-allow-origin';
     expect(marks(await ask(ports.own, post('/small', 'too long', origin)))).toBe(`413 ${expected}`);
     const options = get('/small', 'a.test', origin, 'Max-Forwards: 0').replace('GET', 'OPTIONS');
     expect(marks(await ask(ports.own, options))).toBe(`204 ${expected}`);
   });
 
-  it('get them if a body turns out too long', async () => {
+  it('get those headers if a body turns out to be too long', async () => {
     const head = get('/small/hang', 'a.test', origin, 'X-Key: key', 'Transfer-Encoding: chunked').replace(
       'GET',
       'POST',
@@ -146,7 +146,7 @@ describe("the gateway's own responses", () => {
     expect(marks(answer)).toBe('413 x-global x-after x-all x-admitted access-control-allow-origin');
   });
 
-  it('get those of the GlobalFilter without a path or a pipeline', async () => {
+  it("get the GlobalFilter's headers even without a path or a pipeline", async () => {
     expect(marks(await ask(ports.own, get('/none')))).toBe('404 x-global');
     expect(marks(await ask(ports.own, get('/missing')))).toBe('503 x-global');
   });
@@ -158,18 +158,18 @@ describe("the gateway's own responses", () => {
 });
 
 describe('a time limit', () => {
-  it('ends the wait for the rate limit of the pool', async () => {
+  it("ends the wait for the pool's rate limit", async () => {
     await ask(ports.own, get('/rate/first'));
     expect((await ask(ports.own, get('/rate/second'))).status).toBe(504);
     expect(received).not.toContain('/rate/second');
   });
 
-  it('ends requests that wait for the same response of the cache', async () => {
+  it('ends requests that wait for the same response from the cache', async () => {
     const answers = await Promise.all([1, 2, 3].map(() => ask(ports.own, get('/cache/hang'))));
     expect(answers.map(({ status }) => status)).toEqual([504, 504, 504]);
   });
 
-  it('of an HTTPRoute covers its login', async () => {
+  it('covers the login of an HTTPRoute', async () => {
     expect(marks(await ask(ports.http, get('/', 'gateway', origin)))).toBe('504 access-control-allow-origin');
   });
 });

@@ -5,7 +5,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { startWorld } from '#test/support/world.ts';
 
 describe.each<0 | 1>([0, 1])('a proxy with %i data threads that is disposed of', (threads) => {
-  it('leaves nothing open: its ports refuse, its connections end', async () => {
+  it('leaves nothing open: its ports refuse connections, and its existing connections close', async () => {
     const port = await reservePort();
     await using world = await startWorld({
       threads,

@@ -6,7 +6,7 @@ import { RawClient } from '#test/support/raw-client.ts';
 import { answer, startRawOrigin, type RawConnection, type RawOrigin } from '#test/support/raw-origin.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// What a port says of itself: whom it trusts and how much it takes, beside a port that says nothing.
+// Tests the settings of a port (trusted peers and limits), next to a port with default settings.
 
 let world: World;
 let origin: RawOrigin;
@@ -53,7 +53,7 @@ async function untilMetric(line: string): Promise<void> {
 }
 
 describe('trusted peers', () => {
-  it('are those of the port: their Forwarded and request id count, on another port they are replaced', async () => {
+  it('are set per port: their Forwarded and request ID are kept there, and replaced on another port', async () => {
     const said = ['Forwarded: for="[2001:db8::7]:4711";proto=https', 'X-Request-Id: theirs'];
     const trusted = await fieldsAtOrigin(bounded, '/trusted', ...said);
     expect(trusted).toContain('\r\nX-Forwarded-For: 2001:db8::7, 127.0.0.1\r\n');
@@ -70,7 +70,7 @@ describe('trusted peers', () => {
     expect(stranger).toContain(`\r\nX-Request-Id: ${String(id)}\r\n`);
   });
 
-  it('may add the port of the client to its address, in every field that states one', async () => {
+  it("may add the client's port to its address, in every field that carries an address", async () => {
     for (const blocked of [
       'X-Forwarded-For: 203.0.113.7:17085',
       'X-Forwarded-For: [2001:db8::8]:4711',
@@ -98,15 +98,15 @@ describe('trusted peers', () => {
   });
 });
 
-describe('requests at a time', () => {
-  it('are bounded on their port, in all threads together: 503 with Retry-After, in metrics and in the log with its reason', async () => {
+describe('concurrent requests', () => {
+  it('are limited per port across all threads, with a 503, Retry-After, a metric and the reason in the log', async () => {
     const waiting = Array.from({ length: 2 }, () => new RawClient(bounded).send(get('/wait', 'a.test')));
     await origin.waitForRequests(origin.requests.length + 2);
     await untilMetric(`easegress_http_requests_in_flight{listener="default/127.0.0.1:${bounded}"} 2`);
     const refused = await world.ask(bounded, get('/good/third', 'a.test'));
     expect(refused.status).toBe(503);
     expect(refused.head).toMatch(/\r\nretry-after: 1\r\n/i);
-    // Whichever thread they come to.
+    // The limit applies whichever thread gets the request.
     for (let i = 1; i < 10; i++) expect((await world.ask(bounded, get('/good', 'a.test'))).status).toBe(503);
     expect(await world.logged('/good/third')).toMatchObject({
       'error.type': 'Overloaded',
@@ -122,17 +122,17 @@ describe('requests at a time', () => {
   });
 });
 
-describe('header fields of a request', () => {
-  it('are bounded on their port', async () => {
+describe('request header fields', () => {
+  it('are limited per port', async () => {
     const fields = Array.from({ length: 20 }, (_, i) => `X-${i}: 1`);
     expect((await world.ask(bounded, get('/good', 'a.test', ...fields))).status).toBe(431);
     expect((await world.ask(plain, get('/good', 'a.test', ...fields))).status).toBe(200);
   });
 });
 
-describe('connections of an address', () => {
-  it('are bounded on their port, in all threads together, and what was turned away is counted for it', async () => {
-    // Those of the tests before count until both threads have seen their end.
+describe('connections from one address', () => {
+  it('are limited per port across all threads, and rejected connections are counted for that port', async () => {
+    // Connections of earlier tests count until both threads have seen them close.
     await untilMetric(`easegress_http_connections{listener="default/127.0.0.1:${bounded}"} 0`);
     await using clients = new AsyncDisposableStack();
     for (let i = 0; i < 5; i++) {

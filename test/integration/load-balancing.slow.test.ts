@@ -47,7 +47,7 @@ const broken = (connection: RawConnection) => connection.send(answer('broken', '
 const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000 });
 const states = async () => JSON.stringify(await world.proxy().runtime.states.collect());
 
-/** The different bodies that both proxies return over many connections. */
+/** The distinct bodies that both proxies return over many connections. */
 async function bodies(name: string, ...fields: string[]): Promise<string[]> {
   const request = get('/', `${name}.test`, ...fields);
   const answers = await Promise.all(
@@ -77,7 +77,7 @@ describe('hashing', () => {
 });
 
 it.each([false, true])(
-  'keeps a session on its server, and moves it when that dies (rebalance: %s)',
+  'keeps a session on its server, and moves it when that server dies (rebalance: %s)',
   async (rebalance) => {
     const all = await Promise.all(['0', '1', '2'].map(backend));
     const stickySession = { mode: 'DurationBased', lbCookieSameSite: 'None', lbCookieDomain: 'sticky.test', rebalance };
@@ -108,7 +108,7 @@ describe('health checks', () => {
     await eventually(async () => expect(await bodies('inline')).toEqual(['a', 'b']));
   });
 
-  it('run once per proxy, and their verdict lasts until the check is removed', async () => {
+  it('run once per proxy, and their result holds until the check is removed', async () => {
     const [a, b] = [await backend('a'), await backend('b')];
     const request = { uri: 'santé?x=1', headers: { Host: 'inner.test' }, username: 'u', password: 'p' };
     const healthCheck = { ...request, interval: '1h', timeout: '1m', match: { body: { value: 'a' } } };
@@ -124,7 +124,7 @@ describe('health checks', () => {
     expect(await bodies('once')).toEqual(['a', 'b']);
   });
 
-  it('of a WebSocketProxy make a handshake and close it normally', async () => {
+  it('perform a handshake and close normally for a WebSocketProxy', async () => {
     const sockets = new WebSocketServer({ host: '127.0.0.1', port: 0 });
     rest.defer(() => sockets.close());
     await once(sockets, 'listening');
@@ -138,7 +138,7 @@ describe('health checks', () => {
     );
   });
 
-  it('of a GRPCProxy use grpc.health.v1', async () => {
+  it('use grpc.health.v1 for a GRPCProxy', async () => {
     let status = 2;
     let asked = '';
     const grpc = createHttp2Server((request, response) => {
@@ -174,21 +174,21 @@ describe('the sample', () => {
     return b;
   }
 
-  it('of sticky sessions spreads new clients and keeps known ones', async () => {
+  it('spreads new clients and pins known clients with sticky sessions', async () => {
     await serveSample('sticky-sessions.yaml');
     const first = await ask('sticky');
     expect(await bodies('sticky')).toEqual(['a', 'b']);
     expect(await bodies('sticky', cookieOf(first))).toEqual([first.body]);
   });
 
-  it('of health checks notices a broken server before any client does', async () => {
+  it('detects a broken server with health checks before any client does', async () => {
     (await serveSample('health-checks.yaml')).act = broken;
     await eventually(async () => expect(await states()).toContain('unhealthy'));
     for (let i = 0; i < 8; i++) expect((await ask('health')).body).toBe('a');
   });
 });
 
-it('ejects a server in all threads, says why, and remembers it over a change', async () => {
+it('ejects a server in all threads, reports why, and keeps it ejected across a change', async () => {
   const [a, b] = [await backend('a'), await backend('b')];
   b.act = broken;
   const pool = { servers: serversOf(a, b), outlierDetection: { ejectionTime: '1h' } };
@@ -221,7 +221,7 @@ it.each([
   expect(await bodies('warned')).toEqual(['a']);
 });
 
-it('limits concurrent requests over all threads, and keeps limit and verdicts right when threads crash', async () => {
+it('limits concurrent requests across all threads, and keeps the limit and health states correct when threads crash', async () => {
   const [a, b] = [await backend('a'), await backend('b')];
   const { act } = a;
   b.act = broken;

@@ -1,5 +1,5 @@
-// Whoever collects logs of JSON reads each line by itself: what operator and proxy say of objects, of their own end and
-// of a start that failed is no exception.
+// Collectors of JSON logs parse each line separately, so every line must be JSON. That includes what the operator and
+// the proxy log about objects, their own shutdown and a failed start.
 
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -28,7 +28,7 @@ class Run implements AsyncDisposable {
     return writeFile(join(this.fleet.manifests, name), text);
   }
 
-  /** All of them, or a failure. */
+  /** Parses all lines, and throws if any line is not JSON. */
   async lines(name: string): Promise<readonly Line[]> {
     const text = await readFile(join(this.dir, `${name}.log`), 'utf8');
     return text
@@ -43,8 +43,8 @@ class Run implements AsyncDisposable {
   }
 }
 
-describe('logs of JSON', () => {
-  it('have nothing but JSON in them, from the start to the end of a run', async () => {
+describe('JSON logs', () => {
+  it('contain only JSON, from startup to shutdown', async () => {
     await using run = await Run.create();
     const port = await reservePort();
     const hello = (text: string): string =>
@@ -72,7 +72,7 @@ describe('logs of JSON', () => {
     }
   });
 
-  it('say so in JSON when the process cannot start', async () => {
+  it('report a failed start as JSON', async () => {
     await using run = await Run.create();
     const absent = join(run.dir, 'absent');
     const { child } = await run.fleet.start('operator', ['operator', '--files', absent, '--state-dir', run.dir]);

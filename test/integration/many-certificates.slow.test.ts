@@ -17,7 +17,7 @@ describe('a server with 1,000 certificates', () => {
   it.each([
     ['in Secrets', { certificateRefs: refs }, secrets],
     ['of its own', { certs, keys }, []],
-  ])('%s serves each for its host', async (_, fields, more) => {
+  ])('serves each certificate for its host (%s)', async (_, fields, more) => {
     const port = await reservePort();
     const shops = server('shops', port, [], {
       https: true,

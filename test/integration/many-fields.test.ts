@@ -1,5 +1,5 @@
-// Answers with many fields, such as a log-out that ends many cookies, from each version to each. Both sides are bytes or
-// frames.
+// Tests responses with many fields, such as a logout that expires many cookies, between all HTTP versions. Both sides
+// use raw bytes or frames.
 
 import { afterEach, describe, expect, it } from 'vitest';
 import { type Gateway, startGateway } from '#test/support/http2-gateway.ts';
@@ -17,10 +17,10 @@ afterEach(async () => {
 const versions = ['1.1', '2'] as const;
 type Version = (typeof versions)[number];
 
-/** As sites write them. */
+/** A typical cookie deletion. */
 const cookie = `session-part=; Path=/; Expires=Thu, 01 Jan 1970 00:00:00 GMT; Max-Age=0; Secure; HttpOnly; SameSite=Lax`;
 
-/** Before an origin whose answers have so many fields. */
+/** A gateway in front of an origin whose responses have this many fields. */
 async function gatewayTo(version: Version, fields: number, most?: number): Promise<Gateway> {
   const content = most === undefined ? {} : { serverMaxHeaderFields: most };
   if (version === '2') {
@@ -45,13 +45,13 @@ async function ask(version: Version, port: number): Promise<{ readonly status: n
   return { status: Number(client.received.slice(9, 12)), cookies: client.received.split(cookie).length - 1 };
 }
 
-describe.each(versions)('an answer of HTTP/%s', (to) => {
-  it.each(versions)('with a thousand fields comes to a client of HTTP/%s', async (from) => {
+describe.each(versions)('an HTTP/%s response', (to) => {
+  it.each(versions)('reaches an HTTP/%s client with a thousand fields', async (from) => {
     const { port } = await gatewayTo(to, 1000);
     expect(await ask(from, port)).toEqual({ status: 200, cookies: to === '2' ? 1000 : 999 });
   });
 
-  it('with one more is refused, and the log names the setting', async () => {
+  it('is refused with one field more, and the log names the setting', async () => {
     const { port, world } = await gatewayTo(to, 1001);
     expect((await ask('1.1', port)).status).toBe(502);
     await world.waitForRecords(1);
@@ -64,7 +64,7 @@ describe.each(versions)('an answer of HTTP/%s', (to) => {
   it.each([
     [4000, 200],
     [3999, 502],
-  ])('may have as many as its Proxy filter says: 4000 of %i are answered %i', async (most, status) => {
+  ])('follows the limit of its Proxy filter: 4000 fields with a limit of %i give %i', async (most, status) => {
     const { port } = await gatewayTo(to, 4000, most);
     expect((await ask('1.1', port)).status).toBe(status);
   });

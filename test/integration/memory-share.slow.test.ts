@@ -10,8 +10,9 @@ import { startRawOrigin } from '#test/support/raw-origin.ts';
 import { badAnswers } from '#test/support/steady-client.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// One address fills the memory of a thread with what an origin never takes, far beyond the whole of it if it could. It is
-// refused; a client of another address that asks all the while never is, whatever the former tries.
+// One address tries to fill a thread's memory, far beyond its budget, with data that the origin never reads. That
+// address is refused. A client at another address keeps sending requests and is never refused, whatever the attacker
+// tries.
 
 let world: World;
 let port = 0;
@@ -21,7 +22,7 @@ const hostile = '127.0.0.2';
 
 beforeAll(async () => {
   port = await reservePort();
-  // Takes requests and says nothing.
+  // Accepts requests and never responds.
   const origin = rest.use(await startRawOrigin((connection) => connection.onRequest(() => undefined)));
   const web = manifest(
     server('web', port, [route('/good', 'good'), route('/', 'up')]),
@@ -51,7 +52,7 @@ async function shed(what: string): Promise<number> {
   return Number(line?.split(' ').at(-1) ?? Number.NaN);
 }
 
-/** What the steady client got that was not good, and the most that was kept meanwhile. */
+/** Returns the steady client's bad responses, and the peak memory held during the attack. */
 async function duringAttack(attack: () => Promise<void>): Promise<{ bad: string[]; most: number }> {
   let most = 0;
   const watch = setInterval(() => (most = Math.max(most, memoryBudget.connections + memoryBudget.bodies)), 1);
@@ -61,7 +62,7 @@ async function duringAttack(attack: () => Promise<void>): Promise<{ bad: string[
 }
 
 describe('a hostile address', () => {
-  it('that parks heads by the mebibyte is refused, and the others are not', async () => {
+  it('is refused when it parks mebibytes of request heads, and other addresses are not', async () => {
     const large = (path: string): Fields => [...to(getFields, path), ['x-a', 'x'.repeat(15_000)]];
     const clients = Array.from({ length: 16 }, () => Http2Peer.client(port, hostile).hello());
     const { bad, most } = await duringAttack(async () => {
@@ -75,7 +76,7 @@ describe('a hostile address', () => {
     expect(await shed('address')).toBeGreaterThan(0);
     expect(await shed('request')).toBe(0);
     expect(await shed('greedy')).toBe(0);
-    // It may not even ask for what would cost nothing, and is told when to come again.
+    // Even a request that would cost nothing is refused, and the response says when to retry.
     const asking = Http2Peer.client(port, hostile).hello().headers(1, large('/good/refused'));
     await asking.untilDone(1);
     expect(asking.status(1)).toBe(503);
@@ -86,7 +87,7 @@ describe('a hostile address', () => {
     });
     await Promise.all([...clients, asking].map((client) => client[Symbol.asyncDispose]()));
   });
-  it('that sends bodies which nobody takes loses them, and the others nothing', async () => {
+  it('loses the bodies that it sends and nobody reads, and other addresses lose nothing', async () => {
     const fields = to(postFields, '/silent');
     const clients = Array.from({ length: 24 }, () => Http2Peer.client(port, hostile).hello());
     const { bad, most } = await duringAttack(async () => {
@@ -101,7 +102,7 @@ describe('a hostile address', () => {
     await Promise.all(clients.map((client) => client[Symbol.asyncDispose]()));
   });
 
-  it('is ended when several of them pass the budget together, and those who keep little are not', async () => {
+  it('is disconnected when several such addresses exceed the budget together, while light users are not', async () => {
     const addresses = [2, 3, 4, 5, 6, 7].map((last) => `127.0.0.${last}`);
     const partial = `GET /silent HTTP/1.1\r\nHost: a.test\r\nX-A: ${'x'.repeat(50_000)}\r\n\r\n`;
     const clients = addresses.flatMap((address) =>

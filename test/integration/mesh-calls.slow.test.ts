@@ -103,7 +103,7 @@ async function startGrpc() {
   return application;
 }
 
-/** Resolves with the trailers, or with the head if the response has nothing else. */
+/** Resolves with the trailers, or with the head of a trailers-only response. */
 function callGrpc(authority: string, tunnel?: Socket): Promise<unknown> {
   const url = `http://127.0.0.1:${orders.sidecar.portOf('outgoing')}`;
   const client = connect(url, tunnel === undefined ? {} : { createConnection: () => tunnel });
@@ -124,7 +124,7 @@ async function connectTo(authority: string): Promise<[IncomingMessage, Socket]> 
 }
 
 describe('calls in the mesh', () => {
-  it('spreads calls by X-Mesh-Rpc-Service evenly over the instances (M6)', async () => {
+  it('spreads calls by X-Mesh-Rpc-Service evenly over the instances', async () => {
     const second = await start('stock', 'stock-b');
     const headers = { 'X-Mesh-Rpc-Service': 'stock' };
     const counts = await repeat(100, () => orders.call('127.0.0.1:13002', '/x', { headers }));
@@ -140,24 +140,24 @@ describe('calls in the mesh', () => {
     'stock.shop.svc.cluster.local',
     'stock.shop.svc.corp.example',
     '_tcp.stock.shop.svc.cluster.local',
-  ])('finds a service by the host %s (M7)', async (host) => {
+  ])('finds a service by the host %s', async (host) => {
     expect(await orders.call(host)).toMatchObject({ status: 200, instance: 'stock-a' });
   });
 
-  it('does not send a call for one Pod of a StatefulSet to any instance', async () => {
+  it('does not send a call for one Pod of a StatefulSet to an arbitrary instance', async () => {
     expect(await orders.call('stock-0.stock.shop.svc.cluster.local')).toMatchObject({
       status: 404,
       body: expect.stringContaining('names a single Pod'),
     });
   });
 
-  it('answers the same for a service of another tenant as for none, and admits all to `global` (M8)', async () => {
+  it("treats another tenant's service like a missing service, and admits everyone to `global`", async () => {
     const answers = await Promise.all(['secrets', 'nosuch', 'audit'].map((host) => orders.call(host)));
     expect(answers.map(({ status }) => status)).toEqual([404, 404, 200]);
     expect(answers[0]?.body.replace('secrets', 'nosuch')).toBe(answers[1]?.body);
   });
 
-  it('limits a caller of another tenant to the allowed methods and paths (M9)', async () => {
+  it('limits a caller from another tenant to the allowed methods and paths', async () => {
     expect(await statusOf(orders.call('rates', '/public/a'))).toBe(200);
     expect(await statusOf(orders.call('rates', '/public/a', { method: 'POST' }))).toBe(403);
     const outside = ['/private', '/private/public/a', '/public/../private', '/public/%2e%2e/private', '/public/..;/x'];
@@ -167,7 +167,7 @@ describe('calls in the mesh', () => {
     expect(await statusOf(stock.call('rates', '/public/a'))).toBe(404);
   });
 
-  it('does not let a tenant of the same name in another namespace in', async () => {
+  it('does not admit a tenant of the same name from another namespace', async () => {
     await using other = await mesh.instance('orders', { namespace: 'bank' });
     const hosts = ['stock.shop', 'rates', 'rates.shop', 'audit.shop'];
     expect(await Promise.all(hosts.map((host) => statusOf(other.call(host, '/private'))))).toEqual([
@@ -175,7 +175,7 @@ describe('calls in the mesh', () => {
     ]);
   });
 
-  it('answers 503 for a service without instances, and still calls others (M12)', async () => {
+  it('returns 503 for a service without instances, and still calls other services', async () => {
     const begun = performance.now();
     expect(await repeat(3, () => orders.call('down'))).toEqual({ 503: 3 });
     reportFigure('time for three calls in ms', performance.now() - begun, 100);
@@ -232,17 +232,17 @@ describe('a call that cannot be delivered', () => {
     ['orders', 'NoRoute', 'can only call itself if'],
     ['127.0.0.1:13002', 'NoRoute', 'Name the service in the header Host'],
     ['down', 'NoEndpoint', 'Service shop/down has no ready instance'],
-  ])('says why, for the host %s', async (host, code, text) => {
+  ])('reports the reason for the host %s', async (host, code, text) => {
     const { headers, body } = await orders.call(host);
     expect([headers['x-mesh-error'], body]).toEqual([code, expect.stringContaining(text)]);
   });
 
-  it('says why in the status of a gRPC call', async () => {
+  it('reports the reason in the status of a gRPC call', async () => {
     const message = expect.stringContaining('has no ready instance');
     expect(await callGrpc('down')).toMatchObject({ 'grpc-status': '14', 'grpc-message': message });
   });
 
-  it('goes to another instance if the application is down, and says so if all are (M10)', async () => {
+  it('goes to another instance if the application is down, and reports it if all are down', async () => {
     const handler: RequestListener = (incoming, response) => void incoming.pipe(response);
     const [first, second] = await Promise.all([startUnprobed('dying', 'a'), startUnprobed('dying', 'b', handler)]);
     first.application.close();
@@ -264,7 +264,7 @@ describe('a call that cannot be delivered', () => {
     for (let n = 0; n < 4; n++) expect(await callGrpc('grpc')).toMatchObject({ 'grpc-status': '5' });
   });
 
-  it('is not sent again because an application claims that it was not delivered', async () => {
+  it('is not retried just because an application claims that it was not delivered', async () => {
     let mark = '';
     const handler: RequestListener = (_, response) => response.writeHead(503, { 'x-mesh-undelivered': mark }).end();
     const both = await Promise.all(['a', 'b'].map((name) => startUnprobed('copying', name, handler)));
@@ -277,7 +277,7 @@ describe('a call that cannot be delivered', () => {
 });
 
 describe('resilience in the mesh', () => {
-  it('limits the rate of one path at the receiver (M21)', async () => {
+  it('limits the rate of one path at the receiver', async () => {
     const answers = await Promise.all(Array.from({ length: 50 }, () => orders.call('stock', '/limited')));
     const refused = answers.filter(({ status }) => status !== 200);
     expect(refused.map(({ status, headers }) => `${status} ${String(headers['x-eg-rate-limiter'])}`)).toEqual(
@@ -291,7 +291,7 @@ describe('resilience in the mesh', () => {
     expect(await statusOf(orders.call('slow'))).toBe(504);
   });
 
-  it('retries until the service answers (M22)', async () => {
+  it('retries until the service responds', async () => {
     let failures = 2;
     await using flaky = await start('flaky', 'flaky', (_, response) =>
       response.writeHead(failures-- > 0 ? 503 : 200).end(),
@@ -300,7 +300,7 @@ describe('resilience in the mesh', () => {
     expect(flaky.seen).toHaveLength(3);
   });
 
-  it('opens the circuit across a change of another service, and closes it after the trial calls (M22)', async () => {
+  it('opens the circuit on failures counted across a change to another service, and closes it after the trial calls', async () => {
     let status = 500;
     await using broken = await start('broken', 'broken', (_, response) => response.writeHead(status).end());
     expect(await repeat(5, () => orders.call('broken'))).toEqual({ '500 broken': 5 });

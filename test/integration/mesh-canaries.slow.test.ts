@@ -62,7 +62,7 @@ beforeAll(async () => {
 
 afterAll(() => mesh[Symbol.asyncDispose]());
 
-/** The instances, or else the statuses, that answer ten calls to stock. */
+/** Makes ten calls to stock, and returns the instances that respond, or else the statuses. */
 async function reached(headers: Readonly<Record<string, string>>): Promise<(string | number)[]> {
   const answers = await Promise.all(Array.from({ length: 10 }, () => orders.call('stock', '/', { headers })));
   return [...new Set(answers.map(({ instance, status }) => instance || status))];
@@ -70,15 +70,15 @@ async function reached(headers: Readonly<Record<string, string>>): Promise<(stri
 
 const lastColour = ({ seen }: MeshInstance): unknown => seen.at(-1)?.headers[colour];
 
-describe('canaries of the mesh', () => {
-  it('sends coloured requests to the canary, and no others (M16)', async () => {
+describe('canary routing in the mesh', () => {
+  it('sends coloured requests to the canary, and no others', async () => {
     expect(await reached({ 'X-User': 'b' })).toEqual(['stock-c']);
     expect(lastColour(canary)).toBe('beta');
     expect(await reached({})).toEqual(['stock-a']);
     expect(lastColour(stock)).toBeUndefined();
   });
 
-  it('gives the colour with the lowest priority number, and never changes a colour (M17)', async () => {
+  it('assigns the colour with the lowest priority number, and never changes an existing colour', async () => {
     const colourOf = async (headers: Record<string, string>): Promise<unknown> => {
       await orders.call('audit', '/', { headers });
       return lastColour(audit);
@@ -88,7 +88,7 @@ describe('canaries of the mesh', () => {
     expect(await colourOf({ 'X-User': 'b', [colour]: 'alpha' })).toBe('alpha');
   });
 
-  it('keeps the colour on the way to a service without a canary (M18)', async () => {
+  it('keeps the colour on the way to a service without a canary', async () => {
     await orders.call('stock', '/', { headers: { 'X-User': 'b' } });
     const onward = await canary.call('audit', '/', { headers: { [colour]: String(lastColour(canary)) } });
     expect([onward.instance, lastColour(audit)]).toEqual(['audit', 'beta']);
@@ -98,7 +98,7 @@ describe('canaries of the mesh', () => {
     expect(await reached({ 'X-Mesh-Shadow': 's1' })).toEqual([503]);
   });
 
-  it('falls back to ordinary instances, but never to those of a canary (M19)', async () => {
+  it('falls back to ordinary instances, but never to those of a canary', async () => {
     await canary.stop();
     expect(await reached({ 'X-User': 'b' })).toEqual(['stock-a']);
     await using _only = await mesh.instance('stock', { name: 'stock-d', labels: 'version=v2' });
@@ -114,14 +114,14 @@ describe('an HTTPRoute whose parent is a service of the mesh', () => {
     versions = await Promise.all(['rates', 'rates-v2', 'rates-v3'].map((service) => mesh.instance(service)));
   });
 
-  it('splits requests by weight, and is accepted (M20)', async () => {
+  it('splits requests by weight, and is accepted', async () => {
     const url = `http://127.0.0.1:${orders.sidecar.portOf('outgoing')}/api`;
     const send = async (): Promise<string> =>
       text((await once(get(url, { headers: { host: 'rates' } }), 'response'))[0] as IncomingMessage);
     for (let round = 0; round < 625; round++) await Promise.all([send(), send(), send(), send()]);
     const [first = 0, second = 0, third] = versions.map(({ seen }) => seen.length);
     expect([first + second, third]).toEqual([2500, 0]);
-    // With so many requests, 3 points are five standard deviations, so chance never fails the test.
+    // With this many requests, 3 percentage points are five standard deviations, so the test does not fail by chance.
     expect(Math.abs(second / 25 - 10)).toBeLessThanOrEqual(3);
     const status = mesh.operator.control.statuses.all.get('HTTPRoute/default/split')?.gatewayApi;
     const holds = ['Accepted', 'ResolvedRefs', 'Programmed'].map((type) => ({

@@ -32,7 +32,7 @@ function newKeys(namedCurve = 'P-256') {
   return { publicKey, key, pem: publicKey.export({ type: 'spki', format: 'pem' }) };
 }
 
-/** Without a service, it asks as a proxy of the gateway. */
+/** Without a service, it requests the certificate as a gateway proxy. */
 async function certify(mesh: Mesh, service: string | null, { token = '', keys = newKeys() } = {}) {
   const [own = ''] = (await readFile(join(mesh.stateDir, 'token'), 'utf8')).split('\n');
   const signed = await requestCertificate({
@@ -74,7 +74,7 @@ describe('a strict mesh', () => {
   });
   afterAll(() => mesh[Symbol.asyncDispose]());
 
-  it('only admits callers with a certificate of the mesh (M23)', async () => {
+  it('only admits callers with a mesh certificate', async () => {
     const orders = await certify(mesh, 'shop/orders');
     const { validFromDate: from, validToDate: to, subjectAltName = '' } = new X509Certificate(orders.cert);
     const { publicKey, key } = newKeys();
@@ -93,7 +93,7 @@ describe('a strict mesh', () => {
     expect(await dial(stock, orders)).toBe(200);
   });
 
-  it('gives each sidecar a P-256 certificate with one SPIFFE ID and its own serial number (M23)', async () => {
+  it('gives each sidecar a P-256 certificate with one SPIFFE ID and its own serial number', async () => {
     const own = await certify(mesh, 'shop/stock');
     const socket = await handshake(stock, own);
     const leaf = socket.getPeerX509Certificate();
@@ -107,7 +107,7 @@ describe('a strict mesh', () => {
     expect(await dial(stock, await certify(mesh, 'shop/rates'))).toBe(404);
   });
 
-  it('limits a caller that avoids its own sidecar to the allowed methods and paths (M9)', async () => {
+  it('limits a caller that bypasses its own sidecar to the allowed methods and paths', async () => {
     const partner = await certify(mesh, 'shop/partner');
     const requests = [{ path: '/public/a' }, { path: '/public/a', method: 'POST' }, { path: '/private' }];
     expect(await Promise.all(requests.map((one) => dial(stock, { ...partner, ...one })))).toEqual([200, 403, 403]);
@@ -121,7 +121,7 @@ describe('a strict mesh', () => {
     expect(await dial(stock, { ca: orders.ca, session })).toMatch(/ALERT_CERTIFICATE_REQUIRED/);
   });
 
-  it('signs only what the token allows (M24)', async () => {
+  it('signs only what the token allows', async () => {
     const token = 'only-for-orders-0123456789';
     const ofGateway = 'only-for-proxies-0123456789';
     await appendFile(join(mesh.stateDir, 'token'), `${token} mesh/shop/orders\n${ofGateway} default\n`);
@@ -169,7 +169,7 @@ it('serves TLS and cleartext on one port while permissive, and checks no caller 
   expect(await outcomes()).toEqual([200, 200, 200, 200]);
 });
 
-it('serves with its stored certificate after a restart, while the operator is away', async () => {
+it('serves with its stored certificate after a restart, while the operator is down', async () => {
   await using mesh = await startMesh(manifests());
   const stateDir = join(mesh.dir, 'orders');
   const flags = ['--state-dir', stateDir, '--port', '0'];

@@ -80,7 +80,7 @@ async function counted(): Promise<number> {
 it.each([
   ['an HTTPServer', () => serverPort],
   ['an Ingress', () => ingressPort],
-])('leads from %s to the service and to its shadow copy (M25)', async (_kind, port) => {
+])('routes from %s to the service and to its shadow copy', async (_kind, port) => {
   const before = await counted();
   const traceId = '4bf92f3577b34da6a3ce929d0e0e4736';
   for (let n = 0; n < 5; n++) {
@@ -99,7 +99,7 @@ it('does not let a client of the gateway choose whom the application calls', asy
   expect(original.seen.at(-1)?.headers).not.toHaveProperty('x-mesh-rpc-service');
 });
 
-it('never gives requests of a shadow copy to the original (M25)', async () => {
+it('never sends requests for a shadow copy to the original', async () => {
   await shadow.stop();
   const seen = original.seen.length;
   expect((await call(serverPort, { 'x-mesh-shadow': 's1' })).status).toBe(503);

@@ -41,7 +41,7 @@ it('explain lists the instances that sidecars have announced', async () => {
 
 it('spans name their service, the called service and the route', async () => {
   expect((await orders.call('stock', '/items/7')).status).toBe(200);
-  // A sidecar that stops sends its spans.
+  // A sidecar flushes its spans when it stops.
   await Promise.all([orders.stop(), stock.stop()]);
   const spans = sink.spans.filter(({ name }) => !name.startsWith('filter '));
   const named = spans.map(({ name, attributes }) => `${attributes['service.name']}: ${name}`);

@@ -1,5 +1,5 @@
-// The registry that a sidecar emulates, asked as the clients of Eureka, Consul and Nacos ask it.
-// test/registries/spring-cloud.test.ts has the real clients.
+// Tests the registry that a sidecar emulates, with the requests that Eureka, Consul and Nacos clients send.
+// test/registries/spring-cloud.test.ts uses the real clients.
 
 import { once } from 'node:events';
 import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
@@ -92,7 +92,7 @@ describe('the port of a listed service', () => {
     expect((await callPort(await portOf('stock'), '/', { headers })).instance).toBe('stock');
   });
 
-  it('relays large bodies whole', async () => {
+  it('relays large bodies intact', async () => {
     const body = 'x'.repeat(3_000_000);
     expect((await callPort(await portOf('stock'), '/', { method: 'POST', body })).body.length).toBe(body.length);
   });
@@ -103,7 +103,7 @@ describe('the port of a listed service', () => {
     expect(await text(client)).toMatch(/^HTTP\/1.1 400/);
   });
 
-  it('is closed while the service may not be called, and is the same afterwards', async () => {
+  it('is closed while the service may not be called, and keeps its number afterwards', async () => {
     const port = await portOf('stock');
     await mesh.apply(manifests('t2'));
     await expect(portOf('stock')).rejects.toThrow('not listed');
@@ -112,7 +112,7 @@ describe('the port of a listed service', () => {
     expect(await portOf('stock')).toBe(port);
   });
 
-  it('is open again after a restart, before anybody asks the registry', async () => {
+  it('is open again after a restart, before anybody queries the registry', async () => {
     const options = { flags: ['--state-dir', join(mesh.dir, 'restart'), '--port=0'] };
     const first = await mesh.instance('orders', options);
     const port = await portOf('stock', first);
@@ -123,7 +123,7 @@ describe('the port of a listed service', () => {
 });
 
 describe('Eureka', () => {
-  it('acknowledges a registration, a renewal and a cancellation (M13)', async () => {
+  it('acknowledges a registration, a renewal and a cancellation', async () => {
     expect(await statusOf('POST', '/eureka/apps/ORDERS', '{"instance":{"app":"ORDERS"}}')).toBe(204);
     expect(await statusOf('PUT', '/eureka/apps/ORDERS/h%3Aorders%3A80?status=UP')).toBe(200);
     expect(await statusOf('PUT', '/eureka/apps/ORDERS/h/status?value=DOWN')).toBe(200);
@@ -131,7 +131,7 @@ describe('Eureka', () => {
   });
 
   it.each(['/eureka/apps/', '/eureka/apps/delta', '/eureka/v2/apps', '/mesh/eureka//apps?regions='])(
-    'lists one instance of each visible service at %s (M13)',
+    'lists one instance of each visible service at %s',
     async (path) => {
       const application = async (name: string) => {
         const address = { hostName: '127.0.0.1', ipAddr: '127.0.0.1', port: { $: await portOf(name) } };
@@ -147,12 +147,12 @@ describe('Eureka', () => {
     },
   );
 
-  it('answers in XML (M13)', async () => {
+  it('responds in XML', async () => {
     const { body, headers } = await ask('/eureka/apps', { headers: { accept: 'application/xml' } });
     expect(headers['content-type']).toBe('application/xml');
     expect(body).toContain('<apps__hashcode>UP_2_</apps__hashcode>');
     expect(body).toContain(`<port enabled="true">${await portOf('stock')}</port>`);
-    // Removing the innermost elements again and again leaves nothing of a well-formed document.
+    // Repeatedly removing the innermost elements reduces a well-formed document to nothing.
     let rest = body;
     for (let depth = 0; depth < 5; depth++) rest = rest.replaceAll(/<(\w+)(?: \w+="[^"<]*")*>[^<]*<\/\1>/g, '');
     expect(rest).toBe('');
@@ -171,13 +171,13 @@ describe('Consul', () => {
   const health = '/v1/health/service/stock?passing=1';
   const indexOf = ({ headers }: { headers: Record<string, unknown> }): number => Number(headers['x-consul-index']);
 
-  it('acknowledges a registration, a heartbeat and a deregistration (M14)', async () => {
+  it('acknowledges a registration, a heartbeat and a deregistration', async () => {
     for (const path of ['service/register', 'check/pass/service:orders-80', 'service/deregister/orders-80']) {
       expect(await statusOf('PUT', `/v1/agent/${path}`, '{}')).toBe(200);
     }
   });
 
-  it('blocks for the stated time, and then returns the same index (M14)', async () => {
+  it('blocks for the requested time, and then returns the same index', async () => {
     const first = await ask(health);
     expect(indexOf(first)).toBeGreaterThanOrEqual(1);
     expect(JSON.parse(first.body)).toMatchObject([
@@ -191,7 +191,7 @@ describe('Consul', () => {
     reportFigure('wait in ms', tookMs, (waitMs * 17) / 16);
   });
 
-  it('ends a blocking query when the service becomes invisible (M14)', async () => {
+  it('ends a blocking query when the service becomes invisible', async () => {
     const index = indexOf(await ask(health));
     const blocking = ask(`${health}&index=${index}&wait=10m`);
     expect(await Promise.race([blocking, sleep(50, 'blocked')])).toBe('blocked');
@@ -215,7 +215,7 @@ describe('Consul', () => {
 describe('Nacos', () => {
   const host = async () => ({ ip: '127.0.0.1', port: await portOf('stock'), healthy: true, enabled: true, weight: 1 });
 
-  it('lists one host over HTTP, and none for an unknown service (M15)', async () => {
+  it('lists one host over HTTP, and none for an unknown service', async () => {
     const v1 = '/nacos/v1/ns/instance/list?serviceName=DEFAULT_GROUP%40%40';
     expect(await read(`${v1}stock`)).toMatchObject({ name: 'DEFAULT_GROUP@@stock', hosts: [await host()] });
     expect(await read(`${v1}nosuch`)).toMatchObject({ hosts: [] });
@@ -226,7 +226,7 @@ describe('Nacos', () => {
     expect((await ask('/nacos/v1/ns/instance', { method: 'POST' })).body).toBe('ok');
   });
 
-  it('answers a subscription over gRPC, and pushes the state and its change (M15)', async () => {
+  it('answers a subscription over gRPC, and pushes the state and its change', async () => {
     const session = open();
     const pushes = session.request({ ':method': 'POST', ':path': '/BiRequestStream/requestBiStream' });
     const request = { requestId: '7', serviceName: 'stock', groupName: 'DEFAULT_GROUP', clusters: '', subscribe: true };
@@ -257,7 +257,7 @@ describe('Nacos', () => {
     });
   });
 
-  it('answers errors instead of empty lists while the sidecar does not know its services', async () => {
+  it('returns errors instead of empty lists while the sidecar does not know its services', async () => {
     await using unknown = await mesh.instance('nosuch', { wait: false });
     for (const path of ['/eureka/apps', '/v1/catalog/services', '/nacos/v1/ns/instance/list?serviceName=stock']) {
       expect((await callPort(registryOf(unknown), path)).status).toBe(503);
@@ -269,14 +269,14 @@ describe('Nacos', () => {
   });
 });
 
-describe('a redirect of a service to itself', () => {
+describe("a service's redirect to itself", () => {
   it.each([
     ['http://stock/new?a=1', 'http://CALLED/new?a=1'],
     ['http://STOCK:80', 'http://CALLED'],
     ['http://stock.example/new', 'http://stock.example/new'],
     ['https://stock/new', 'https://stock/new'],
     ['/new', '/new'],
-  ])('to %s reaches the caller as %s', async (location, expected) => {
+  ])('has the location %s delivered to the caller as %s', async (location, expected) => {
     const ways = [
       [await portOf('stock'), {}],
       [orders.sidecar.portOf('outgoing') ?? 0, { 'x-mesh-rpc-service': 'stock' }],
@@ -344,7 +344,7 @@ describe('an application that takes itself out of service', () => {
       `PUT ${nacos}?serviceName=stock&enabled=true`,
     ],
     [grpc('"type":"deregisterInstance"'), grpc('"instance":{"enabled":false}'), grpc('"type":"registerInstance"')],
-  ])('gets no call after %s, also after %s, until %s', async (out, idle, back) => {
+  ])('gets no calls after %s, even after %s, until %s', async (out, idle, back) => {
     const all = announced();
     await tell(out);
     await tell(idle);
@@ -354,7 +354,7 @@ describe('an application that takes itself out of service', () => {
     await expect.poll(answering).toEqual(['second', 'stock']);
   });
 
-  it('stays in service when it deregisters something else, or a web page does it', async () => {
+  it('stays in service when it deregisters something else, or when a web page sends the request', async () => {
     await tell(`PUT ${consul}/register {"ID":"m","Name":"stock-management"}`);
     await tell(`PUT ${consul}/register {"ID":"a","Name":"stock"}`);
     for (const line of [`PUT ${consul}/deregister/m`, 'DELETE /eureka/apps/OTHER/a']) await tell(line);
@@ -370,7 +370,7 @@ describe('an application that takes itself out of service', () => {
     expect((await callPort(third.sidecar.admin.port, '/readyz')).status).toBe(200);
   });
 
-  it('is not ready, and returns calls even if no operator tells the callers', async () => {
+  it('is not ready, and hands calls back even if no operator notifies the callers', async () => {
     await mesh.stopOperator();
     onTestFinished(() => mesh.startOperator());
     await tell(`DELETE ${eureka}/a`);
@@ -390,7 +390,7 @@ describe('--registry', () => {
     expect([portFor([]), portFor([], pod), portFor(['--registry=off'], pod)]).toEqual([null, 13_009, null]);
   });
 
-  it('refuses other addresses than loopback, and the port of the application', () => {
+  it("refuses non-loopback addresses and the application's port", () => {
     expect(() => portFor(['--registry=0.0.0.0:13009'])).toThrow('127.0.0.1 and a port up to 64535');
     expect(() => portFor(['--port=14009'], pod)).toThrow('--port 14009 is also a port of --registry');
   });

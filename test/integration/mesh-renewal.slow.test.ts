@@ -27,7 +27,7 @@ function start(mesh: Mesh, service: string): Promise<MeshInstance> {
   return mesh.instance(service, { flags: ['--state-dir', join(mesh.dir, service)] });
 }
 
-/** Sends POSTs, which are never repeated, during `work`. `progress` waits for further responses to all callers. */
+/** Sends POSTs, which are never retried, during `work`. `progress` waits until all callers have had more responses. */
 async function statusesDuring(
   callers: readonly (readonly [MeshInstance, string])[],
   work: (progress: () => Promise<void>) => Promise<void>,
@@ -49,7 +49,7 @@ async function statusesDuring(
   return [...statuses];
 }
 
-it('renews with a new key between 60 and 80 percent of the lifetime (M24)', async () => {
+it('renews with a new key between 60 and 80 percent of the lifetime', async () => {
   await using mesh = await startMesh(manifests, ['--mesh-certificate-lifetime', '1s']);
   const stock = await start(mesh, 'stock');
   await stock.sidecar.identity.renew();
@@ -60,7 +60,7 @@ it('renews with a new key between 60 and 80 percent of the lifetime (M24)', asyn
 });
 
 it.runIf(judgesFigures)(
-  'renews certificates of two minutes in time and moves to a new root, at 100 requests a second (M24)',
+  'renews two-minute certificates in time and moves to a new root, at 100 requests per second',
   { timeout: 300_000 },
   async () => {
     const lifetimeMs = 120_000;
@@ -88,7 +88,7 @@ it.runIf(judgesFigures)(
   },
 );
 
-it('is not ready and says why while its certificate has expired, and recovers with the operator', async () => {
+it('is not ready and reports why while its certificate is expired, and recovers when the operator returns', async () => {
   await using mesh = await startMesh(manifests, ['--mesh-certificate-lifetime', '1s']);
   const [, orders] = await Promise.all([start(mesh, 'stock'), start(mesh, 'orders')]);
   await mesh.stopOperator();
@@ -108,7 +108,7 @@ it('replaces its stored certificate after a restart', async () => {
   await expect.poll(nameOf).toMatch(/sa\/depot$/);
 });
 
-it('loses no request while certificates are renewed and the root is rotated (M24)', async () => {
+it('loses no request while certificates are renewed and the root is rotated', async () => {
   await using mesh = await startMesh(manifests);
   const members = { stock: await start(mesh, 'stock'), orders: await start(mesh, 'orders') };
   await Promise.all(Object.values(members).map(({ sidecar }) => sidecar.identity.renew()));
@@ -147,7 +147,7 @@ it('loses no request while certificates are renewed and the root is rotated (M24
 it('loses no request while the mode changes step by step', async () => {
   const withMode = (mode: string): string => `${manifests}  mtls: { mode: ${mode} }\n`;
   await using mesh = await startMesh(withMode('disable'));
-  // The caller is first, so it gets each change first.
+  // The caller starts first, so it gets each change first.
   const orders = await mesh.instance('orders');
   await mesh.instance('stock');
   const callers = Array.from({ length: 4 }, () => [orders, 'stock'] as const);

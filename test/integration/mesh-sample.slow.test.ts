@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { startSampleInstances, startSampleOperator } from '../../hack/sample-mesh.ts';
 
-it('the sample of the mesh answers as its comment says', { timeout: 60_000 }, async () => {
+it('the mesh sample responds as its comment says', { timeout: 60_000 }, async () => {
   await using mesh = await startSampleOperator();
   const orders = await startSampleInstances(mesh);
   const turns = [await orders.call('stock'), await orders.call('stock')];

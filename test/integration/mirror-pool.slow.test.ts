@@ -61,19 +61,19 @@ describe('a mirror pool', () => {
     expect([seen, sockets.size]).toEqual([['GET /copied?a=1 0', 'POST /copied 500000'], 1]);
   });
 
-  it('that refuses connections or names an unknown policy does not affect clients', async () => {
+  it('does not affect clients if it refuses connections or names an unknown policy', async () => {
     await mirrorTo('down', await reservePort(), { retryPolicy: 'unknown' });
     expect((await world.ask(port, post('/copied', 'abc'))).body).toBe('main 3');
     await counted('down', 'mirror_failed', 1);
   });
 
-  it('that does not read does not hold up an upload', async () => {
+  it('does not hold up an upload if it does not read', async () => {
     await mirrorTo('deaf', await listen(() => {}));
     expect((await world.ask(port, post('/copied', 'a'.repeat(30_000_000)))).body).toBe('main 30000000');
     await counted('deaf', 'mirror_dropped', 1);
   });
 
-  it('that never responds gets a limited number of requests, and clients get all responses', async () => {
+  it('gets a limited number of requests if it never responds, and clients get all responses', async () => {
     await mirrorTo('silent', await listen(() => {}));
     await using client = new KeptConnection(port);
     for (let i = 0; i < mirrorLimits.requests + 5; i++) expect((await client.ask(get('/copied'))).status).toBe(200);

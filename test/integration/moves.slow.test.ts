@@ -6,7 +6,8 @@ import { answer, startRawOrigin } from '#test/support/raw-origin.ts';
 import { badAnswers } from '#test/support/steady-client.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// Edits that move something while it is used: a host to another server, a server to another port or address, endpoints.
+// Tests edits that move something while it is in use: a host to another server, a server to another port or address,
+// and endpoints.
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -15,7 +16,7 @@ function hosted(name: string, port: number, host: string, backend: string): Fiel
 }
 
 describe('a host', () => {
-  it('moves from one server of a port to another and back without a request lost', async () => {
+  it('moves between two servers on one port and back without losing a request', async () => {
     const port = await reservePort();
     const mocks = [mock('a', 'a'), mock('b', 'b')];
     const first = manifest(hosted('one', port, 'a.test', 'a'), hosted('two', port, 'x.test', 'b'), ...mocks);
@@ -33,8 +34,8 @@ describe('a host', () => {
   });
 });
 
-describe('a port of two servers', () => {
-  it('is not closed for a moment when the server that decided its settings is removed', async () => {
+describe('a port shared by two servers', () => {
+  it('never closes when the server that determined its settings is removed', async () => {
     const port = await reservePort();
     const stays = [hosted('b-stays', port, 'a.test', 'a'), mock('a', 'a')];
     const both = manifest(server('a-decides', port, [], { keepAliveTimeout: '50s' }), ...stays);
@@ -64,7 +65,7 @@ describe('a server', () => {
   it.each<[from: string, to: string]>([
     ['127.0.0.1', ''],
     ['', '127.0.0.1'],
-  ])('whose address changes from "%s" to "%s" on the same port serves at once, not after a pause', async (from, to) => {
+  ])('serves without a pause when its address changes from "%s" to "%s" on the same port', async (from, to) => {
     const port = await reservePort();
     const at = (address: string) => manifest(server('web', port, [route('/', 'a')], { address }), mock('a', 'a'));
     await using world = await startWorld({ manifests: { 'web.yaml': at(from) } });
@@ -75,7 +76,7 @@ describe('a server', () => {
     expect(await world.get(port, '/')).toMatchObject({ status: 200, body: 'a' });
   });
 
-  it('that widens its address to all answers kept connections as well, and asks them to connect anew', async () => {
+  it('still serves keep-alive connections after it widens to all addresses, and asks them to reconnect', async () => {
     const port = await reservePort();
     const at = (address: string) => manifest(server('web', port, [route('/', 'a')], { address }), mock('a', 'a'));
     await using world = await startWorld({ manifests: { 'web.yaml': at('127.0.0.1') } });
@@ -88,7 +89,7 @@ describe('a server', () => {
 });
 
 describe('endpoints of a Service', () => {
-  it('change in place, without a version of their own, and none at all is 503', async () => {
+  it('change in place without a new version, and an empty list gives 503', async () => {
     const port = await reservePort();
     await using one = await startRawOrigin((connection) => connection.onRequest(() => connection.send(answer('one'))));
     await using two = await startRawOrigin((connection) => connection.onRequest(() => connection.send(answer('two'))));
@@ -121,7 +122,7 @@ describe('endpoints of a Service', () => {
 });
 
 describe('a RateLimiter', () => {
-  it('keeps its count over edits of other filters of its pipeline, of its route and of its port', async () => {
+  it('keeps its count across edits to other filters of its pipeline, to its route and to its port', async () => {
     const port = await reservePort();
     const policies = [{ name: 'p', limitForPeriod: 3, limitRefreshPeriod: '60s', timeoutDuration: '0s' }];
     const limiter = {

@@ -1,4 +1,4 @@
-// Two gateways with one Valkey, and the first is killed while clients of both publish and receive.
+// Two gateways share one Valkey. The first is killed while clients of both are publishing and receiving.
 
 import { connect, type IClientOptions, type MqttClient } from 'mqtt';
 import { expect, it, onTestFinished } from 'vitest';
@@ -7,7 +7,7 @@ import { judgesFigures } from '#test/support/judged.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startValkey, valkeyIsMissing } from '#test/support/valkey-server.ts';
 
-/** For each publisher. */
+/** Per publisher. */
 const messages = judgesFigures ? 3000 : 500;
 const atOnce = 20;
 

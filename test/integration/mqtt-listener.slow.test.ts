@@ -83,9 +83,10 @@ describe('an MQTTProxy', () => {
     expect(world.logs.map(({ fields }) => fields['url'])).toContain(`mqtts://127.0.0.1:${secure}/`);
   });
 
-  it('connects WebSocket clients of all threads with those of its port', async () => {
+  it('connects WebSocket clients on all threads with the clients of its own port', async () => {
     const device = await open(tcp());
-    // The kernel picks the thread. Twelve clients miss the second one in 1 of 4,096 runs, which only tests less.
+    // The kernel picks the thread. In 1 of 4,096 runs all twelve clients miss the second thread, which only reduces
+    // coverage.
     for (let index = 0; index < 12; index++) {
       const browser = await open(`ws://127.0.0.1:${http}/mqtt`, { protocolVersion: index % 2 === 0 ? 5 : 4 });
       expect(await passes(device, browser, 'down'.repeat(50_000))).toBe(true);
@@ -93,7 +94,7 @@ describe('an MQTTProxy', () => {
     }
   });
 
-  it('publishes the will of a WebSocket client that is gone', async () => {
+  it('publishes the will of a WebSocket client that has disappeared', async () => {
     const device = await open(tcp());
     await device.subscribeAsync('will');
     for (let index = 0; index < 6; index++) {
@@ -105,11 +106,11 @@ describe('an MQTTProxy', () => {
     }
   });
 
-  it('answers 426 to a request that is no handshake', async () => {
+  it('returns 426 for a request that is not a handshake', async () => {
     expect(await world.get(http, '/mqtt')).toMatchObject({ status: 426 });
   });
 
-  it('admits only clients with a certificate of its CA, and picks its own by name', async () => {
+  it('admits only clients with a certificate from its CA, and selects its own certificate by name', async () => {
     const url = `mqtts://127.0.0.1:${secure}`;
     const trust = { ca: authority.ca, servername: 'b.test', ALPNProtocols: ['mqtt'] };
     const { certificate: cert, key } = authority.client('sensor');
@@ -137,7 +138,7 @@ describe('an MQTTProxy', () => {
     expect([await from('192.0.2.1'), await from('192.0.2.1'), await from('192.0.2.2')]).toEqual(['in', 'out', 'in']);
   });
 
-  it('keeps connections through an edit, which applies to new ones', async () => {
+  it('keeps connections open through an edit, which applies to new connections', async () => {
     const device = await open(tcp());
     const browser = await open(`ws://127.0.0.1:${http}/mqtt`);
     await world.write('devices.yaml', devices({ anonymous: false, maxAllowedConnection: 100 }));
@@ -170,7 +171,7 @@ describe('an MQTTProxy', () => {
   });
 });
 
-it('warns of several proxies without a store, and tells clients of a shutdown', async () => {
+it('warns about several proxies without a store, and notifies clients of a shutdown', async () => {
   const port = await reservePort(2);
   const manifests = { 'a.yaml': manifest(broker('a', { port, anonymous: true })) };
   await using world = await startWorld({ manifests, proxies: 2, threads: 0, graceMs: 0 });

@@ -9,7 +9,7 @@ import { manifest, object, pipeline } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// Packets of real clients run through the filters for HTTP, and through objects in the form of Easegress.
+// Runs packets from real clients through the HTTP filters, and through Easegress-style objects.
 
 const rest = new AsyncDisposableStack();
 const calls: { readonly url: string; readonly headers: IncomingHttpHeaders; readonly body: string }[] = [];
@@ -134,7 +134,7 @@ describe('pipelines for packets', () => {
     await expect(connect({ ...options, password: 'wrong' })).rejects.toMatchObject({ code: 5 });
   });
 
-  it('see the user that a token names, who cannot take the session of another', async () => {
+  it("see the user that a token names, who cannot take over another user's session", async () => {
     const as = (password: string, clientId: string) =>
       connect({ port: ports.tokens, username: 'ada', password, clientId });
     await expect(as(tokenFor('ada', 'forged'), 'lamp')).rejects.toMatchObject({ code: 0x86 });
@@ -145,7 +145,7 @@ describe('pipelines for packets', () => {
     await expect(eve.subscribeAsync('devices/ada/#')).rejects.toThrow('Not authorized');
   });
 
-  it('confine subscriptions with the example of the manual', async () => {
+  it('restrict subscriptions with the example from the manual', async () => {
     const client = await connect();
     await client.subscribeAsync('$share/all/devices/ada/+');
     await expect(client.subscribeAsync('$share/all/devices/#')).rejects.toThrow('Not authorized');
@@ -192,7 +192,7 @@ describe('pipelines for packets', () => {
     expect(calls.map(({ body }) => body)).not.toContain('x');
   });
 
-  it('refuse messages while one is missing, and keep the connection', async () => {
+  it('refuse messages while a pipeline is missing, and keep the connection', async () => {
     const client = await connect();
     await world.remove('messages.yaml');
     await expect(client.publishAsync('a', 'early', { qos: 1 })).rejects.toMatchObject({ code: 0x80 });

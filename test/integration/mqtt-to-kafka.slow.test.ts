@@ -50,7 +50,7 @@ describe.runIf(judgesFigures)('config/mqtt-sample (only with EASEGRESS_JUDGE=fig
     return client.on('error', () => undefined);
   }
 
-  it('brings a reading to Kafka', async () => {
+  it('delivers a reading to Kafka', async () => {
     await run('mosquitto_pub');
     const [record] = await kafka.read('readings', 1);
     expect([record?.key.toString(), record?.value.toString()]).toEqual(['car-1', '88']);
@@ -67,10 +67,10 @@ describe.runIf(judgesFigures)('config/mqtt-sample (only with EASEGRESS_JUDGE=fig
     await expect(run('mosquitto_pub', '-P wrong')).rejects.toMatchObject({ code: 5 });
   });
 
-  it('brings a command to a device', async () => {
+  it('delivers a command to a device', async () => {
     let received = '';
     const waiting = run('mosquitto_sub').then((text) => (received = text));
-    // Until the device has subscribed.
+    // Repeat until the device has subscribed.
     await expect
       .poll(() => run('curl', '--fail --noproxy 127.0.0.1').then(() => received), { interval: 300, timeout: 30_000 })
       .toBe('stop\n');

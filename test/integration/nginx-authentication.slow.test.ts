@@ -140,7 +140,7 @@ describe('auth-url', () => {
     expect(await gateway.outcome('external', '/', `Reply-Status: ${status}`)).toBe(outcome);
   });
 
-  it('answers 500 without its server', async () => {
+  it('returns 500 if its server is down', async () => {
     expect(await gateway.outcome('down', '/', session)).toBe('500');
   });
 
@@ -166,7 +166,7 @@ describe('auth-url', () => {
     expect(asked[1]?.socket).toBe(asked[0]?.socket);
   });
 
-  it("gives the backend only the server's identity headers", async () => {
+  it('gives the backend only the identity headers that the auth server sent', async () => {
     const forged = ['X-User: root', 'X_User: root', 'X.User: root', 'X-Groups: root', 'Connection: X-User'];
     const headers = await backendHeaders('external', session, ...forged);
     expect(headers['x-user']).toBe('ada');
@@ -183,7 +183,7 @@ describe('auth-url', () => {
     ['external', 403, undefined],
     ['signin', 401, ['a=1', 'b=2']],
     ['signin', 403, ['a=1', 'b=2']],
-  ])('%s passes on the cookies of a %i as %j', async (host, status, cookies) => {
+  ])('host %s forwards the cookies of a %i as %j', async (host, status, cookies) => {
     const fields = [`Reply-Status: ${status}`, 'Reply-Set-Cookie: a=1', 'Reply-Set-Cookie: b=2'];
     expect((await gateway.ask(host, '/', ...fields)).headers.get('set-cookie')).toEqual(cookies);
   });
@@ -202,7 +202,7 @@ describe('auth-url', () => {
     expect(await gateway.outcome('basic', `${folder}/a`)).toBe('401');
   });
 
-  it('caches a verdict for one path of one Ingress', async () => {
+  it('caches a decision for one path of one Ingress', async () => {
     await gateway.ask('cached', '/', session, 'X-Key: 1');
     expect(await backendHeaders('cached', 'X-Key: 1')).toMatchObject({ 'x-user': 'ada' });
     expect(asked).toHaveLength(1);

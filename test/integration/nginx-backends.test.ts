@@ -17,7 +17,7 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** Pod `b` fails below /flaky, and no Pod answers /hang. */
+/** Pod `b` fails below /flaky, and no Pod responds to /hang. */
 function pod(name: string): Promise<number> {
   return listen(
     createServer(({ url = '' }, response) => {
@@ -104,7 +104,7 @@ describe('backends of an Ingress for ingress-nginx', () => {
     ['no-secret', '/', '503'],
     ['slow', '/hang', '504'],
     ['paced', `/${'a'.repeat(900)}`, `app /${'a'.repeat(900)}`],
-  ])('%s answers as it is annotated', async (host, target, expected) => {
+  ])('%s responds according to its annotations', async (host, target, expected) => {
     expect(await gateway.outcome(host, target)).toBe(expected);
   });
 
@@ -112,13 +112,13 @@ describe('backends of an Ingress for ingress-nginx', () => {
     expect(seenBy(await gateway.ask('grpc', '/')).headers).toMatchObject({ ':authority': 'grpc' });
   });
 
-  it('are chosen in turn, by a hash, or again after a failure', async () => {
+  it('are chosen round-robin, by hash, or again after a failure', async () => {
     expect(await podsOf('cookies', '/')).toHaveLength(2);
     expect(await podsOf('hash', '/?id=1', 'X-User: ada')).toHaveLength(1);
     expect(await podsOf('retry', '/flaky')).toEqual(['a']);
   });
 
-  it('keep a client with a cookie, also on a canary', async () => {
+  it('pin a client with a cookie, even on a canary', async () => {
     const first = await gateway.ask('sticky', '/app');
     const [cookie = ''] = first.headers.get('set-cookie') ?? [];
     expect(cookie.split('; ')).toEqual(expect.arrayContaining(['Path=/app', 'Max-Age=600', 'HttpOnly']));
@@ -132,7 +132,7 @@ describe('backends of an Ingress for ingress-nginx', () => {
     await expect.poll(() => mirrored).toEqual(['/copy/a?b']);
   });
 
-  it('share one limit for each client', async () => {
+  it('share one limit per client', async () => {
     const outcomes = [];
     for (const path of ['/a', '/b', '/a']) outcomes.push(await gateway.outcome('limit', path));
     for (const path of ['/a', '/a', '/a'])
@@ -140,7 +140,7 @@ describe('backends of an Ingress for ingress-nginx', () => {
     expect(outcomes).toEqual(['app /a', 'other /b', '503', 'app /a', 'app /a', 'app /a']);
   });
 
-  it('have their redirects and cookies adapted', async () => {
+  it('have their redirects and cookies rewritten', async () => {
     const { headers } = await gateway.ask('cookies', '/login');
     expect(headers.get('location')).toEqual(['http://cookies/in']);
     expect(headers.get('set-cookie')).toEqual(['a=1; Domain=.a.test; path=/new/x; Secure']);

@@ -115,7 +115,7 @@ describe.each(['TLSv1.2', 'TLSv1.3'] as const)('client certificates of a host wi
     expect(seen).toEqual(expected);
   });
 
-  it.each(['open', 'theirs'])('are not replaced by a session from host %s (CVE-2025-23419)', async (host) => {
+  it.each(['open', 'theirs'])('cannot be bypassed with a session from host %s (CVE-2025-23419)', async (host) => {
     const { session, status } = await ask(host, { ...clients.stranger, maxVersion });
     expect(status).toBe(200);
     const again = { maxVersion, ...(session === null ? {} : { session }) };
@@ -127,7 +127,7 @@ describe.each(['TLSv1.2', 'TLSv1.3'] as const)('client certificates of a host wi
 });
 
 describe('client certificates of a host', () => {
-  it('are not replaced by plain HTTP, another server name or none, even for trusted peers', async () => {
+  it('cannot be bypassed with plain HTTP, another server name or no server name, even by trusted peers', async () => {
     expect(await gateway.outcome('on', '/', 'X-Forwarded-Proto: https', 'ssl-client-verify: SUCCESS')).toBe('400');
     expect((await ask('on', { ...clients.member, servername: '' })).status).toBe(400);
     expect((await ask('on', { ...clients.member, servername: 'unknown' })).status).toBe(421);
@@ -160,7 +160,7 @@ describe('client certificates of a host', () => {
     });
   });
 
-  it('follow their Secret, and connections of the former CA are closed', async () => {
+  it('follow their Secret, and connections under the previous CA are closed', async () => {
     await gateway.world.write('ca.yaml', manifest(secret('changing', ours.ca)));
     const [session, bystander] = [http2('changing', clients.member), http2('on', clients.member)];
     expect([await statusOn(session, 'changing'), await statusOn(bystander, 'on')]).toEqual([200, 200]);
@@ -181,7 +181,7 @@ describe('cipher suites of a host', () => {
     ['open', [256, 128], 128],
     ['order', [256, 128], 256],
     ['ciphers', [128, 256], 256],
-  ])('%s chooses from AES %j that with %i bits', async (servername, offered, chosen) => {
+  ])('host %s is offered AES %j and chooses %i bits', async (servername, offered, chosen) => {
     const ciphers = offered.map((bits) => `ECDHE-ECDSA-AES${bits}-GCM-SHA${bits + 128}`).join(':');
     const to = { host: '127.0.0.1', port: gateway.https, rejectUnauthorized: false };
     const socket = connectTls({ ...to, servername, ciphers, maxVersion: 'TLSv1.2' });

@@ -1,4 +1,5 @@
-// What proxies from before the annotations of ingress-nginx get for annotated Ingresses, as in every rollback.
+// Tests what annotated Ingresses become for proxies that predate support for ingress-nginx annotations, as in every
+// rollback.
 
 import { describe, expect, it } from 'vitest';
 import { Views } from '#operator/publish/views.ts';
@@ -36,7 +37,7 @@ describe.each([1, 11])('a proxy with protocol 1.%i', (minor) => {
     { 'backend-protocol': 'HTTP' },
     { 'proxy-ssl-verify': 'off' },
     { 'ssl-passthrough': 'true' },
-  ])('serves an Ingress with %j and a canary as a plain one', (keys) => {
+  ])('serves an Ingress with %j and a canary as a plain Ingress', (keys) => {
     const documents = [ingress('a', keys), ingress('b', { canary: 'true', 'canary-weight': '10' })];
     const units = unitsFor(minor, ...documents);
     expect(pathsOf(units)).toMatchObject([{ pathPrefix: '/a', pipeline: 'pipeline/Ingress/default/a/app/http' }]);
@@ -56,7 +57,7 @@ describe.each([1, 11])('a proxy with protocol 1.%i', (minor) => {
     expect(JSON.stringify(units)).not.toMatch(unknownToThem);
   });
 
-  it('gets no host on which an open Ingress could lead past a protected one', () => {
+  it('gets no host on which an open Ingress could bypass a protected Ingress', () => {
     expect(JSON.stringify(unitsFor(minor, ingress('a', allowList), ingress('b', {}, '/')))).toContain(
       'normalizesPaths',
     );

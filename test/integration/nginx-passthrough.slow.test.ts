@@ -57,7 +57,7 @@ async function start(options: Partial<WorldOptions> = {}) {
 }
 
 describe('ssl-passthrough', () => {
-  it('copies bytes both ways, past an endpoint that refuses, and logs each connection', async () => {
+  it('copies bytes both ways, skips an endpoint that refuses connections, and logs each connection', async () => {
     await using gateway = await start();
     for (const size of [1, 10, 100, 1000, 100_000, 16_000_000]) {
       const sent = Buffer.alloc(size, 'abcdefg');

@@ -108,7 +108,7 @@ function marked(sign: string, headers: [string, unknown][]): string[] {
 }
 
 describe('snippets', () => {
-  it.each(Object.entries(snippetCases))('answer as nginx does: %s', async (host, { requests }) => {
+  it.each(Object.entries(snippetCases))('respond as nginx does: %s', async (host, { requests }) => {
     const found = await Promise.all(
       Object.keys(requests).map(async (request) => [request, await outcome(host, request)]),
     );
@@ -146,13 +146,13 @@ describe('snippets', () => {
     expect((await gateway.ask('shared', '/b')).headers.get('site')).toEqual(['1']);
   });
 
-  it('change the headers of the backend before they add their own', async () => {
+  it("change the backend's headers before they add their own", async () => {
     const answer = await gateway.ask('cookies', '/', 'Key: good');
     expect(summary(answer)).toBe('200 /app/a <gone=own');
     expect(answer.headers.get('set-cookie')).toEqual(['a=1; Path=/app/; Secure; SameSite=Strict']);
   });
 
-  it('compress a body after replacing texts', async () => {
+  it('compress a body after text substitution', async () => {
     const headers = { Host: 'page', Text: 'new', 'Accept-Encoding': 'gzip' };
     const response = await new Promise<IncomingMessage>((resolve) => {
       send(`http://127.0.0.1:${gateway.http}/mark`, { headers, agent: false }, resolve);

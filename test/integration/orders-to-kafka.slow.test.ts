@@ -10,7 +10,7 @@ import { runCommand, type SampleResponse } from '#test/support/sample-requests.t
 import { startStandInServices } from '#test/support/stand-in-services.ts';
 import { startWorld } from '#test/support/world.ts';
 
-// The whole way of the recipe: a login, a policy that lets the person pass, and a real broker that gets the order.
+// Tests the recipe end to end: a login, a policy that admits the user, and a real broker that receives the order.
 
 const installed = installKafka();
 const reason = 'reason' in installed ? skippedBecause(installed.reason) : '';
@@ -38,10 +38,10 @@ describe.skipIf(reason !== '')(`orders-to-kafka.yaml${reason}`, () => {
   const cookiesOf = ({ headers }: SampleResponse): string =>
     (headers['set-cookie'] ?? []).map((cookie) => cookie.slice(0, cookie.indexOf(';'))).join('; ');
 
-  it('takes the order of a person who has logged in', async () => {
+  it('accepts the order of a logged-in user', async () => {
     const site = 'http://orders-to-kafka.localhost:8080/';
     let start = await ask(site);
-    // Until the provider is known.
+    // Repeat until the provider has been discovered.
     await expect.poll(async () => (start = await ask(site)).status).toBe(302);
     const page = await fetch(start.headers['location']?.[0] ?? '', { redirect: 'manual' });
     const back = await ask(page.headers.get('location') ?? '', cookiesOf(start));
@@ -52,7 +52,7 @@ describe.skipIf(reason !== '')(`orders-to-kafka.yaml${reason}`, () => {
     expect((await ask(site, '', `-H 'Sec-Fetch-Mode: cors' -d '{"tea": 3}'`)).status).toBe(401);
   }, 60_000);
 
-  it('gets an order that the gateway accepted just before it shut down', async () => {
+  it('delivers an order that the gateway accepted just before it shut down', async () => {
     const port = await reservePort();
     const filters = [
       { name: 'kafka', kind: 'Kafka', backend: [broker.address], topic: { default: 'last' } },
@@ -64,7 +64,7 @@ describe.skipIf(reason !== '')(`orders-to-kafka.yaml${reason}`, () => {
     await expect.poll(async () => (await fetch(url)).status).toBe(404);
     broker.pause();
     const { status } = await fetch(`${url}orders`, { method: 'POST', body: 'order' });
-    // Long enough for a gateway that does not wait to exit.
+    // Long enough that a gateway that did not wait would have exited.
     setTimeout(() => broker.resume(), 1000);
     await gateway.shutDown();
     expect(status).toBe(202);

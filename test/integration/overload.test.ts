@@ -7,7 +7,7 @@ import { RawClient } from '#test/support/raw-client.ts';
 import { answer, startRawOrigin, type RawOrigin } from '#test/support/raw-origin.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// More than a thread takes, and origins that stand still: who is refused, with what, and how it is counted.
+// Tests overloaded threads and stalled origins: who is refused, with which response, and how it is counted.
 
 let world: World;
 let port = 0;
@@ -49,7 +49,7 @@ async function metric(line: string): Promise<number> {
 }
 
 describe('a thread', () => {
-  it('that keeps more than its budget answers 503 and says when to come again, until it keeps less', async () => {
+  it('returns 503 with Retry-After for as long as it exceeds its memory budget', async () => {
     const owner = {};
     const held = holdBytes(owner);
     held.add(mebibyte + 1);
@@ -64,7 +64,7 @@ describe('a thread', () => {
     expect(await metric('easegress_shed_total{what="head"}')).toBe(0);
   });
 
-  it('takes only so many connections of one address', async () => {
+  it('limits the connections from one address', async () => {
     const listener = `listener="default/127.0.0.1:${port}"`;
     const open = `easegress_http_connections{${listener}}`;
     while ((await metric(open)) > 0) await new Promise((resolve) => setTimeout(resolve, 10));
@@ -78,7 +78,7 @@ describe('a thread', () => {
 });
 
 describe('an origin', () => {
-  it('that stands still in a body costs the client its answer, in the end', async () => {
+  it('eventually has its response aborted if it stalls in the body', async () => {
     await using client = new RawClient(port);
     await client.send(get('/stall', 'a.test')).until(({ closed }) => closed);
     expect(client.received).toContain('ok');

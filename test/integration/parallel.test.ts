@@ -8,7 +8,7 @@ import { get } from '#test/support/answers.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// The sample of aggregation with servers that answer only when all of them have been asked.
+// Tests the aggregation sample with servers that only respond once all of them have received a request.
 
 const sample = path.join(import.meta.dirname, '..', '..', 'config', 'samples', 'aggregation.yaml');
 const rest = new AsyncDisposableStack();
@@ -33,7 +33,7 @@ async function serve(name: string): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** Resolves when so many servers have the request. */
+/** Resolves when `count` servers have received the request. */
 function allAsked(count: number): Promise<void> {
   return new Promise((resolve) => {
     onAsked = () => {
@@ -55,7 +55,7 @@ beforeAll(async () => {
 
 afterAll(() => rest.disposeAsync());
 
-it('asks all servers before the first has answered, each with the whole body', async () => {
+it('calls all servers before the first has responded, each with the whole body', async () => {
   const answer = world.ask(port, `${get('/', 'home.localhost', 'Content-Length: 5').replace('GET', 'POST')}hello`);
   await allAsked(3);
   expect(asked.map(({ body }) => body)).toEqual(['hello', 'hello', 'hello']);
@@ -63,14 +63,14 @@ it('asks all servers before the first has answered, each with the whole body', a
   expect((await answer).body).toBe('{"news":"9003","orders":"9002","users":"9001"}');
 });
 
-it('answers with what there is when a server fails', async () => {
+it('responds with the available results when a server fails', async () => {
   const answer = world.ask(port, get('/', 'home.localhost'));
   await allAsked(3);
   for (const one of asked.splice(0)) one.answer(one.name === '9002' ? 500 : 200);
   expect((await answer).body).toBe('{"news":"9003","users":"9001"}');
 });
 
-it('gives up all requests to servers when the client leaves', async () => {
+it('cancels all requests to servers when the client disconnects', async () => {
   const client = connect(port, '127.0.0.1').on('error', () => {});
   client.write(get('/', 'home.localhost'));
   await allAsked(3);

@@ -1,4 +1,4 @@
-// Fields that look as if they were of one connection only, and are for the other end: Trailer, and Upgrade in a 426.
+// Tests fields that look hop-by-hop but are meant for the other end: Trailer, and Upgrade in a 426.
 
 import { afterEach, describe, expect, it } from 'vitest';
 import { startGateway } from '#test/support/http2-gateway.ts';
@@ -13,7 +13,7 @@ afterEach(async () => {
   open = new AsyncDisposableStack();
 });
 
-/** A gateway before an origin that answers every request with this text. */
+/** A gateway in front of an origin that responds to every request with this text. */
 async function place(text: string): Promise<{ readonly port: number; readonly origin: RawOrigin }> {
   const origin = open.use(await startRawOrigin((connection) => connection.onRequest(() => connection.send(text))));
   const { port } = await startGateway(open, { server: { port: origin.port } });
@@ -29,7 +29,7 @@ async function ask(port: number, text: string, end: string): Promise<string> {
 describe('Trailer', () => {
   const chunked = 'Transfer-Encoding: chunked\r\nTrailer: X-Sum\r\n\r\n2\r\nok\r\n0\r\nX-Sum: 7\r\n\r\n';
 
-  it('goes both ways over HTTP/1.1, before what it announces', async () => {
+  it('is forwarded both ways over HTTP/1.1, ahead of the trailers that it announces', async () => {
     const { port, origin } = await place(`HTTP/1.1 200 OK\r\n${chunked}`);
     const asked = `POST / HTTP/1.1\r\nHost: a.test\r\nTE: trailers\r\nConnection: TE\r\n${chunked}`;
     const text = await ask(port, asked, '\r\nX-Sum: 7\r\n\r\n');
@@ -37,7 +37,7 @@ describe('Trailer', () => {
       expect(message).toMatch(/\r\nTrailer: X-Sum\r\n[^]*\r\n\r\n2\r\nok\r\n/);
   });
 
-  it('goes from HTTP/2 to HTTP/1.1 and back', async () => {
+  it('is forwarded from HTTP/2 to HTTP/1.1 and back', async () => {
     const { port, origin } = await place(`HTTP/1.1 200 OK\r\n${chunked}`);
     const client = open.use(Http2Peer.client(port)).hello();
     await client.headers(1, [...get, ['trailer', 'x-sum']]).untilDone(1);
@@ -48,7 +48,7 @@ describe('Trailer', () => {
     ]);
   });
 
-  it('goes from HTTP/1.1 to HTTP/2 and back', async () => {
+  it('is forwarded from HTTP/1.1 to HTTP/2 and back', async () => {
     const origin = open.use(await Http2Origin.start());
     const { port } = await startGateway(open, { server: { port: origin.port, protocol: 'http2' } });
     const client = open.use(new RawClient(port)).send(`POST / HTTP/1.1\r\nHost: a.test\r\n${chunked}`);
@@ -62,7 +62,7 @@ describe('Trailer', () => {
     expect(client.received).toContain('\r\ntrailer: x-sum\r\n');
   });
 
-  it('stays behind when Connection names it', async () => {
+  it('is dropped when Connection names it', async () => {
     const { port, origin } = await place(
       'HTTP/1.1 200 OK\r\nConnection: trailer\r\nTrailer: X-Sum\r\nContent-Length: 0\r\n\r\n',
     );
@@ -80,7 +80,7 @@ describe('Upgrade', () => {
   const request = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';
 
   it.each(['Connection: upgrade\r\n', 'Connection: close\r\n', 'Connection: close, Upgrade\r\n', ''])(
-    'in a 426 tells the client what the origin asks for, and Connection names it (%j)',
+    'is forwarded in a 426 to tell the client what the origin requires, and Connection names it (%j)',
     async (connection) => {
       const { port } = await place(`HTTP/1.1 426 Upgrade Required\r\n${connection}${fields}`);
       const text = await ask(port, request, '\r\n\r\n');
@@ -92,12 +92,12 @@ describe('Upgrade', () => {
     },
   );
 
-  it('in any other answer is of the connection to the origin', async () => {
+  it('is treated as hop-by-hop in any other response', async () => {
     const { port } = await place(`HTTP/1.1 200 OK\r\nConnection: upgrade\r\n${fields}`);
     expect(await ask(port, request, '\r\n\r\n')).not.toMatch(/upgrade/i);
   });
 
-  it('in a 426 is left out over HTTP/2, which has no such field', async () => {
+  it('is dropped from a 426 over HTTP/2, which has no such field', async () => {
     const { port } = await place(`HTTP/1.1 426 Upgrade Required\r\nConnection: upgrade\r\n${fields}`);
     const client = open.use(Http2Peer.client(port)).hello();
     await client.headers(1, get).untilDone(1);

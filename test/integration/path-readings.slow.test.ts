@@ -1,4 +1,4 @@
-// Sends generated spellings through the gateway, and asks real servers how they read the path that comes out.
+// Sends generated spellings of paths through the gateway, and checks how real servers interpret the forwarded path.
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -39,7 +39,7 @@ const spelling = fc
   .map((segments) => segments.flat().slice(0, -1).join(''));
 const numRuns = 300;
 
-/** By the host that the Node server is asked for. */
+/** Key: the host in the request to the Node server. */
 const nodeReadings: Readonly<Record<string, (url: string) => string>> = {
   router: (url) => decodeURI(url),
   url: (url) => decodeURI(new URL(url, 'http://a.test').pathname),
@@ -92,7 +92,7 @@ async function readingsOf(target: string): Promise<string[]> {
   return answers.filter(({ status }) => status === 200).map(({ body }) => body);
 }
 
-/** Calls `check` once for each different request that reaches a server, and returns their number. */
+/** Calls `check` once for each distinct request that reaches a server, and returns their number. */
 async function checkForwarded(
   hosts: readonly string[],
   start: string,

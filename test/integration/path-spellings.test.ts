@@ -64,16 +64,19 @@ it("shows templates the normalised path beside the client's", async () => {
   expect(await gateway.outcome('printer', '/in//a')).toBe('app /out/a/in//a');
 });
 
-it.each(['/in//a/admin', '/in/\\a/admin', '/cut//a/admin'])('lets no rewrite make a host of %s', async (target) => {
-  expect(await gateway.outcome('stripped', target)).toBe('app /a/admin');
-});
+it.each(['/in//a/admin', '/in/\\a/admin', '/cut//a/admin'])(
+  'does not let a rewrite turn %s into a host',
+  async (target) => {
+    expect(await gateway.outcome('stripped', target)).toBe('app /a/admin');
+  },
+);
 
 it('keeps a route that is written with a doubled slash', async () => {
   expect(await gateway.outcome('written', '/fetch/https://a.test/b')).toBe('admin /fetch/https://a.test/b');
   expect(await gateway.outcome('written', '/fetch/https://../../b')).toBe('app /b');
 });
 
-it('matches as sent if an HTTPServer asks for it, but still keeps rewrites inside', async () => {
+it('matches the path as sent if an HTTPServer asks for that, but still confines rewrites', async () => {
   expect(await gateway.outcome('sent', '//admin')).toBe('app //admin');
   expect(await gateway.outcome('sent', '/admin/../a')).toBe('admin /admin/../a');
   expect(await gateway.outcome('sent-pool', '//admin')).toBe('app //admin');
@@ -92,7 +95,7 @@ it.each([
   ['/t/x%5Copen/admin', '400'],
   ['/t/./admin/open/a', '400'],
   ['/t/./admin/open/./a', '400'],
-])('a login behind a rewrite only lets %s pass if it can describe it: %s', async (target, outcome) => {
+])('a login behind a rewrite only lets %s through if it can describe the path: %s', async (target, outcome) => {
   expect(await gateway.outcome('login', target)).toBe(outcome);
 });
 

@@ -15,7 +15,7 @@ const startFile = '/proc/sys/net/ipv4/ip_unprivileged_port_start';
 const restricted = process.platform !== 'linux' || Number(readFileSync(startFile, 'utf8')) > 81;
 
 describe('a port', () => {
-  it('in use by another process: told on the object, the neighbour serves, and it heals when freed', async () => {
+  it('is reported on the object while another process uses it, affects no other server, and opens once it is free', async () => {
     const [port, taken] = [await reservePort(), await reservePort()];
     const script = `require('node:net').createServer().listen(${taken}, '127.0.0.1', () => console.log('up'))`;
     const other = spawn(process.execPath, ['-e', script], { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -45,7 +45,7 @@ describe('a port', () => {
     }
   });
 
-  it('of another proxy on this machine: the first keeps every connection', async () => {
+  it('stays with the first proxy, with all connections, if a second proxy on this machine claims it', async () => {
     const port = await reservePort();
     const manifests = (body: string) => ({
       'web.yaml': manifest(server('web', port, [route('/', 'a')]), mock('a', body)),
@@ -61,7 +61,7 @@ describe('a port', () => {
     expect(new Set(bodies)).toEqual(new Set(['first']));
   });
 
-  it("of an address that is not this machine's: told on the object, and the neighbour serves", async () => {
+  it('is reported on the object if its address is not local, and affects no other server', async () => {
     const [port, elsewhere] = [await reservePort(), await reservePort()];
     const web = manifest(
       server('good', port, [route('/', 'good')]),
@@ -77,34 +77,37 @@ describe('a port', () => {
     expect((await world.get(port, '/')).body).toBe('good');
   });
 
-  // Where the system restricts nothing (a container may set it so), there is nothing to see.
-  it.skipIf(!restricted)('below 1024 without the right: told, and the neighbour serves', async () => {
-    // A process of its own, because the right belongs to the user.
-    const port = await reservePort();
-    const dir = mkdtempSync(path.join(tmpdir(), 'easegress-port-'));
-    const web = manifest(
-      server('good', port, [route('/', 'good')]),
-      server('low', 81, [route('/', 'good')]),
-      mock('good', 'good'),
-    );
-    writeFileSync(path.join(dir, 'web.yaml'), web);
-    const flags = ['--threads', '0', '--admin', '127.0.0.1:0', '--access-log', 'off'];
-    const node = [process.execPath, cli, 'run', '-f', dir, ...flags];
-    // The user root has the right by a capability, which its children can be denied.
-    const unable = process.getuid?.() === 0 ? ['setpriv', '--bounding-set=-net_bind_service', ...node] : node;
-    const [command = '', ...rest] = unable;
-    const child = spawn(command, rest, { stdio: ['ignore', 'ignore', 'pipe'] });
-    try {
-      for await (const line of createInterface({ input: child.stderr })) {
-        if (!line.includes('HTTPServer default/low')) continue;
-        expect(line).toContain('not programmed (PortNotPermitted)');
-        expect(line).toContain('spec.port: this process is not permitted to listen on 127.0.0.1:81');
-        break;
+  // Skipped if the system has no privileged ports, as in some containers.
+  it.skipIf(!restricted)(
+    'is reported if it is below 1024 and the privilege is missing, and affects no other server',
+    async () => {
+      // This needs a separate process, because the privilege belongs to the user.
+      const port = await reservePort();
+      const dir = mkdtempSync(path.join(tmpdir(), 'easegress-port-'));
+      const web = manifest(
+        server('good', port, [route('/', 'good')]),
+        server('low', 81, [route('/', 'good')]),
+        mock('good', 'good'),
+      );
+      writeFileSync(path.join(dir, 'web.yaml'), web);
+      const flags = ['--threads', '0', '--admin', '127.0.0.1:0', '--access-log', 'off'];
+      const node = [process.execPath, cli, 'run', '-f', dir, ...flags];
+      // Root has the privilege through a capability, which can be dropped for its children.
+      const unable = process.getuid?.() === 0 ? ['setpriv', '--bounding-set=-net_bind_service', ...node] : node;
+      const [command = '', ...rest] = unable;
+      const child = spawn(command, rest, { stdio: ['ignore', 'ignore', 'pipe'] });
+      try {
+        for await (const line of createInterface({ input: child.stderr })) {
+          if (!line.includes('HTTPServer default/low')) continue;
+          expect(line).toContain('not programmed (PortNotPermitted)');
+          expect(line).toContain('spec.port: this process is not permitted to listen on 127.0.0.1:81');
+          break;
+        }
+        expect((await ask(port, get('/'))).body).toBe('good');
+      } finally {
+        child.kill('SIGKILL');
+        rmSync(dir, { recursive: true });
       }
-      expect((await ask(port, get('/'))).body).toBe('good');
-    } finally {
-      child.kill('SIGKILL');
-      rmSync(dir, { recursive: true });
-    }
-  });
+    },
+  );
 });

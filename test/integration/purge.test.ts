@@ -90,7 +90,7 @@ describe('easegress purge', () => {
     await expect(purge(line)).rejects.toThrow(message);
   });
 
-  it('is not accepted by the ports of a proxy, or from a browser', async () => {
+  it("is not accepted on a proxy's ports, or from a browser", async () => {
     for (const at of [world.proxy().admin.port, world.proxy().admin.debugPort]) {
       await expect(runPurge('shop', '--all', '--debug', String(at))).rejects.toThrow('does not accept purges');
     }

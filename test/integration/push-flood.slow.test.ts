@@ -1,5 +1,6 @@
-// Hundreds of connections at a time at the push port by somebody who has no token: what he holds is bounded, and proxies that are
-// there, and one that comes meanwhile, get changes. He comes from another address of the loopback network.
+// An attacker without a token opens hundreds of concurrent connections to the push port, from another loopback address.
+// The resources that the attacker holds must stay bounded. Connected proxies, and a proxy that connects during the
+// flood, must still get changes.
 
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -33,28 +34,31 @@ async function attack({ port }: PushOperator, act: (socket: Socket) => void): Pr
 }
 
 describe('a flood of connections without a token', () => {
-  it.each(attacks)('of peers that %s keeps no proxy out, and no change from one that is there', async (_, act) => {
-    await using operator = await startPushOperator();
-    operator.sessions.publish(delta(web));
-    const there = new FakeSink();
-    await using source = sourceFor(operator);
-    await source.start(there);
-    await there.until(() => there.applied.length === 1);
-    for (let n = 0; n < batches; n++) {
-      const sockets = await Promise.all(Array.from({ length: batch }, () => attack(operator, act)));
-      expect(operator.server.newcomers.held).toBeLessThanOrEqual(256);
-      if (n % 2 === 0) {
-        const late = new FakeSink();
-        await using other = sourceFor(operator);
-        await other.start(late);
-        await late.until(() => late.applied.length === 1);
-        const before = there.applied.length;
-        operator.sessions.publish(delta([ruleUnit('rule/a', [`pipeline/${n}`])]));
-        await there.until(() => there.applied.length > before);
-        await late.until(() => late.applied.length > 1);
+  it.each(attacks)(
+    'blocks neither a new proxy nor changes to a connected proxy, with peers that %s',
+    async (_, act) => {
+      await using operator = await startPushOperator();
+      operator.sessions.publish(delta(web));
+      const there = new FakeSink();
+      await using source = sourceFor(operator);
+      await source.start(there);
+      await there.until(() => there.applied.length === 1);
+      for (let n = 0; n < batches; n++) {
+        const sockets = await Promise.all(Array.from({ length: batch }, () => attack(operator, act)));
+        expect(operator.server.newcomers.held).toBeLessThanOrEqual(256);
+        if (n % 2 === 0) {
+          const late = new FakeSink();
+          await using other = sourceFor(operator);
+          await other.start(late);
+          await late.until(() => late.applied.length === 1);
+          const before = there.applied.length;
+          operator.sessions.publish(delta([ruleUnit('rule/a', [`pipeline/${n}`])]));
+          await there.until(() => there.applied.length > before);
+          await late.until(() => late.applied.length > 1);
+        }
+        for (const socket of sockets) socket.destroy();
       }
-      for (const socket of sockets) socket.destroy();
-    }
-    expect(operator.server.newcomers.turnedOut + operator.server.counts.handshake).toBeGreaterThan(100);
-  });
+      expect(operator.server.newcomers.turnedOut + operator.server.counts.handshake).toBeGreaterThan(100);
+    },
+  );
 });

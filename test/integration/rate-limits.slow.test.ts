@@ -99,7 +99,7 @@ it('shares the quota of the sample between proxies, and shows it in status and e
   expect(await explained('other.test/')).toContain('no proxy reports a problem on this path');
 });
 
-it('counts by the claim of a verified token, and ignores tokens that nobody has verified', async () => {
+it('counts by the claim of a verified token, and ignores unverified tokens', async () => {
   const secret = Buffer.alloc(32, 7);
   const bearer = async (id: string, jti: string): Promise<string> =>
     `Authorization: Bearer ${await new SignJWT({ org: { id }, jti }).setProtectedHeader({ alg: 'HS256' }).sign(secret)}`;

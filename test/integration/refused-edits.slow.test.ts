@@ -4,7 +4,8 @@ import { manifest, mock, object, pipeline, route, server } from '#test/support/m
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// An edit that makes an object invalid takes nothing down: the version before it serves until the operator restarts.
+// An edit that makes an object invalid takes nothing down: the previous version keeps serving until the operator
+// restarts.
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -58,7 +59,7 @@ describe('an edit that makes an object invalid', () => {
       () => manifest(pipeline('hello', [mocked], { flow: [{ filter: 'mokc' }] })),
       'UnknownFlowFilter spec.flow[0].filter',
     ],
-  ])('leaves what ran before: %s', async (_, file, text, finding) => {
+  ])('leaves the previous version serving: %s', async (_, file, text, finding) => {
     const [name, before] = file === 'web.yaml' ? ['HTTPServer web', web()] : ['Pipeline hello', manifest(sound.hello)];
     await world.write(file, text());
     expect(await answer()).toBe('hello');
@@ -73,7 +74,7 @@ describe('an edit that makes an object invalid', () => {
     expect(world.condition(name, 'Programmed').status).toBe('True');
   });
 
-  it('is followed by a valid one, which is live at once, and by a removal, which ends it', async () => {
+  it('can be followed by a valid edit or a removal, which takes effect at once', async () => {
     const text = (body: string, kind = 'Mock') =>
       manifest(pipeline('hello', [{ ...mocked, kind, rules: [{ match: {}, code: 200, body }] }]));
     await world.write('hello.yaml', text('one'));
@@ -85,14 +86,14 @@ describe('an edit that makes an object invalid', () => {
     await world.write('hello.yaml', text('five', 'Mokc'));
     await world.remove('hello.yaml');
     expect(await answer()).toBe('503');
-    // A new object has no version before it.
+    // A new object has no previous version.
     await world.write('hello.yaml', text('six', 'Mokc'));
     expect(await answer()).toBe('503');
     await world.write('hello.yaml', text('hello'));
     expect(await answer()).toBe('hello');
   });
 
-  it('takes nothing away that its file stated before, also when the object has moved there', async () => {
+  it('removes nothing that its file defined before, even if the object has moved to that file', async () => {
     const both = (pipelineName: string, fields: Fields = {}): string =>
       manifest(server('web', port, [route('/', pipelineName)], fields), mock(pipelineName, pipelineName));
     await world.write('both.yaml', both('one'));
@@ -108,7 +109,7 @@ describe('an edit that makes an object invalid', () => {
     expect(await answer()).toBe('hello');
   });
 
-  it('weakens no protection that it takes away, and asks for none that is not built', async () => {
+  it('neither drops a protection that it removes, nor applies one that is not implemented', async () => {
     const blocked = { ipFilter: { blockIPs: ['127.0.0.1'] } };
     await world.write('web.yaml', web(blocked));
     expect(await answer()).toBe('403');
@@ -121,7 +122,7 @@ describe('an edit that makes an object invalid', () => {
     await world.write('web.yaml', web());
   });
 
-  it('is served no longer than until a restart', async () => {
+  it('leaves the previous version serving only until a restart', async () => {
     await world.write('web.yaml', web({ ipFliter: {} }));
     expect(await answer()).toBe('hello');
     await world.stopOperator();
@@ -132,7 +133,7 @@ describe('an edit that makes an object invalid', () => {
     expect(await answer()).toBe('hello');
   });
 
-  it('is none when it only names what is not there', async () => {
+  it('does not include an edit that only refers to a missing object', async () => {
     await world.write('web.yaml', web({ rules: [{ paths: [route('/new', 'later'), route('/', 'hello')] }] }));
     expect((await world.get(port, '/new')).status).toBe(503);
     await world.write('later.yaml', manifest(object('Pipeline', 'later', { filters: [mocked] })));

@@ -99,7 +99,7 @@ it('merges a registry with a Service, and counts a Pod that registers itself onc
   await becomes('/both', 'a b pod');
 });
 
-it('keeps instances under an operator that has never reached the registry, while the Service changes (D9)', async () => {
+it('keeps instances under an operator that has never reached the registry, while the Service changes', async () => {
   await etcd[Symbol.asyncDispose]();
   await world.until('the registry is stale', () => ready()?.reason === 'Unreachable');
   expect(await answers('/both', 3)).toBe('a b pod');

@@ -43,25 +43,28 @@ describe.skipIf(reason !== '')(`Rego source${reason}`, () => {
     ['a file', { file: 'p.rego' }, 'p.rego', (text) => `\ufeff${text.replaceAll('\n', '\r\n')}`],
     ['a ConfigMap', { configMapKeyRef: reference }, 'p.yaml', (rego) => holder('ConfigMap', { data: { rego } })],
     ['a Secret', { secretKeyRef: reference }, 'p.yaml', (rego) => holder('Secret', { data: { rego: btoa(rego) } })],
-  ])('in %s takes edits under traffic, and a wrong edit changes nothing', async (place, valueFrom, file, content) => {
-    const port = await reservePort();
-    const manifests = { 'web.yaml': web(port, { valueFrom }), [file]: content(denying('a'), port) };
-    await using world = await startWorld({ manifests, via: 'in-process', threads: 1 });
-    const statuses = async () => [(await world.get(port, '/a')).status, (await world.get(port, '/b')).status];
-    const finding = (): string => world.condition('Pipeline web', 'ResolvedRefs').message;
-    expect(await statuses()).toEqual([403, 200]);
-    const bad = await badAnswers(port, async () => {
-      await world.write(file, content(denying('b').replace('allow {', 'allow if {'), port));
-      await expect.poll(statuses, patiently).toEqual([200, 403]);
-      await world.write(file, content(`${denying('c')}allow { canary(1) }\n`, port));
-      await expect.poll(finding, patiently).toContain('line 4 of the policy has an error');
-      expect(finding().includes('undefined function canary')).toBe(place !== 'a Secret');
-      expect(await statuses()).toEqual([200, 403]);
-    });
-    expect(bad).toEqual([]);
-  });
+  ])(
+    'can be edited in %s under traffic, and an invalid edit changes nothing',
+    async (place, valueFrom, file, content) => {
+      const port = await reservePort();
+      const manifests = { 'web.yaml': web(port, { valueFrom }), [file]: content(denying('a'), port) };
+      await using world = await startWorld({ manifests, via: 'in-process', threads: 1 });
+      const statuses = async () => [(await world.get(port, '/a')).status, (await world.get(port, '/b')).status];
+      const finding = (): string => world.condition('Pipeline web', 'ResolvedRefs').message;
+      expect(await statuses()).toEqual([403, 200]);
+      const bad = await badAnswers(port, async () => {
+        await world.write(file, content(denying('b').replace('allow {', 'allow if {'), port));
+        await expect.poll(statuses, patiently).toEqual([200, 403]);
+        await world.write(file, content(`${denying('c')}allow { canary(1) }\n`, port));
+        await expect.poll(finding, patiently).toContain('line 4 of the policy has an error');
+        expect(finding().includes('undefined function canary')).toBe(place !== 'a Secret');
+        expect(await statuses()).toEqual([200, 403]);
+      });
+      expect(bad).toEqual([]);
+    },
+  );
 
-  it('answers 503 until opa is installed', async () => {
+  it('returns 503 until opa is installed', async () => {
     vi.stubEnv('PATH', import.meta.dirname);
     const port = await reservePort();
     await using world = await startWorld({ manifests: { 'web.yaml': web(port, denying('a')) }, threads: 1 });
@@ -70,7 +73,7 @@ describe.skipIf(reason !== '')(`Rego source${reason}`, () => {
     await expect.poll(async () => (await world.get(port, '/')).status, patiently).toBe(200);
   });
 
-  it('delays no other object of a cluster, and does not bring back a deleted one', async () => {
+  it('delays no other object of a cluster, and does not bring back a deleted object', async () => {
     let send: (events: readonly ObjectEvent[]) => void = () => {};
     const cluster: ObjectSource = {
       start: (listener) => Promise.resolve(void (send = listener)),

@@ -10,8 +10,8 @@ import { connectionLimits } from '#proxy/http/limits.ts';
 import { openListener } from '#proxy/listeners/listener.ts';
 import { formatText } from '#test/support/log-lines.ts';
 
-// Request path, Proxy filter, upstream and both roles of HTTP/1.1 on real sockets: what the client gets, what reaches
-// the origin, and whom the record blames.
+// Tests the request path, the Proxy filter, the upstream and both HTTP/1.1 roles on real sockets: what the client gets,
+// what reaches the origin, and which side the record blames.
 
 let open = new AsyncDisposableStack();
 
@@ -59,7 +59,7 @@ const get = 'GET /a?q HTTP/1.1\r\nHost: a.test\r\n\r\n';
 afterEach(() => open.disposeAsync());
 
 describe('a request', () => {
-  it('goes to the origin and back, and its line tells the way', async () => {
+  it('goes to the origin and back, and its log line shows the path it took', async () => {
     const { world, origin, client } = await place();
     await client().send(get).untilReceived('ok');
     expect(origin.requests[0]).toMatch(/^GET \/a\?q HTTP\/1\.1\r\n/);
@@ -71,7 +71,7 @@ describe('a request', () => {
     );
   });
 
-  it('to an origin that is down is answered 503, empty, and blames the upstream', async () => {
+  it('gets an empty 503 if the origin is down, and the upstream is blamed', async () => {
     const { world, origin, client } = await place();
     await origin.close();
     const received = (await client().send(get).untilReceived('\r\n\r\n')).received;
@@ -83,7 +83,7 @@ describe('a request', () => {
     expect(world.record.traces[0]?.steps[0]?.result).toBe('serverError');
   });
 
-  it('whose answer breaks off is broken off, never ended cleanly', async () => {
+  it('is aborted, never ended cleanly, if its response breaks off', async () => {
     const { world, client } = await place({}, (connection) => {
       connection.onRequest(() => connection.end('HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\npart'));
     });
@@ -97,7 +97,7 @@ describe('a request', () => {
 });
 
 describe('a filter that throws', () => {
-  it('costs its request a 500, and the connection serves the next one', async () => {
+  it('fails its request with 500, and the connection serves the next request', async () => {
     let broken = true;
     const { world, client } = await place({
       pipelines: { main: { filters: [{ name: 'fragile' }, proxyFilter] } },
@@ -121,8 +121,8 @@ describe('a filter that throws', () => {
   });
 });
 
-describe('a client that leaves', () => {
-  it('is a 499 of its own, and the upstream is given up without blame', async () => {
+describe('a client that disconnects', () => {
+  it('is recorded as a 499, and the upstream request is cancelled without blaming the upstream', async () => {
     const { world, origin, client } = await place({}, (connection) => connection.onRequest(() => {}));
     const raw = client().send(get);
     await origin.waitForRequests(1);
@@ -137,7 +137,7 @@ describe('a client that leaves', () => {
 describe('a body over the limit', () => {
   const limit = { owner: { clientMaxBodySize: 4 } };
 
-  it('that is declared is refused before the origin hears of it', async () => {
+  it('is refused before it reaches the origin if its length is declared', async () => {
     const { world, origin, client } = await place(limit);
     const raw = client().send('POST / HTTP/1.1\r\nHost: a.test\r\nContent-Length: 5\r\n\r\n');
     await raw.untilReceived('\r\n\r\n');
@@ -147,7 +147,7 @@ describe('a body over the limit', () => {
     expect(world.record).toMatchObject({ status: 413, error: 'PayloadTooLarge', tags: ['bodyLimit'] });
   });
 
-  it('that turns out so resets the origin and closes the client after 413', async () => {
+  it("resets the origin and closes the client's connection after a 413 if it is detected midway", async () => {
     const { world, origin, client } = await place(limit, () => {});
     const raw = client().send('POST / HTTP/1.1\r\nHost: a.test\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n');
     await origin.waitForConnections(1);

@@ -21,7 +21,7 @@ async function origin(act: (connection: RawConnection) => void): Promise<RawOrig
   return rest.use(await startRawOrigin((connection) => connection.onRequest(() => act(connection))));
 }
 
-/** A path `/name` that leads to a pool of these servers. */
+/** Serves the path `/name` from a pool of these servers. */
 async function serve(name: string, resilience: object[], pool: object, ...origins: RawOrigin[]): Promise<void> {
   const servers = origins.map((each) => ({ url: `http://127.0.0.1:${each.port}` }));
   const filters = [{ name: 'proxy', kind: 'Proxy', pools: [{ servers, ...pool }] }];
@@ -46,7 +46,7 @@ async function states(): Promise<unknown> {
 
 const busy = answer('no', 'HTTP/1.1 503 Busy');
 
-it('names the servers that fail in a pool without any policy, with the reason', async () => {
+it('names the failing servers, with the reason, in a pool without any policy', async () => {
   const bad = await origin((connection) => connection.send(busy));
   const good = await origin((connection) => connection.send(answer('yes')));
   await serve('bare', [], {}, bad, good);
@@ -62,7 +62,7 @@ it('names the servers that fail in a pool without any policy, with the reason', 
 });
 
 describe('Retry', () => {
-  it('hides a server that fails from clients, and the access log has each attempt', async () => {
+  it('hides a failing server from clients, and the access log shows each attempt', async () => {
     const bad = await origin((connection) => connection.send(busy));
     const good = await origin((connection) => connection.send(answer('yes')));
     const again = { name: 'again', kind: 'Retry', waitDuration: '1ms' };
@@ -73,7 +73,7 @@ describe('Retry', () => {
     expect(line['easegress.upstreams']).toMatchObject([{ status: 503 }, { status: 200 }]);
   });
 
-  it('lets no GET fail while one of five servers answers 500, resets connections or is silent', async () => {
+  it('lets no GET fail while one of five servers returns 500, resets connections or hangs', async () => {
     const faults = [
       (connection: RawConnection) => connection.send(answer('no', 'HTTP/1.1 500 Broken')),
       (connection: RawConnection) => connection.reset(),
@@ -90,7 +90,7 @@ describe('Retry', () => {
     }
   });
 
-  it('leaves a POST that was sent alone', async () => {
+  it('does not retry a POST that was already sent', async () => {
     const bad = await origin((connection) => connection.send(busy));
     await serve('post', [{ name: 'again', kind: 'Retry', waitDuration: '1ms' }], { retryPolicy: 'again' }, bad);
     expect((await ask('post', 'POST')).status).toBe(503);
@@ -100,7 +100,7 @@ describe('Retry', () => {
     expect(await events('post')).toEqual({ retry: 2, retry_not_repeatable: 1, retry_attempts_exhausted: 1 });
   });
 
-  it('does not double the load of a server that fails every request, and says so', async () => {
+  it('does not double the load on a server that fails every request, and reports that', async () => {
     const bad = await origin((connection) => connection.send(busy));
     await serve('outage', [{ name: 'again', kind: 'Retry', waitDuration: '1ms' }], { retryPolicy: 'again' }, bad);
     await Promise.all(Array.from({ length: 200 }, () => ask('outage')));
@@ -113,7 +113,7 @@ describe('Retry', () => {
 });
 
 describe('CircuitBreaker', () => {
-  it('spares a server that fails too often, in all threads and after a change of the pipeline', async () => {
+  it('shields a server that fails too often, in all threads and after a pipeline change', async () => {
     let reply = busy;
     const server = await origin((connection) => connection.send(reply));
     const policy = { name: 'fuse', kind: 'CircuitBreaker', slidingWindowSize: 4, waitDurationInOpenState: '1h' };
@@ -134,7 +134,7 @@ describe('CircuitBreaker', () => {
     expect(world.logs.filter(({ message }) => message === 'circuit breaker is open')).toMatchObject([
       { fields: { upstream: 'default/fuse/proxy/pools[0]', reason: '4 of 4 calls failed (threshold 50%)' } },
     ]);
-    // Another policy is another circuit.
+    // A different policy gets a new circuit.
     await serve('fuse', [{ ...policy, slidingWindowSize: 5 }], { circuitBreakerPolicy: 'fuse' }, server);
     expect((await ask('fuse')).body).toBe('yes');
   });
@@ -143,7 +143,7 @@ describe('CircuitBreaker', () => {
     ['FORCED_OPEN', 0, { breaker_rejected: 3 }],
     ['METRICS_ONLY', 3, { breaker_opened: 1, breaker_rejected: 2 }],
     ['DISABLED', 3, {}],
-  ])('in mode %s sends %i of 3 requests to a failing server', async (mode, sent, counted) => {
+  ])('makes mode %s send %i of 3 requests to a failing server', async (mode, sent, counted) => {
     const name = mode.toLowerCase().replace('_', '-');
     const bad = await origin((connection) => connection.send(busy));
     await serve(

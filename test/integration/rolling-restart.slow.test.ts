@@ -14,13 +14,13 @@ import { type BalancerMember, startTcpBalancer } from '#test/support/tcp-balance
 import { testAuthority } from '#test/support/tls.ts';
 import { inline } from '#test/support/tls-manifests.ts';
 
-// Two proxies, each a process, behind a balancer; one after the other is ended by SIGTERM and started again while
-// clients of every protocol go on. Requests are answered, calls are ended by their clients when they are told, and
-// WebSockets are closed in words.
+// Two proxy processes run behind a load balancer. Each in turn is stopped with SIGTERM and restarted, while clients of
+// every protocol keep sending. Requests get their responses, clients end their calls when notified, and WebSockets are
+// closed with a Close frame.
 
 const host = 'a.test';
 
-/** Echoes targets, bodies as they come, and the messages of WebSockets. */
+/** Echoes request targets, streamed bodies and WebSocket messages. */
 async function startOrigin(): Promise<AsyncDisposable & { readonly port: number }> {
   const http = createServer((request, response) => {
     if (request.url === '/mirror') {
@@ -50,7 +50,7 @@ async function startOrigin(): Promise<AsyncDisposable & { readonly port: number 
 }
 
 describe('a rolling restart of two proxies', () => {
-  it('under mixed load fails nothing that could be completed, and both end with 0', async () => {
+  it('fails nothing under mixed load that could be completed, and both proxies exit with 0', async () => {
     await using parts = new AsyncDisposableStack();
     const dir = mkdtempSync(path.join(tmpdir(), 'rolling-'));
     parts.defer(() => rmSync(dir, { recursive: true, force: true }));
@@ -95,7 +95,7 @@ describe('a rolling restart of two proxies', () => {
     expect(balancer.refused()).toBe(0);
     for (const name of names) {
       expect([name, counts[name].done > 20 || name === 'calls']).toEqual([name, true]);
-      // Each of the two was left by somebody.
+      // Clients had to reconnect for each of the two restarts.
       expect([name, counts[name].moved >= 2]).toEqual([name, true]);
     }
     expect(counts.calls.done).toBeGreaterThan(4);

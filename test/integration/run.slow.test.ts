@@ -38,7 +38,7 @@ async function stderrLine(child: ChildProcess, part: string): Promise<void> {
 }
 
 describe('easegress run', () => {
-  it('serves a folder in one process, follows an edit, shows both halves’ pages and ends by SIGTERM with code 0', async () => {
+  it('serves a folder in one process, follows an edit, shows the pages of operator and proxy, and exits with 0 on SIGTERM', async () => {
     const dir = await mkdtemp(join(tmpdir(), 'easegress-run-'));
     const [port, debugPort] = [await reservePort(), await reservePort()];
     await writeFile(join(dir, 'web.yaml'), manifest(port, 'first'));
@@ -70,7 +70,7 @@ describe('easegress run', () => {
     }
   });
 
-  it('says so when the folder has nothing to serve', async () => {
+  it('reports that the folder has nothing to serve', async () => {
     const dir = await mkdtemp(join(tmpdir(), 'easegress-run-'));
     const child = spawn(process.execPath, [cli, 'run', '-f', dir, '--admin', '127.0.0.1:0'], {
       stdio: ['ignore', 'ignore', 'pipe'],

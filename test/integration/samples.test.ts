@@ -11,7 +11,8 @@ import { reservePort } from '#test/support/ports.ts';
 import { askTls } from '#test/support/tls.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// Every sample is served, and every `curl` line in its head does what stands beside it. Only the ports are others.
+// Every sample is served, and every `curl` line in its header comment gives the result written next to it. Only the
+// ports differ.
 
 const folder = path.join(import.meta.dirname, '..', '..', 'config', 'samples');
 const names = readdirSync(folder).filter((name) => name.endsWith('.yaml'));
@@ -59,8 +60,8 @@ describe('the samples', () => {
   );
 });
 
-describe('the sample of WebSockets', () => {
-  it('gives messages back', async () => {
+describe('the WebSocket sample', () => {
+  it('echoes messages', async () => {
     const url = `ws://127.0.0.1:${ports.get('8080') ?? 0}/chat`;
     const socket = new WebSocket(url, { headers: { host: 'ws.localhost' } });
     await once(socket, 'open');
@@ -72,8 +73,8 @@ describe('the sample of WebSockets', () => {
   });
 });
 
-describe('the sample of TLS', () => {
-  it('speaks HTTP/2 with whoever offers it, as curl does', async () => {
+describe('the TLS sample', () => {
+  it('speaks HTTP/2 with clients that offer it, as curl does', async () => {
     const client = connect(`https://localhost:${ports.get('8443') ?? 0}`, { rejectUnauthorized: false });
     const [head] = (await once(client.request({ ':path': '/hello' }), 'response')) as [IncomingHttpHeaders];
     expect([client.alpnProtocol, head[':status']]).toEqual(['h2', 200]);
@@ -81,8 +82,8 @@ describe('the sample of TLS', () => {
   });
 });
 
-describe('the sample of gRPC', () => {
-  it('gives the message of a call back', async () => {
+describe('the gRPC sample', () => {
+  it('echoes the message of a call', async () => {
     const client = EchoClient.open(ports.get('8080') ?? 0);
     const { code, messages } = await client.unary('hello', undefined, '/shop.Orders/List');
     client.close();
@@ -93,7 +94,7 @@ describe('the sample of gRPC', () => {
 interface Curl {
   readonly text: string;
   readonly ask: () => Promise<Pick<Answer, 'status' | 'body'>>;
-  /** What the sample says about the answer. */
+  /** What the sample says about the response. */
   readonly beside: string;
 }
 

@@ -5,8 +5,8 @@ import { manifest, mock, pipeline, proxying, route, server } from '#test/support
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld } from '#test/support/world.ts';
 
-describe('what is counted and logged', () => {
-  it('is the same number: requests, lines and metrics, by code, over two threads', async () => {
+describe('metrics and the access log', () => {
+  it('agree with the number of requests for each status code, across two threads', async () => {
     const port = await reservePort();
     const paths = [
       route('/ok', 'a'),
@@ -58,7 +58,7 @@ describe('what is counted and logged', () => {
 });
 
 describe('a secret', () => {
-  it('is on no page, in no log and in no status', async () => {
+  it('appears on no page, in no log and in no status', async () => {
     const canary = Buffer.from('CANARY-PRIVATE-KEY').toString('base64');
     const [port, own] = [await reservePort(), await reservePort()];
     const mtls = { mtls: { certBase64: Buffer.from('no certificate').toString('base64'), keyBase64: canary } };
@@ -93,7 +93,7 @@ describe('a secret', () => {
   });
 });
 
-/** Errors are written out, so that a secret in one would be seen. */
+/** Serialises errors too, so that a secret inside an error would be found. */
 function errorText(_key: string, value: unknown): unknown {
   return value instanceof Error ? `${value.message} ${value.stack ?? ''}` : value;
 }

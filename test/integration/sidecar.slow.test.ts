@@ -31,7 +31,7 @@ beforeAll(async () => {
 afterAll(() => mesh[Symbol.asyncDispose]());
 
 describe('a sidecar', { timeout: 60_000 }, () => {
-  it('takes calls by host, by header and as HTTP proxy', async () => {
+  it('accepts calls by host, by header and as an HTTP proxy', async () => {
     const port = orders.sidecar.portOf('outgoing') ?? 0;
     const answers = [
       await orders.call('stock:8080', '/host'),
@@ -75,7 +75,7 @@ describe('a sidecar', { timeout: 60_000 }, () => {
     expect((await stock.call('orders')).status).toBe(503);
   });
 
-  it('loses no request when an instance shuts down under load (M10)', async () => {
+  it('loses no request when an instance shuts down under load', async () => {
     const handler = (_: unknown, response: { end(): void }): void => void setTimeout(() => response.end(), 20);
     const [leaving, staying] = await Promise.all([
       mesh.instance('leaving', { name: 'a', handler, flags: [`--grace=${judgesFigures ? 3 : 1}s`] }),
@@ -97,7 +97,7 @@ describe('a sidecar', { timeout: 60_000 }, () => {
     expect(leaving.seen).toHaveLength(left);
   });
 
-  it('gets no calls while its application fails the alive probe (M11)', async () => {
+  it('gets no calls while its application fails the alive probe', async () => {
     let health = 200;
     await using _probed = await mesh.instance('probed', {
       handler: ({ url }, response) => response.writeHead(url === '/health' ? health : 200).end(),
@@ -120,7 +120,7 @@ describe('a sidecar', { timeout: 60_000 }, () => {
     reportFigure('time to return in ms', performance.now() - outAt, 5000);
   });
 
-  it('says why it is not ready, and becomes ready when its service is added', async () => {
+  it('reports why it is not ready, and becomes ready when its service is added', async () => {
     await using late = await mesh.instance('late', { wait: false });
     await expect
       .poll(() => late.sidecar.notReady(), { timeout: 20_000 })

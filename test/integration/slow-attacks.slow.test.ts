@@ -10,8 +10,9 @@ import { answer, startRawOrigin, type RawOrigin } from '#test/support/raw-origin
 import { badAnswers } from '#test/support/steady-client.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// The four ways of holding a server by being slow: heads, bodies, ranges, reading. Many hostile clients at a time, and
-// another one that asks all the while: it is served as if they were not there, and they are gone in the end.
+// Tests the four slow attacks on a server: slow heads, slow bodies, ranges and slow reads. Many hostile clients attack
+// at once while another client keeps sending requests. That client must be unaffected, and the attackers must be gone
+// in the end.
 
 let world: World;
 let port = 0;
@@ -49,7 +50,7 @@ beforeAll(async () => {
 
 afterAll(() => rest.disposeAsync());
 
-/** Every hostile client sends a little and waits, until all are gone or have their answer. */
+/** Each hostile client sends a little and waits, until all are disconnected or have a response. */
 async function attack<C extends AsyncDisposable>(
   clients: readonly C[],
   drip: (client: C) => void,
@@ -70,7 +71,7 @@ function peers(count: number, settings: Parameters<Http2Peer['hello']>[0] = []):
   return Array.from({ length: count }, () => Http2Peer.client(port).hello(settings));
 }
 
-/** Over HTTP/2, all the while: the statuses that were not 200. */
+/** Keeps sending HTTP/2 requests, and returns the statuses other than 200. */
 async function badStatuses(during: () => Promise<void>): Promise<number[]> {
   await using peer = Http2Peer.client(port).hello();
   const fields: Fields = getFields.map(([name, value]) => [name, name === ':path' ? '/good' : value]);
@@ -88,22 +89,22 @@ async function badStatuses(during: () => Promise<void>): Promise<number[]> {
   return bad;
 }
 
-/** In both protocols: whatever was not served. */
+/** Keeps sending requests in both protocols, and returns the failures. */
 async function asksAllTheWhile(during: () => Promise<void>): Promise<unknown[]> {
   const bad: unknown[] = [];
   const statuses = await badStatuses(async () => void bad.push(...(await badAnswers(port, during, '/good'))));
   return [...bad, ...statuses];
 }
 
-describe('of clients that are slow on purpose in HTTP/1.1', () => {
-  it('those that never end their head get 408', async () => {
+describe('deliberately slow HTTP/1.1 clients', () => {
+  it('get 408 if they never finish their head', async () => {
     const clients = rawClients(hostile, 'GET / HTTP/1.1\r\nHost: a.test\r\n');
     const drip = (client: RawClient): void => void client.send('X-A: b\r\n');
     expect(await asksAllTheWhile(() => attack(clients, drip, ({ ended, closed }) => ended || closed))).toEqual([]);
     for (const client of clients) expect(client.received).toContain(' 408 ');
   });
 
-  it('those that never end their body get 408, and the origin gets no whole request', async () => {
+  it('get 408 if they never finish their body, and the origin gets no complete request', async () => {
     const before = origin.requests.length;
     const clients = rawClients(hostile, 'POST /up HTTP/1.1\r\nHost: a.test\r\nContent-Length: 8192\r\n\r\n');
     const drip = (client: RawClient): void => void client.send('x');
@@ -112,7 +113,7 @@ describe('of clients that are slow on purpose in HTTP/1.1', () => {
     expect(origin.requests).toHaveLength(before);
   });
 
-  it('those that ask for a thousand ranges get what the origin gives, whose part they are', async () => {
+  it("get the origin's response if they request a thousand ranges, since ranges are up to the origin", async () => {
     const clients = rawClients(hostile, get('/ranges', 'a.test', ranges));
     expect(
       await asksAllTheWhile(() =>
@@ -127,18 +128,19 @@ describe('of clients that are slow on purpose in HTTP/1.1', () => {
     expect(origin.requests.at(-1)).toContain(ranges);
   });
 
-  it('those that do not read are cut off', async () => {
+  it('are disconnected if they do not read', async () => {
     const clients = rawClients(readers, get('/big', 'a.test'));
     for (const { socket } of clients) socket.pause();
     const gone = (): boolean => memoryBudget.connections === 0 && openOnes() === 2;
-    // A socket that is paused does not tell its end; what is kept for them does, once there is something.
+    // A paused socket does not report that it was closed. The memory held for these clients shows it instead, once
+    // there is any.
     while (memoryBudget.connections === 0) await new Promise((resolve) => setTimeout(resolve, 10));
     expect(await asksAllTheWhile(() => attack(clients, () => {}, gone))).toEqual([]);
   });
 });
 
-describe('of clients that are slow on purpose in HTTP/2', () => {
-  it('those that never end their head lose the connection', async () => {
+describe('deliberately slow HTTP/2 clients', () => {
+  it('lose the connection if they never finish their head', async () => {
     const clients = peers(hostile);
     for (const client of clients) await client.until(() => client.of(frameType.settings, 0).length === 2);
     for (const client of clients) client.frame(frameType.headers, flag.endStream, 1, Buffer.of(0x82));
@@ -147,7 +149,7 @@ describe('of clients that are slow on purpose in HTTP/2', () => {
     for (const client of clients) expect(client.goaway).toBeGreaterThan(0);
   });
 
-  it('those that never end their bodies get 408', async () => {
+  it('get 408 if they never finish their bodies', async () => {
     const clients = peers(4);
     const streams = Array.from({ length: 20 }, (_, i) => 2 * i + 1);
     const fields: Fields = [...postFields, ['content-length', '8192']];
@@ -160,7 +162,7 @@ describe('of clients that are slow on purpose in HTTP/2', () => {
     for (const client of clients) for (const stream of streams) expect(client.status(stream)).toBe(408);
   });
 
-  it('those that ask for a thousand ranges get what the origin gives', async () => {
+  it("get the origin's response if they request a thousand ranges", async () => {
     const clients = peers(hostile);
     const fields: Fields = [...getFields, ['range', ranges.slice('Range: '.length)]];
     for (const client of clients) client.headers(1, fields);
@@ -176,7 +178,7 @@ describe('of clients that are slow on purpose in HTTP/2', () => {
     for (const client of clients) expect(client.status(1)).toBe(200);
   });
 
-  it('those that open their windows byte by byte lose the connection', async () => {
+  it('lose the connection if they open their windows byte by byte', async () => {
     const clients = peers(readers, [[4, 1]]);
     const fields: Fields = getFields.map(([name, value]) => [name, name === ':path' ? '/big' : value]);
     for (const client of clients) for (const stream of [1, 3, 5]) client.headers(stream, fields);
@@ -188,7 +190,7 @@ describe('of clients that are slow on purpose in HTTP/2', () => {
   });
 });
 
-it('nothing is kept of all of them', async () => {
+it('no memory or connection is retained after the attacks', async () => {
   while (memoryBudget.connections + memoryBudget.origins > 0) await new Promise((resolve) => setTimeout(resolve, 50));
   while (openOnes() > 0) await new Promise((resolve) => setTimeout(resolve, 50));
 });

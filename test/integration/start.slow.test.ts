@@ -37,7 +37,7 @@ filters:
 `;
 }
 
-/** Lines as they come, and a wait for one that contains a text. */
+/** Collects printed lines, and can wait for a line that contains a given text. */
 function lines(): { print: (text: string) => void; all: string[]; until: (text: string) => Promise<void> } {
   const all: string[] = [];
   let wake = Promise.withResolvers<void>();
@@ -55,7 +55,7 @@ function lines(): { print: (text: string) => void; all: string[]; until: (text: 
 }
 
 describe('npm start', () => {
-  it('serves a folder through two proxies, follows an edit, tells what is wrong, and leaves nothing behind', async () => {
+  it('serves a folder through two proxies, follows an edit, reports errors, and leaves nothing behind', async () => {
     await using echo = await startEchoUpstream('echo');
     const port = await reservePort(2);
     const file = join(dir, 'web.yaml');
@@ -93,7 +93,7 @@ describe('npm start', () => {
     expect(existsSync(file)).toBe(true);
   });
 
-  it('that is killed takes its proxies with it', async () => {
+  it('takes its proxies with it when it is killed', async () => {
     await using echo = await startEchoUpstream('echo');
     const port = await reservePort(2);
     await writeFile(join(dir, 'web.yaml'), manifests(port, echo.port, '/'));
@@ -107,7 +107,7 @@ describe('npm start', () => {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     let text = '';
-    // The pipe stays open: what the process says later would end it.
+    // Keep the pipe open, or the process would die on its next write.
     const output = child.stdout.iterator({ destroyOnReturn: false });
     for await (const data of output) if ((text += String(data)).includes('Ctrl-C ends it')) break;
     for (const each of [port, port + 10_000]) expect((await fetch(`http://127.0.0.1:${each}/`)).status).toBe(200);
@@ -123,7 +123,7 @@ describe('npm start', () => {
     }
   });
 
-  it('says which port is taken and what to do', async () => {
+  it('reports which port is in use and what to do', async () => {
     const taken = createServer().listen(0, '::');
     await once(taken, 'listening');
     const { port } = taken.address() as AddressInfo;
@@ -137,7 +137,7 @@ describe('npm start', () => {
     }
   });
 
-  it('says in one line that a folder is not there', async () => {
+  it('reports a missing folder in one line', async () => {
     const running = start({ files: join(dir, 'absent'), echoPorts: [], print: () => {} }, new AbortController().signal);
     await expect(running).rejects.toThrow(StartFault);
     await expect(running).rejects.toThrow('absent does not exist; name a folder or file with manifests');

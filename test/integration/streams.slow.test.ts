@@ -14,13 +14,13 @@ import { RawClient } from '#test/support/raw-client.ts';
 import { startRawOrigin } from '#test/support/raw-origin.ts';
 import { startWorld } from '#test/support/world.ts';
 
-// What lasts: tunnels over swaps, and bodies that one side does not take.
+// Tests long-lived traffic: tunnels across swaps, and bodies that one side does not read.
 
 const mib = 1024 * 1024;
 
 describe('a WebSocket', () => {
   it.each<0 | 1>([0, 1])(
-    'with %i data threads outlives twenty swaps of its route, pipeline and upstream',
+    'outlives twenty swaps of its route, pipeline and upstream, with %i data threads',
     async (threads) => {
       const port = await reservePort();
       await using origin = await startEchoSocket();
@@ -52,7 +52,7 @@ describe('a WebSocket', () => {
     },
   );
 
-  it('whose route is removed, and whose server resets, ends for both sides', async () => {
+  it('ends on both sides when its route is removed and its server resets', async () => {
     const port = await reservePort();
     await using origin = await startRawOrigin((connection) => {
       const key = 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: test\r\n\r\nhello';
@@ -72,7 +72,7 @@ describe('a WebSocket', () => {
 });
 
 describe('a download', () => {
-  it('that is under way is finished whole, whatever becomes of its route, upstream and server', async () => {
+  it('completes once started, whatever happens to its route, upstream and server', async () => {
     const port = await reservePort();
     const total = 16 * mib;
     await using origin = await startPouringOrigin(total);
@@ -99,7 +99,7 @@ describe('a download', () => {
 });
 
 describe('a client that does not read', () => {
-  it('holds its 64 MB answer back at the origin, and gets every byte when it reads again', async () => {
+  it('holds its 64 MB response back at the origin, and gets every byte when it resumes reading', async () => {
     const port = await reservePort();
     const total = 64 * mib;
     await using origin = await startPouringOrigin(total);
@@ -136,7 +136,7 @@ describe('a client that does not read', () => {
 });
 
 describe('an origin that does not read', () => {
-  it('holds an upload of 64 MB back at the client', async () => {
+  it('holds a 64 MB upload back at the client', async () => {
     const port = await reservePort();
     await using origin = await startRawOrigin((connection) => connection.socket.pause());
     const web = manifest(
@@ -163,7 +163,7 @@ describe('an origin that does not read', () => {
   });
 });
 
-/** The value of `read` once it has stood still: what no side takes has no event. */
+/** Returns the value of `read` once it has stopped changing. There is no event for a stalled transfer. */
 async function settled(read: () => number): Promise<number> {
   for (let last = -1, still = 0; ;) {
     const now = read();
@@ -176,12 +176,12 @@ async function settled(read: () => number): Promise<number> {
 
 interface PouringOrigin extends AsyncDisposable {
   readonly port: number;
-  /** Bytes that the system has taken so far. */
+  /** Bytes that the kernel has accepted so far. */
   readonly poured: () => number;
   readonly digest: () => string;
 }
 
-/** Answers with `total` bytes as fast as they are taken. */
+/** Responds with `total` bytes, as fast as they are read. */
 async function startPouringOrigin(total: number): Promise<PouringOrigin> {
   const hash = createHash('sha256');
   let poured = 0;

@@ -1,5 +1,5 @@
-// Two tenants with the same objects, servers and clients. What the gateway remembers for one is offered to the other: used-up
-// limits, a password that was found right, connections that are logged in, a TLS session.
+// Two tenants have the same objects, servers and clients. Each test checks that state which the gateway keeps for one
+// tenant does not reach the other: exhausted limits, a verified password, authenticated connections and a TLS session.
 
 import { once } from 'node:events';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
@@ -22,7 +22,7 @@ let world: World;
 let port = 0;
 let securePort = 0;
 
-/** Answers with who it takes the connection for: by certificate, or by a login that goes before. */
+/** Responds with the connection's identity: its client certificate, and the user of an earlier login. */
 async function startOrigin(): Promise<number> {
   const { certificate: cert, key } = authority.server('127.0.0.1');
   const tls = { cert, key, ca: authority.ca, requestCert: true, rejectUnauthorized: false };
@@ -92,14 +92,17 @@ function request(tenant: string, path: string, ...fields: readonly string[]): st
   return [`GET ${path} HTTP/1.1`, `Host: ${tenant}.test`, ...fields, '', ''].join('\r\n');
 }
 
-it.each(['/limited', '/by-client'])('a limit that one tenant has used up is whole for the other: %s', async (path) => {
-  const ask = async (tenant: string) => (await world.ask(port, request(tenant, path, 'X-Client: same'))).status;
-  for (const tenant of ['a', 'b']) {
-    expect([await ask(tenant), await ask(tenant), await ask(tenant)]).toEqual([200, 200, 429]);
-  }
-});
+it.each(['/limited', '/by-client'])(
+  'a limit that one tenant has exhausted is untouched for the other: %s',
+  async (path) => {
+    const ask = async (tenant: string) => (await world.ask(port, request(tenant, path, 'X-Client: same'))).status;
+    for (const tenant of ['a', 'b']) {
+      expect([await ask(tenant), await ask(tenant), await ask(tenant)]).toEqual([200, 200, 429]);
+    }
+  },
+);
 
-it('a password that is right for one tenant is wrong for the other, however often it was asked', async () => {
+it('a password that is valid for one tenant is invalid for the other, however often it was verified', async () => {
   const ask = async (tenant: string, password: string) => {
     const credentials = `Authorization: Basic ${base64(`ada:${password}`)}`;
     return (await world.ask(port, request(tenant, '/users', credentials))).status;
@@ -111,7 +114,7 @@ it('a password that is right for one tenant is wrong for the other, however ofte
   }
 });
 
-it('a connection with the certificate of one tenant, or logged in by his client, serves nobody else', async () => {
+it("a connection with one tenant's certificate or login serves no other tenant", async () => {
   await using client = new KeptConnection(port);
   const ask = async (tenant: string, ...fields: readonly string[]) =>
     (await client.ask(request(tenant, '/origin', ...fields))).body;
@@ -125,7 +128,7 @@ it('a connection with the certificate of one tenant, or logged in by his client,
   }
 });
 
-it('a TLS session with one tenant leads to the other by his own name only', async () => {
+it("a TLS session from one tenant reaches the other tenant only by that tenant's server name", async () => {
   let session: Buffer | undefined;
   const ask = async (tenant: string, options: ConnectionOptions = {}): Promise<string> => {
     const servername = `${tenant}.test`;

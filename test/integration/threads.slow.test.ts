@@ -8,13 +8,13 @@ function web(port: number, body: string): string {
   return manifest(server('web', port, [route('/', 'a')]), mock('a', body));
 }
 
-/** Bodies of `count` requests, each on a connection of its own. */
+/** The response bodies of `count` requests, each sent on its own connection. */
 async function bodies(world: World, port: number, count = 24): Promise<Set<string>> {
   return new Set(await Promise.all(Array.from({ length: count }, async () => (await world.get(port, '/')).body)));
 }
 
 describe('two data threads', () => {
-  it('share a port, both take an edit, and each serves alone while the other is started again', async () => {
+  it('share a port, both apply an edit, and each serves alone while the other restarts', async () => {
     const port = await reservePort();
     await using world = await startWorld({ threads: 2, manifests: { 'web.yaml': web(port, 'first') } });
     expect(await bodies(world, port)).toEqual(new Set(['first']));
@@ -33,7 +33,7 @@ describe('two data threads', () => {
     expect(await bodies(world, port)).toEqual(new Set(['third']));
   });
 
-  it('end apart: of sixteen kept connections those of the other thread go on, and all places come back', async () => {
+  it('fail independently: of sixteen keep-alive connections, those of the other thread survive, and all slots are freed', async () => {
     const port = await reservePort();
     const web16 = manifest(server('web', port, [route('/', 'a')], { maxConnections: 16 }), mock('a', 'a'));
     await using world = await startWorld({ threads: 2, manifests: { 'web.yaml': web16 } });
@@ -59,7 +59,7 @@ describe('two data threads', () => {
     for (const connection of more) expect((await connection.ask(get('/'))).body).toBe('a');
   });
 
-  it('take a change that comes while one of them is being started again', async () => {
+  it('apply a change that arrives while one of them is restarting', async () => {
     const port = await reservePort();
     await using world = await startWorld({ threads: 2, manifests: { 'web.yaml': web(port, 'first') } });
     const { threads } = world.proxy().runtime;
@@ -87,7 +87,7 @@ describe('two data threads', () => {
     expect(answers.filter(({ status }) => status === 429)).toHaveLength(20);
   });
 
-  it('refuse alike: what cannot be built is refused by both, and told once', async () => {
+  it('both reject what cannot be built, and it is reported once', async () => {
     const port = await reservePort();
     const paths = [{ path: '/u/{id}', rewriteTarget: '/{nobody}', backend: 'a' }, route('/', 'a')];
     const bad = object('HTTPServer', 'bad', {

@@ -48,7 +48,7 @@ describe('an https server', () => {
   const ask = (servername: string | undefined, host: string): Promise<TlsAnswer> =>
     askTls({ port, ...(servername === undefined ? {} : { servername }), send: request(host) });
 
-  it('is programmed and answers under the certificate of its name', async () => {
+  it('is programmed, and serves the certificate for its name', async () => {
     await world.until('both are programmed', () =>
       ['a', 'b'].every((name) => world.condition(`HTTPServer ${name}`, 'Programmed').status === 'True'),
     );
@@ -75,12 +75,12 @@ describe('an https server', () => {
     expect((await ask(servername, host)).text).toMatch(new RegExp(`^HTTP/1.1 ${status} `));
   });
 
-  it('says 421 in the access log, with the room that refused', async () => {
+  it('logs a misdirected request with status 421', async () => {
     await askTls({ port, servername: 'a.test', send: request('x.b.test', '/misdirected') });
     expect(await world.logged('/misdirected')).toMatchObject({ 'http.response.status_code': 421 });
   });
 
-  it('serves a chain in the right order that is stated in another', async () => {
+  it('serves a chain in the right order even if it is configured in another order', async () => {
     const [host, chain] = ['shop.test', [root, intermediate, shop.certificate].join('')];
     const secret = { kind: 'Secret', metadata: { name: 'shop' }, type: 'kubernetes.io/tls' };
     const stringData = { 'tls.crt': chain, 'tls.key': shop.key };
@@ -90,14 +90,14 @@ describe('an https server', () => {
     ] as const) {
       await world.write('shop.yaml', manifest(web('shop', port, [host], { https: true, ...fields }), ...more));
       expect(world.findings('HTTPServer shop'), from).toEqual([]);
-      // A client that knows the root only needs the intermediate from the server.
+      // A client that only knows the root needs the intermediate from the server.
       const answer = await askTls({ port, servername: host, ca: root, maxVersion: 'TLSv1.2', send: request(host) });
       expect(answer, from).toMatchObject({ error: '', names: host, text: expect.stringContaining('hello') });
       await world.remove('shop.yaml');
     }
   });
 
-  it('serves a new certificate without a version and without losing a request of a kept connection', async () => {
+  it('serves a new certificate without a new version, and loses no request on a keep-alive connection', async () => {
     const { version } = world.proxy().runtime.units;
     const kept = await Promise.all(Array.from({ length: 8 }, () => keptConnection(port)));
     const next = authority.server('a.test', 'second.test');
@@ -110,7 +110,7 @@ describe('an https server', () => {
       }
     });
     await world.write('a.yaml', manifest(web('a', port, ['a.test', 'plain.test'], inline(next))));
-    // In every thread: the kernel gives connections to one or the other.
+    // Cover every thread: the kernel may give a connection to either.
     for (let seen = 0; seen < 20;) {
       const { names, error } = await ask('a.test', 'a.test');
       expect(error).toBe('');
@@ -123,7 +123,7 @@ describe('an https server', () => {
     expect((await ask('second.test', 'a.test')).names).toBe('a.test, second.test');
   });
 
-  it('tells how long certificates last', async () => {
+  it('reports how long certificates remain valid', async () => {
     const lines = (await world.metrics()).filter((line) => line.startsWith('easegress_certificate_expiry_seconds{'));
     expect(lines.length).toBe(2);
     const seconds = Number(lines.find((line) => line.includes('certificate="default/a/certBase64"'))?.split(' ')[1]);
@@ -131,7 +131,7 @@ describe('an https server', () => {
     expect(seconds / 86_400).toBeLessThanOrEqual(90);
   });
 
-  it('counts handshakes that come to nothing, by reason, and tells of them once', async () => {
+  it('counts failed handshakes by reason, and logs them once', async () => {
     const figure = async (line: string): Promise<number> =>
       Number((await world.metrics()).find((each) => each.startsWith(line))?.split(' ')[1]);
     const alpn = 'easegress_tls_handshake_failures_total{reason="alpn"}';
@@ -141,7 +141,7 @@ describe('an https server', () => {
     }
     while ((await figure(alpn)) < before + 6) await new Promise((resolve) => setTimeout(resolve, 10));
     const lines = world.logs.filter(({ message }) => message.startsWith('a TLS handshake failed'));
-    // One of each thread.
+    // At most one line per thread.
     expect(lines.length).toBeGreaterThan(0);
     expect(lines.length).toBeLessThanOrEqual(2);
     expect(lines[0]?.fields).toMatchObject({ client: '127.0.0.1', reason: expect.any(String) });
@@ -174,7 +174,7 @@ describe('an https server', () => {
     await world.remove('bad.yaml');
   });
 
-  it('goes on with the certificate it had when another in its place cannot be used, also from disk', async () => {
+  it('keeps its previous certificate if the replacement is unusable, even after loading from disk', async () => {
     const host = 'renewed.test';
     const good = authority.server(host);
     const write = (fields: Fields): Promise<void> =>
@@ -205,7 +205,7 @@ describe('an https server', () => {
     await world.remove('renewed.yaml');
   });
 
-  it('goes on with the certificate of a Secret that was renewed wrongly, also from disk', async () => {
+  it('keeps the previous certificate of a Secret whose renewal is invalid, even after loading from disk', async () => {
     const host = 'secret.test';
     const good = authority.server(host);
     await world.write(
@@ -229,7 +229,7 @@ describe('an https server', () => {
     await world.remove('pair.yaml');
   });
 
-  it('serves again from disk while no operator answers', async () => {
+  it('serves from disk after a restart while no operator is reachable', async () => {
     await world.stopProxy(0);
     await world.stopOperator();
     await world.startProxy(0);
@@ -243,7 +243,7 @@ describe('an https server', () => {
 });
 
 describe('a port', () => {
-  it('that turns to https speaks nothing else from then on, and back', async () => {
+  it('speaks only TLS after it switches to https, and can switch back', async () => {
     const port = await reservePort();
     const open = manifest(web('a', port, ['a.test'], {}), mock('hello', 'hello'));
     await using world = await startWorld({ manifests: { 'a.yaml': open } });
@@ -259,7 +259,7 @@ describe('a port', () => {
     expect((await askTls({ port, servername: 'a.test' })).error).not.toBe('');
   });
 
-  it('serves its trusted peers all hosts on one connection, for proxies share them', async () => {
+  it('serves all hosts on one connection to trusted peers, because proxies share connections', async () => {
     const port = await reservePort();
     const trusting = { trustedPeers: ['127.0.0.1'] };
     const manifests = {
@@ -273,7 +273,7 @@ describe('a port', () => {
     expect([names, text.match(/HTTP\/1.1 \d+/g)]).toEqual(['a.test', ['HTTP/1.1 200', 'HTTP/1.1 200']]);
   });
 
-  it('that asks for client certificates does so for every server on it', async () => {
+  it('requests client certificates for all of its servers if it requests them for one', async () => {
     const port = await reservePort();
     const asking = inline(a, { caCertBase64: base64(clients.ca) });
     const manifests = {
@@ -295,7 +295,7 @@ describe('a port', () => {
   });
 });
 
-/** A connection that asks again and again; a lost answer rejects. */
+/** A connection for repeated requests. `ask` rejects if a response is lost. */
 async function keptConnection(port: number): Promise<{ ask(): Promise<string>; end(): void }> {
   const socket = connect({ port, host: '127.0.0.1', servername: 'a.test', rejectUnauthorized: false });
   let text = '';

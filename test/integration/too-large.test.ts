@@ -1,5 +1,5 @@
-// A request over a limit gets its status, a line in the access log that names limit and setting, and a count, whatever
-// protocol it came by. Its neighbours are served.
+// A request over a limit gets the right status, an access log line that names the limit and its setting, and a count in
+// the metrics, in every protocol. Other requests are still served.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -90,7 +90,7 @@ const size: Refusal = {
   message: 'body with more than 1000 bytes; raise `clientMaxBodySize` of the HTTPServer or the path to allow more',
 };
 
-describe('a request over a limit gets its status, a line that names limit and setting, and a count:', () => {
+describe('a request over a limit gets its status, a log line that names the limit and its setting, and is counted:', () => {
   it.each<[string, Refusal, Send]>([
     ['a head of 70 KB, HTTP/1.1', head, http1(get('/', 'a.test', `X: ${'a'.repeat(70_000)}`))],
     ['a head of 72 KB, HTTP/2', head, http2(cookies(72_000))],

@@ -50,7 +50,7 @@ const page = async (...argv: string[]): Promise<TopPage> =>
 const names = async (...argv: string[]): Promise<string[]> => (await page(...argv)).rows.map(({ name }) => name);
 
 describe('easegress top', () => {
-  it('says what fails, since when, which object causes it, and what changed', async () => {
+  it('shows what is failing, since when, which object causes it, and what changed', async () => {
     const { code, out } = await top();
     expect(code).toBe(0);
     expect(out).toMatch(/^\S+ {3}2 proxies .* \d+% fail/);
@@ -108,7 +108,7 @@ describe('easegress top', () => {
     await expect(top(...argv)).rejects.toThrow(message);
   });
 
-  it('says what to do without an operator', async () => {
+  it('explains what to do if no operator is running', async () => {
     await expect(runCommand(topCommand, [])).rejects.toThrow('set its debug port with --debug');
     await expect(top('--debug', String(world.debugPorts[1]))).rejects.toThrow('use the debug port of an operator');
     await expect(top('--debug', String(closed))).rejects.toThrow('/debug/top cannot be reached');

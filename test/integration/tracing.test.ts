@@ -127,7 +127,7 @@ describe('an HTTPServer with an exporter', () => {
     expect(Math.abs(Number(root.startTimeUnixNano) / 1e6 - Date.now())).toBeLessThan(60_000);
   });
 
-  it('gives parallel branches spans of their own', async () => {
+  it('gives parallel branches their own spans', async () => {
     await world.get(port, '/branches', 'all');
     const { attempts } = await traceOf('/branches');
     const sent = seen.get('/branches')?.map((headers) => String(headers['traceparent']).split('-')[2]);
@@ -150,7 +150,7 @@ describe('an HTTPServer with an exporter', () => {
     expect(sink.spans.filter(({ attributes }) => attributes['url.path'] === '/fast')).toEqual([]);
   });
 
-  it("sends B3 with Easegress's older form", async () => {
+  it("sends B3 headers with Easegress's older configuration", async () => {
     await world.get(port, '/older', 'older');
     expect(seen.get('/older')?.[0]?.['b3']).toMatch(/^[0-9a-f]{32}-[0-9a-f]{16}-1$/);
   });
@@ -166,7 +166,7 @@ describe('an HTTPServer with an exporter', () => {
   });
 });
 
-it('traces all other routes by the flags, and exports the last spans when it stops', async () => {
+it('traces all other routes according to the flags, and exports the last spans when it stops', async () => {
   await world.get(port, '/plain', 'plain');
   await world.get(port, '/unknown', 'unknown');
   await world.ask(ingressPort, get('/off', 'off', traceparent));

@@ -6,7 +6,7 @@ import { manifest, mock, pipeline, proxying, route, server } from '#test/support
 import { portStep, reservePort } from '#test/support/ports.ts';
 import { startWorld } from '#test/support/world.ts';
 
-it('merges the figures of two proxies from the listener to the server', async () => {
+it('merges the stats of two proxies, from the listener to the server', async () => {
   const [port, closed] = [await reservePort(2), await reservePort()];
   await using origin = await startEchoUpstream('origin');
   const web = manifest(

@@ -1,4 +1,5 @@
-// One message from each version to each: what must be the same whichever way it goes. Both sides are bytes or frames.
+// Sends one message from each HTTP version to each, and checks what must be the same in every combination. Both sides
+// use raw bytes or frames.
 
 import { afterEach, describe, expect, it } from 'vitest';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -22,7 +23,7 @@ interface Message {
   readonly trailers: HeaderList;
 }
 
-/** Of HTTP/1.1 with a chunked body of one chunk, or none. */
+/** Parses an HTTP/1.1 message that has no body, or a chunked body with one chunk. */
 function parse(text: string): Message {
   const end = text.indexOf('\r\n\r\n');
   const [start = '', ...lines] = text.slice(0, end).split('\r\n');
@@ -90,7 +91,7 @@ async function origin(version: string): Promise<{ port: number; seen: () => Prom
   return { port: raw.port, seen };
 }
 
-/** Sends the request; returns the answer as the client saw it, and the statuses of interim ones. */
+/** Sends the request. Returns the response as the client saw it, and the statuses of interim responses. */
 function client(version: string, port: number): () => Promise<{ answer: Message; interim: string }> {
   if (version === '2') {
     const peer = open.use(Http2Peer.client(port)).hello();
@@ -133,8 +134,8 @@ function client(version: string, port: number): () => Promise<{ answer: Message;
 const versions = ['1.1', '2'] as const;
 const viaOf = { '1.1': '1.1 easegress', 2: '2.0 easegress' } as const;
 
-describe.each(versions)('from HTTP/%s', (from) => {
-  it.each(versions)('to HTTP/%s', async (to) => {
+describe.each(versions)('a message from HTTP/%s', (from) => {
+  it.each(versions)('is translated to HTTP/%s', async (to) => {
     const { port: originPort, seen } = await origin(to);
     const gateway = await startGateway(open, {
       server: { port: originPort, protocol: to === '2' ? 'http2' : 'http1' },

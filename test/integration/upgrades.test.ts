@@ -1,5 +1,5 @@
-// Upgrades of all kinds through the gateway. Origins that speak HTTP/2 have none: WebSockets go there by HTTP/1.1, or are
-// refused with a reason.
+// Tests all kinds of upgrades through the gateway. HTTP/2 has no upgrades, so WebSockets reach an HTTP/2 origin over
+// HTTP/1.1, or are refused with a reason.
 
 import { once } from 'node:events';
 import { createSecureServer, type Http2SecureServer } from 'node:http2';
@@ -22,7 +22,7 @@ let world: World;
 let port = 0;
 const rest = new AsyncDisposableStack();
 
-/** Takes both protocols, answers with that of the request, and gives back the messages of WebSockets. */
+/** Accepts both protocols, responds with the protocol of the request, and echoes WebSocket messages. */
 async function startOrigin(): Promise<Http2SecureServer> {
   const origin = createSecureServer({ cert, key, allowHTTP1: true }, ({ httpVersion }, response) => {
     response.end(httpVersion);
@@ -49,7 +49,7 @@ beforeAll(async () => {
 
 afterAll(() => rest.disposeAsync());
 
-/** What the server says to a WebSocket that sends `hello`, or the status that refuses it. */
+/** The server's reply to a WebSocket that sends `hello`, or the status with which it is refused. */
 async function greet(path: string): Promise<string> {
   const socket = new WebSocket(`ws://127.0.0.1:${port}${path}`);
   return new Promise((resolve, reject) => {
@@ -63,8 +63,8 @@ async function greet(path: string): Promise<string> {
   });
 }
 
-describe('a WebSocket to an origin that speaks HTTP/2 too', () => {
-  it('goes by HTTP/1.1 with `protocol: auto`, while requests go by HTTP/2', async () => {
+describe('a WebSocket to an origin that also speaks HTTP/2', () => {
+  it('uses HTTP/1.1 with `protocol: auto`, while requests use HTTP/2', async () => {
     expect(await greet('/auto/first')).toBe('hello');
     expect((await world.get(port, '/auto')).body).toBe('2.0');
     expect(await greet('/auto/second')).toBe('hello');
@@ -83,7 +83,7 @@ describe('a WebSocket to an origin that speaks HTTP/2 too', () => {
 
 const switching = 'HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n';
 
-/** Switches as soon as it has seen `after`, and gives back what comes then, in capitals. */
+/** Switches protocols as soon as it has seen `after`, and echoes all further data in upper case. */
 function switchAfter(after: string): (socket: Socket) => void {
   return (socket) => {
     let text = '';
@@ -101,7 +101,7 @@ function switchAfter(after: string): (socket: Socket) => void {
   };
 }
 
-describe('an upgrade that is asked for', () => {
+describe('a requested upgrade', () => {
   const exec = '{"Detach":false,"Tty":true}';
   const length = `Content-Length: ${exec.length}\r\n\r\n`;
 
@@ -111,7 +111,7 @@ describe('an upgrade that is asked for', () => {
     ['by docker exec', 'POST', `${length}${exec}`],
     ['with a chunked body', 'PUT', `Transfer-Encoding: chunked\r\n\r\n1b\r\n${exec}\r\n0\r\n\r\n`],
     ['with a method of its own', 'ATTACH', '\r\n'],
-  ])('%s opens a tunnel', async (_name, method, last) => {
+  ])('opens a tunnel: %s', async (_name, method, last) => {
     const after = last.includes(exec) ? last.slice(last.indexOf(exec)) : '\r\n\r\n';
     await using open = new AsyncDisposableStack();
     const origin = createServer(switchAfter(after)).listen(0, '127.0.0.1');
@@ -127,7 +127,7 @@ describe('an upgrade that is asked for', () => {
     await client.untilReceived('EARLY AND LATE');
   });
 
-  it('waits for the end of the request when the server switches before', async () => {
+  it('waits for the end of the request if the server switches early', async () => {
     await using open = new AsyncDisposableStack();
     const origin = createServer(switchAfter('{')).listen(0, '127.0.0.1');
     await once(origin, 'listening');
@@ -142,7 +142,7 @@ describe('an upgrade that is asked for', () => {
     expect(client.received).toMatch(/^HTTP\/1\.1 101 UPGRADED\r\n[^]*\r\n\r\n"DETACH":FALSE,"TTY":TRUE}HELLO$/);
   });
 
-  it('is refused when the server switches to something else', async () => {
+  it('is refused if the server switches to a different protocol', async () => {
     await using open = new AsyncDisposableStack();
     const origin = createServer(switchAfter('\r\n\r\n')).listen(0, '127.0.0.1');
     await once(origin, 'listening');

@@ -6,8 +6,8 @@ import { reservePort } from '#test/support/ports.ts';
 import { answer, startRawOrigin, type RawConnection, type RawOrigin } from '#test/support/raw-origin.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// What clients get when a server behind the gateway misbehaves, what the access log says, and that the neighbour on the
-// same port serves meanwhile. Every test has an origin and a path of its own.
+// Tests what clients get when a server behind the gateway misbehaves, what the access log says, and that another route
+// on the same port keeps serving. Each test has its own origin and path.
 
 let world: World;
 let port = 0;
@@ -28,7 +28,7 @@ interface Place {
   readonly origin: RawOrigin;
 }
 
-/** An origin that does `act` with every request, and a path that leads to it. */
+/** Starts an origin that handles every request with `act`, and adds a path that leads to it. */
 async function place(
   act: (connection: RawConnection, request: string) => void,
   pool = {},
@@ -49,7 +49,7 @@ async function lead(to: number, pool = {}, filter = {}): Promise<string> {
 
 const at = (name: string): string => get(`/${name}`, `${name}.test`);
 
-/** Status and body of the faulty path, with the neighbour looked at afterwards. */
+/** Returns the status and body of the faulty path, and checks afterwards that the healthy route still serves. */
 async function outcome(name: string): Promise<string> {
   const { status, body } = await world.ask(port, at(name));
   expect((await world.get(port, '/good')).body).toBe('good');
@@ -61,14 +61,14 @@ async function blamed(name: string): Promise<string> {
   return `${String(line['easegress.layer'])} ${String(line['error.type'])}`;
 }
 
-describe('an upstream', () => {
-  it('whose name does not resolve: 503', async () => {
+describe('the gateway', () => {
+  it("returns 503 if the upstream's name does not resolve", async () => {
     const name = await lead(0, { servers: [{ url: 'http://no-such-name.invalid:80' }] });
     expect(await outcome(name)).toBe('503 ""');
     expect(await blamed(name)).toBe('upstream NoEndpoint');
   });
 
-  it('that is down: 503, and served as soon as it is back', async () => {
+  it('returns 503 while the upstream is down, and serves as soon as it is back', async () => {
     const down = await reservePort();
     const name = await lead(down);
     expect(await outcome(name)).toBe('503 ""');
@@ -77,7 +77,7 @@ describe('an upstream', () => {
     expect((await world.ask(port, at(name))).status).toBe(200);
   });
 
-  it('that is stated by name is served, whatever other addresses the name has', async () => {
+  it('reaches an upstream given by name, whatever other addresses the name has', async () => {
     const alive = rest.use(
       await startRawOrigin((connection) => connection.onRequest(() => connection.send(answer('ok')))),
     );
@@ -87,21 +87,21 @@ describe('an upstream', () => {
     expect(codes).toEqual(Array(8).fill(200));
   });
 
-  it('that is slow: 504 after the time-out of the pool, and the request is given up', async () => {
-    // Browsers send a request again, a POST too, that is answered 408.
+  it("returns 504 after the pool's timeout if the upstream is slow, and cancels the request", async () => {
+    // Browsers resend a request that gets a 408, even a POST.
     const { at: name, origin } = await place(() => {}, { timeout: '100ms' });
     expect(await outcome(name)).toBe('504 ""');
     expect(await blamed(name)).toBe('upstream UpstreamTimeout');
     await origin.connections[0]?.until(({ closed, ended }) => closed || ended);
   });
 
-  it('that resets the connection instead of answering: 503', async () => {
+  it('returns 503 if the upstream resets the connection instead of responding', async () => {
     const { at: name } = await place((connection) => connection.reset());
     expect(await outcome(name)).toBe('503 ""');
     expect(await blamed(name)).toBe('upstream UpstreamReset');
   });
 
-  it('that closes the connection instead of answering: 503', async () => {
+  it('returns 503 if the upstream closes the connection instead of responding', async () => {
     const { at: name } = await place((connection) => connection.end());
     expect(await outcome(name)).toBe('503 ""');
     expect(await blamed(name)).toBe('upstream UpstreamReset');
@@ -110,7 +110,7 @@ describe('an upstream', () => {
   it.each([
     ['with Content-Length', 'HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\npart'],
     ['chunked', 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\npart\r\n'],
-  ])('that resets in the middle of a body %s: the client is cut off, never told an end', async (_, text) => {
+  ])('aborts the response, and never ends it cleanly, if the upstream resets mid-body (%s)', async (_, text) => {
     const { at: name, origin } = await place((connection) => connection.send(text));
     await using connection = new KeptConnection(port);
     connection.raw.send(at(name));
@@ -135,14 +135,14 @@ describe('an upstream', () => {
     ['a folded field', 'HTTP/1.1 200 OK\r\nX-A: a\r\n b\r\nContent-Length: 0\r\n\r\n'],
     ['a head that never ends', `HTTP/1.1 200 OK\r\n${'X-Long: '.padEnd(1000, 'x')}\r\n`.repeat(200)],
     ['a hundred thousand fields', `HTTP/1.1 200 OK\r\n${'X: y\r\n'.repeat(100_000)}\r\n`],
-  ])('that sends garbage, %s: 502, and that connection is never used again', async (_, text) => {
+  ])('returns 502 if the upstream sends garbage (%s), and never reuses that connection', async (_, text) => {
     const { at: name, origin } = await place((connection) => connection.send(text));
     expect(await outcome(name)).toBe('502 ""');
     expect(await blamed(name)).toBe('upstream UpstreamProtocol');
     await origin.connections[0]?.until(({ closed, ended }) => closed || ended);
   });
 
-  it('that sends more than it announced: the answer is right, and what follows reaches nobody', async () => {
+  it('forwards the right response if the upstream sends more than it announced, and drops the excess', async () => {
     const { at: name, origin } = await place((connection) => {
       connection.send(`${answer('ok')}HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\npoison`);
     });
@@ -151,7 +151,7 @@ describe('an upstream', () => {
     expect(origin.connections).toHaveLength(3);
   });
 
-  it('that announces too much: 500 before a byte of it', async () => {
+  it('returns 500 before forwarding any byte if the upstream announces too large a body', async () => {
     const { at: name } = await place(
       (connection) => connection.send('HTTP/1.1 200 OK\r\nContent-Length: 1000000\r\n\r\n'),
       {},
@@ -161,7 +161,7 @@ describe('an upstream', () => {
     expect(await blamed(name)).toBe('upstream UpstreamTooLarge');
   });
 
-  it('that sends too much unannounced: cut off, and the upstream reset', async () => {
+  it('aborts the response and resets the upstream if a body of unknown length is too large', async () => {
     const chunk = `400\r\n${'x'.repeat(1024)}\r\n`;
     const { at: name, origin } = await place(
       (connection) => connection.send(`HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n${chunk.repeat(200)}`),
@@ -178,14 +178,14 @@ describe('an upstream', () => {
     expect((await world.get(port, '/good')).body).toBe('good');
   });
 
-  it('that ends its direction after an answer (half-closed): the next request gets a connection of its own', async () => {
+  it('uses a new connection for the next request if the upstream half-closes after a response', async () => {
     const { at: name, origin } = await place((connection) => connection.end(answer('ok')));
     await using connection = new KeptConnection(port);
     for (let n = 1; n <= 3; n++) expect(await connection.ask(at(name))).toMatchObject({ status: 200, body: 'ok' });
     expect(origin.connections).toHaveLength(3);
   });
 
-  it('that closes an idle connection in the moment of a request: the request is sent again', async () => {
+  it('resends a request if the upstream closes the idle connection just as it is sent', async () => {
     const { at: name, origin } = await place((connection) => {
       if (connection === origin.connections[0] && origin.requests.length > 1) connection.reset();
       else connection.send(answer('ok'));
@@ -196,7 +196,7 @@ describe('an upstream', () => {
     expect(origin.connections).toHaveLength(2);
   });
 
-  it('that resets a POST on a kept connection: 503, never sent twice', async () => {
+  it('returns 503 and never resends a POST that the upstream resets on a reused connection', async () => {
     const { at: name, origin } = await place((connection, request) => {
       if (request.startsWith('POST')) connection.reset();
       else connection.send(answer('ok'));
@@ -208,7 +208,7 @@ describe('an upstream', () => {
     expect(origin.requests.filter((request) => request.startsWith('POST'))).toHaveLength(1);
   });
 
-  it('that answers early and reads no more of the body: the answer arrives', async () => {
+  it('delivers the response of an upstream that responds early and stops reading the body', async () => {
     const origin = rest.use(
       await startRawOrigin((connection) => {
         void connection

@@ -1,5 +1,6 @@
-// TLS towards origins, from a manifest to the access log: what is wrong with an origin is a 502 with its reason, what is
-// wrong with our own certificate is told on the object while the former one goes on, and a new one is taken up live.
+// Tests TLS to origins, from a manifest to the access log. A problem with the origin gives a 502 with its reason. A
+// problem with our own certificate is reported on the object while the previous certificate stays in use. A new
+// certificate is picked up without a restart.
 
 import type { TLSSocket, TlsOptions } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -54,7 +55,7 @@ describe('an origin over TLS', () => {
     ['expired', { cert: expired.certificate, key: expired.key }, 'CERT_HAS_EXPIRED'],
     ['unknown', { cert: strange.certificate, key: strange.key }, 'UNABLE_TO_VERIFY_LEAF_SIGNATURE'],
     ['plain', null, 'ERR_SSL_'],
-  ])('that is no good (%s) is a 502, and the access log says why', async (name, tls, reason) => {
+  ])('gives a 502 if it is unacceptable (%s), and the access log says why', async (name, tls, reason) => {
     const origin = rest.use(
       tls === null ? await startRawOrigin((connection) => connection.send('220 hello\r\n')) : await secure(tls),
     );
@@ -67,7 +68,7 @@ describe('an origin over TLS', () => {
     expect((await world.get(port, '/good')).body).toBe('good');
   });
 
-  it('is asked for the name of `serverName`', async () => {
+  it('is sent the name in `serverName`', async () => {
     const origin = rest.use(await secure({ cert: elsewhere.certificate, key: elsewhere.key }));
     await lead('named', origin.port, { rootCertBase64, serverName: 'elsewhere.test' });
     expect((await world.get(port, '/named', 'named.test')).body).toBe('secret');
@@ -87,7 +88,7 @@ describe('our own certificate', () => {
     return socket?.getPeerCertificate().subject.CN;
   };
 
-  it('is taken up anew while requests are under way, and none is lost', async () => {
+  it('is reloaded while requests are in flight, and no request is lost', async () => {
     const origin = rest.use(await secure(asking));
     await lead('rotated', origin.port, keyed(0));
     const ask = () => world.get(port, '/rotated', 'rotated.test');
@@ -110,21 +111,24 @@ describe('our own certificate', () => {
     ['certBase64', 'does not belong to the private key', { certBase64: base64(second?.certificate ?? '') }],
     ['keyBase64', 'is not a private key in PEM format', { keyBase64: base64('hello') }],
     ['rootCertBase64', 'is not a certificate in PEM', { rootCertBase64: base64('hello') }],
-  ])('that cannot be used (%s) is told by its field, and the former one goes on', async (field, text, change) => {
-    const origin = rest.use(await secure(asking));
-    const name = field.toLowerCase();
-    await lead(name, origin.port, keyed(0));
-    await lead(name, origin.port, { ...keyed(0), ...change });
-    expect((await world.get(port, `/${name}`, `${name}.test`)).body).toBe('secret');
-    const condition = world.condition(`Pipeline ${name}`, 'Programmed');
-    expect(condition.status).toBe('False');
-    expect(JSON.stringify(world.status(`Pipeline ${name}`))).toContain(`\`mtls.${field}\` ${text}`);
-    await lead(name, origin.port, keyed(0));
-    await world.until(
-      'it is programmed again',
-      () => world.condition(`Pipeline ${name}`, 'Programmed').status === 'True',
-    );
-  });
+  ])(
+    'is reported at its field if it is unusable (%s), and the previous certificate stays in use',
+    async (field, text, change) => {
+      const origin = rest.use(await secure(asking));
+      const name = field.toLowerCase();
+      await lead(name, origin.port, keyed(0));
+      await lead(name, origin.port, { ...keyed(0), ...change });
+      expect((await world.get(port, `/${name}`, `${name}.test`)).body).toBe('secret');
+      const condition = world.condition(`Pipeline ${name}`, 'Programmed');
+      expect(condition.status).toBe('False');
+      expect(JSON.stringify(world.status(`Pipeline ${name}`))).toContain(`\`mtls.${field}\` ${text}`);
+      await lead(name, origin.port, keyed(0));
+      await world.until(
+        'it is programmed again',
+        () => world.condition(`Pipeline ${name}`, 'Programmed').status === 'True',
+      );
+    },
+  );
 
   it('keeps its key out of logs, pages and findings', async () => {
     const keys = [first?.key ?? '', second?.key ?? ''].flatMap((key) => [

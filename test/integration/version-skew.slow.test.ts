@@ -1,4 +1,5 @@
-// An operator and a proxy of neighbouring versions, as they meet in every upgrade, for longer than one lasts.
+// Runs an operator and a proxy of adjacent versions together, as happens in every upgrade, for longer than an upgrade
+// takes.
 
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -29,7 +30,7 @@ interface SessionRow {
 }
 
 describe.each(['operator', 'proxy'] as const)('the %s of the next version', (newer) => {
-  it('and the other half of this one: a proxy serves what there is and what is changed, and nothing is refused', async () => {
+  it('works with its peer of this version: the proxy serves existing and changed objects, and nothing is rejected', async () => {
     const options = { dir: join(dir, newer), threads: 1, core: null } as const;
     const newest = { ...options, command: next };
     await using operators = new Fleet(newer === 'operator' ? newest : options);

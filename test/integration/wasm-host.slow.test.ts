@@ -27,7 +27,7 @@ async function command(world: World, index: number, action: string, ...more: rea
 }
 
 describe('WasmHost', () => {
-  it('takes new code from a file or a ConfigMap while it runs, and keeps the old code if the new one is broken', async () => {
+  it('reloads code from a file or a ConfigMap, and keeps the old code if the new code is broken', async () => {
     const port = await reservePort();
     const manifests = { 'web.yaml': site(port, { code: 'a.wasm' }), 'a.wasm': saying('first') };
     await using world = await startWorld({ manifests, via: 'in-process' });
@@ -78,7 +78,7 @@ describe('WasmHost', () => {
     expect([headers.get('content-length'), headers.get('set-cookie')]).toEqual([[String(body.length)], ['a=1']]);
   });
 
-  it('counts over threads and proxies, through restarts of either side, and lets people read and set the count', async () => {
+  it('counts across threads, proxies and restarts of either side, and lets users read and set the count', async () => {
     const port = await reservePort();
     const manifests = { 'web.yaml': site(port, { code: counting.toString('base64') }) };
     await using world = await startWorld({ manifests, proxies: 2, threads: 2 });

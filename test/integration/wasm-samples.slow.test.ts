@@ -18,7 +18,7 @@ describe('the WebAssembly modules of the cookbook', () => {
     expect(readFileSync(path.join(samplesFolder, bindingsFile), 'utf8')).toBe(bindingsText);
   });
 
-  it.each(sampleSources())('are what %s builds to', { timeout: 120_000 }, async (source) => {
+  it.each(sampleSources())('match the build output of %s', { timeout: 120_000 }, async (source) => {
     const committed = readFileSync(path.join(samplesFolder, source.replace(/ts$/, 'wasm')));
     expect((await buildModule(source)).equals(committed)).toBe(true);
   });

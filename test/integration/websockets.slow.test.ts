@@ -11,7 +11,7 @@ import { RawClient } from '#test/support/raw-client.ts';
 import { answer, startRawOrigin, type RawConnection, type RawOrigin } from '#test/support/raw-origin.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// The tunnel: what passes through it untouched, how it ends, and how long it lasts.
+// Tests tunnels: what passes through unchanged, how they end, and how long they last.
 
 const mib = 1024 * 1024;
 const upgrade = (...fields: readonly string[]): string =>
@@ -19,7 +19,7 @@ const upgrade = (...fields: readonly string[]): string =>
 const switching = (...fields: readonly string[]): string =>
   ['HTTP/1.1 101 Switching Protocols', 'Connection: Upgrade', 'Upgrade: websocket', ...fields, '', ''].join('\r\n');
 
-/** One server at `port` whose every path goes to `to`. */
+/** One server on `port` that routes every path to `to`. */
 function webTo(port: number, to: number): string {
   return manifest(server('web', port, [route('/', 'up')]), proxying('up', to));
 }
@@ -31,7 +31,7 @@ interface Tunnel extends AsyncDisposable {
   readonly world: World;
 }
 
-/** An open tunnel between two raw ends. */
+/** An open tunnel between two raw sockets. */
 async function openTunnel(): Promise<Tunnel> {
   await using parts = new AsyncDisposableStack();
   const port = await reservePort();
@@ -46,7 +46,7 @@ async function openTunnel(): Promise<Tunnel> {
 }
 
 describe('a handshake', () => {
-  it('passes with its key, sub-protocols and extensions as they are, and so does the answer', async () => {
+  it('is forwarded with its key, subprotocols and extensions unchanged, and so is the response', async () => {
     const port = await reservePort();
     const asked = [
       'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==',
@@ -75,7 +75,7 @@ describe('a handshake', () => {
     ['401 Unauthorized', 'not you'],
     ['500 Internal Server Error', 'broken'],
     ['200 OK', 'a page'],
-  ])('that the origin answers with %s is answered so, and the connection goes on in HTTP/1.1', async (status, body) => {
+  ])("gets the origin's %s response, and the connection continues in HTTP/1.1", async (status, body) => {
     const port = await reservePort();
     await using origin = await startRawOrigin((connection) =>
       connection.onRequest((request) =>
@@ -89,7 +89,7 @@ describe('a handshake', () => {
     expect((await client.ask(get('/'))).body).toBe('next');
   });
 
-  it('works with a real server and client, compression and sub-protocols included', async () => {
+  it('works with a real server and client, including compression and subprotocols', async () => {
     const port = await reservePort();
     await using origin = await startEchoSocket({
       perMessageDeflate: { threshold: 0 },
@@ -108,8 +108,8 @@ describe('a handshake', () => {
   });
 });
 
-describe('a message of 64 MB', () => {
-  /** Bytes that `pour` could get rid of while nobody read them. */
+describe('a 64 MB message', () => {
+  /** The number of bytes that `pour` could write while nobody was reading. */
   async function poured(socket: {
     write(data: Buffer): boolean;
     on(event: 'drain', fn: () => void): unknown;
@@ -130,7 +130,7 @@ describe('a message of 64 MB', () => {
     return taken;
   }
 
-  it.each(['the client', 'the origin'])('that %s does not read is held back at its sender', async (reader) => {
+  it.each(['the client', 'the origin'])('is held back at its sender if %s does not read', async (reader) => {
     await using tunnel = await openTunnel();
     const { client, origin } = tunnel;
     const rss = process.memoryUsage().rss;
@@ -150,8 +150,8 @@ describe('a message of 64 MB', () => {
   });
 });
 
-describe('the end of a tunnel', () => {
-  it('on one side leaves the other direction open', async () => {
+describe('a tunnel', () => {
+  it('stays open in the other direction when the client half-closes', async () => {
     await using tunnel = await openTunnel();
     const { client, origin } = tunnel;
     client.send('last words').end();
@@ -164,7 +164,7 @@ describe('the end of a tunnel', () => {
     expect([client.received.endsWith('an answerbye'), client.error]).toEqual([true, '']);
   });
 
-  it('on the side of the origin leaves the client its direction', async () => {
+  it('stays open in the other direction when the origin half-closes', async () => {
     await using tunnel = await openTunnel();
     const { client, origin } = tunnel;
     origin.end('bye');
@@ -174,7 +174,7 @@ describe('the end of a tunnel', () => {
     expect(origin.received).toMatch(/one more thing$/);
   });
 
-  it('by a reset is a reset on the other side, from the client', async () => {
+  it('forwards a reset from the client to the origin', async () => {
     await using tunnel = await openTunnel();
     const { client, origin } = tunnel;
     client.send('half of');
@@ -184,7 +184,7 @@ describe('the end of a tunnel', () => {
     expect(origin.error).toBe('ECONNRESET');
   });
 
-  it('by a reset is a reset on the other side, from the origin', async () => {
+  it('forwards a reset from the origin to the client', async () => {
     await using tunnel = await openTunnel();
     const { client, origin } = tunnel;
     origin.send('half of');
@@ -196,7 +196,7 @@ describe('the end of a tunnel', () => {
 });
 
 describe('a WebSocket', () => {
-  it('outlives more than the idle limit of keep-alive connections', async () => {
+  it('outlives the idle timeout of keep-alive connections', async () => {
     const port = await reservePort();
     await using origin = await startEchoSocket();
     const web = manifest(
@@ -206,7 +206,7 @@ describe('a WebSocket', () => {
     await using _world = await startWorld({ manifests: { 'web.yaml': web } });
     const socket = new WebSocket(`ws://127.0.0.1:${port}/`);
     await once(socket, 'open');
-    // A connection that says nothing shows when that limit is over.
+    // An idle connection shows when that timeout has expired.
     await using other = new RawClient(port);
     await other.untilEnd();
     const echoed = once(socket, 'message');
@@ -215,7 +215,7 @@ describe('a WebSocket', () => {
     socket.terminate();
   });
 
-  it('without a byte for --tunnel-idle is closed with 1001 for both sides, and counted', async () => {
+  it('is closed with 1001 on both sides after --tunnel-idle without traffic, and is counted', async () => {
     const port = await reservePort();
     await using origin = await startEchoSocket();
     await using world = await startWorld({
@@ -229,7 +229,7 @@ describe('a WebSocket', () => {
     expect(await world.metrics()).toContain('easegress_tunnels_ended_total{reason="idle"} 1');
   });
 
-  it('whose route is removed goes on until the time of a drain is over; others are left alone', async () => {
+  it('stays open for the drain period after its route is removed, and other WebSockets are unaffected', async () => {
     const port = await reservePort();
     await using origin = await startEchoSocket();
     const web = (...paths: readonly string[]): string =>
@@ -257,7 +257,7 @@ describe('a WebSocket', () => {
     kept.terminate();
   });
 
-  it('of a removed server is ended likewise', async () => {
+  it('is closed in the same way after its server is removed', async () => {
     const port = await reservePort();
     await using origin = await startEchoSocket();
     await using world = await startWorld({
@@ -273,7 +273,7 @@ describe('a WebSocket', () => {
 });
 
 describe.each<0 | 2>([0, 2])('100 WebSockets on %i data threads', (threads) => {
-  it('that came in over fifty swaps all go on, and are told 1001 before the deadline of a drain', async () => {
+  it('survives, whichever of fifty swaps it was opened in, and gets 1001 before the drain deadline', async () => {
     const port = await reservePort();
     await using origin = await startEchoSocket();
     const web = (swap: number): string =>

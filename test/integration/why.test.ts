@@ -1,4 +1,5 @@
-// What the console's "why" reads: explanations from the operator, failures and samples from the threads of two proxies.
+// Tests the data behind the console's "why" view: explanations from the operator, and failures and samples from the
+// threads of two proxies.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { explainWhy } from '#operator/why/explain.ts';
@@ -90,7 +91,7 @@ describe('failures and samples', () => {
     expect(await world.metrics()).toContain('easegress_proxy_sample_refused_total 0');
   });
 
-  it('refuse a wrong filter in the operator, and in a proxy that gets one anyway', async () => {
+  it('reject an invalid filter in the operator, and in a proxy that gets it anyway', async () => {
     expect(await readSample(world.control, { filter: 'status > 5 and stats > 1' })).toEqual({
       bad: { field: 'filter', position: 15, message: '"stats" is not a field; try `status == 5xx`' },
     });
@@ -129,20 +130,20 @@ describe('explanations', () => {
     expect((await world.get(port, target, host)).status).toBe(status);
   });
 
-  it('bring the findings of the objects on the way, and no others', async () => {
+  it('include the findings of the objects along the way, and no others', async () => {
     const findingsOf = async (url: string) => (await why({ url })).answers[0]?.findings;
     expect(await findingsOf('a.test/gone')).toMatchObject([{ code: 'PipelineNotFound', object: web }]);
     expect(await findingsOf('b.test')).toEqual([]);
   });
 
-  it('say where a host is served that was asked for on another port', async () => {
+  it('say where a host is served if it was requested on another port', async () => {
     expect(await why({ url: 'b.test:1/' })).toMatchObject({
       answers: [],
       claims: [{ object: other, reasons: [`served on port ${port} (http)`] }],
     });
   });
 
-  it('take the host from a Host header, and a port with the offset of the proxy', async () => {
+  it("take the host from a Host header, and accept a port with the proxy's offset", async () => {
     const question = { url: `localhost:${port + 7}/`, method: 'post', headers: ['', 'host: b.test'] };
     expect(await explainWhy({ ...world.control, loadRouter, portOffset: 7 }, question)).toMatchObject({
       method: 'POST',
@@ -157,7 +158,7 @@ describe('explanations', () => {
     ['ip', { url: 'a.test', ip: 'me' }],
     ['headers', { url: 'a.test', headers: ['Bearer canary'] }],
     ['headers', { url: 'a.test', headers: Array.from({ length: 101 }, () => 'A: 1') }],
-  ])('name the field %s if it is wrong', async (field, question) => {
+  ])('name the field %s if it is invalid', async (field, question) => {
     const result = await explainWhy({ ...world.control, loadRouter }, question);
     expect(result).toMatchObject({ bad: { field } });
     expect(JSON.stringify(result)).not.toContain('canary');

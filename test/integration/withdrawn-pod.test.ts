@@ -7,7 +7,7 @@ import { RawClient } from '#test/support/raw-client.ts';
 import { answer, startRawOrigin } from '#test/support/raw-origin.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-// A node dies: its Pods say nothing any more, and some time later their addresses are ready no longer.
+// A node dies: its Pods stop responding, and some time later their addresses are marked as not ready.
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -36,8 +36,8 @@ async function start(pod: number): Promise<{ readonly world: World; readonly por
   return { world, port };
 }
 
-describe('a Pod that falls silent', () => {
-  it('is waited for no longer than --withdrawn-idle once it is not ready: a GET has the answer of another, a POST 504', async () => {
+describe('a Pod that stops responding', () => {
+  it('is abandoned --withdrawn-idle after it becomes not ready: a GET is served by another Pod, and a POST gets 504', async () => {
     await using silent = await startRawOrigin((connection) => connection.onRequest(() => {}));
     await using other = await startRawOrigin((connection) => connection.onRequest(() => connection.send(answer('b'))));
     const { world, port } = await start(silent.port);

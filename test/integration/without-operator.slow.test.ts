@@ -13,7 +13,7 @@ function web(port: number, body: string): string {
 }
 
 describe('without an operator', () => {
-  it('a proxy goes on serving, kept connections too, and takes the changes when one is back', async () => {
+  it('a proxy keeps serving, including keep-alive connections, and applies changes when an operator is back', async () => {
     const port = await reservePort();
     await using world = await startWorld({ manifests: { 'web.yaml': web(port, 'before') } });
     await using connection = new KeptConnection(port);
@@ -29,7 +29,7 @@ describe('without an operator', () => {
     expect((await connection.ask(get('/'))).body).toBe('after');
   });
 
-  it('a proxy that is started again serves what its folder holds, endpoints of Services too', async () => {
+  it('a restarted proxy serves from its folder, including the endpoints of Services', async () => {
     const port = await reservePort();
     await using origin = await startRawOrigin((connection) =>
       connection.onRequest(() => connection.send(answer('live'))),
@@ -59,7 +59,7 @@ describe('without an operator', () => {
     expect((await world.get(port, '/')).body).toBe('kept');
     expect((await world.get(port, '/service')).body).toBe('live');
     expect(world.proxy().runtime.notReady()).toBe('waiting for an operator');
-    // It was started this moment; what it serves is from before.
+    // The proxy has only just started, but the snapshot that it serves is older.
     expect(await world.metrics()).toContainEqual(expect.stringMatching(/^easegress_proxy_snapshot_age_seconds \d+$/));
 
     await world.startOperator();
@@ -68,7 +68,7 @@ describe('without an operator', () => {
     expect((await world.get(port, '/')).body).toBe('kept');
   });
 
-  it('a proxy from its folder takes what changed meanwhile, also what was removed', async () => {
+  it('a proxy that started from its folder catches up on changes, including removals', async () => {
     const port = await reservePort();
     const two = manifest(server('web', port, [route('/b', 'b'), route('/', 'a')]), mock('a', 'a'), mock('b', 'b'));
     await using world = await startWorld({ manifests: { 'web.yaml': two }, stateful: true });
@@ -89,7 +89,7 @@ describe('a proxy whose folder is damaged', () => {
     ['garbage', (file) => writeFileSync(file, 'no journal at all')],
     ['a torn tail', (file) => appendFileSync(file, Buffer.from([0, 0, 1, 0, 9, 9, 9, 9, 1, 2, 3]))],
     ['an empty file', (file) => writeFileSync(file, '')],
-  ])('by %s starts, says so once if anything is lost, and is filled by the operator', async (_, damage) => {
+  ])('starts despite %s, logs any loss once, and is repopulated by the operator', async (_, damage) => {
     const port = await reservePort();
     await using world = await startWorld({ manifests: { 'web.yaml': web(port, 'a') }, stateful: true });
     await world.stopProxy(0);
@@ -104,7 +104,7 @@ describe('a proxy whose folder is damaged', () => {
 });
 
 describe('an operator that has lost its state', () => {
-  it('with authority and token anew is taken up by the proxy, which reads both again', async () => {
+  it('gets a new CA and token, and the proxy rereads both and reconnects', async () => {
     const port = await reservePort();
     await using world = await startWorld({ manifests: { 'web.yaml': web(port, 'before') } });
     await world.stopOperator();
@@ -117,8 +117,8 @@ describe('an operator that has lost its state', () => {
   });
 });
 
-describe('an operator that was started again', () => {
-  it('sends what changed, not everything: less than 5 % of the bytes', async () => {
+describe('a restarted operator', () => {
+  it('sends only what changed, which is less than 5 % of the bytes', async () => {
     const port = await reservePort();
     const names = Array.from({ length: 400 }, (_, index) => `p${index}`);
     const routes = manifest(

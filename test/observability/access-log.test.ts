@@ -13,7 +13,7 @@ afterAll(() => receiver[Symbol.asyncDispose]());
 const traceId = 'fbf92f3577b34da6a3ce929d0e0e4736';
 const agent = '"<b>\\ é';
 
-it.each(['grpc', 'http/protobuf', 'http/json'])('exports records by %s', { timeout: 60_000 }, async (protocol) => {
+it.each(['grpc', 'http/protobuf', 'http/json'])('exports records over %s', { timeout: 60_000 }, async (protocol) => {
   const port = await reservePort();
   const tracing = {
     serviceName: 'shop',

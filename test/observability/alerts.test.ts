@@ -1,4 +1,4 @@
-// Each alert fires on series that show its trouble, and stays silent on healthy ones. promtool runs Prometheus's own
+// Each alert fires on series that show its problem, and stays silent on healthy series. promtool runs Prometheus's own
 // rule engine on a simulated clock, so that half an hour takes no time.
 
 import { spawnSync } from 'node:child_process';
@@ -8,7 +8,10 @@ import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { monitoringFolder, prometheusProgram } from './prometheus-server.ts';
 
-/** `a+b`: starts at a and grows by b each minute. One text holds in both cases; two are for trouble and health. */
+/**
+ * `a+b` starts at a and grows by b each minute. A single string applies to both cases; a pair gives the failing and the
+ * healthy case.
+ */
 type Values = string | readonly [trouble: string, healthy: string];
 
 const flag: Values = ['1+0', '0+0'];
@@ -45,7 +48,7 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
   EasegressMeshCallsFailing: {
     'easegress_mesh_requests_total{direction="outgoing",destination_service="a",response_code="200"}': '0+100',
     'easegress_mesh_requests_total{direction="outgoing",destination_service="a",response_code="503"}': ['0+6', '0+5'],
-    // Attempts that a retry has made good.
+    // Failed attempts that a retry has recovered.
     'easegress_mesh_requests_total{direction="incoming",destination_service="a",response_code="503"}': '0+50',
   },
   EasegressMeshCertificateNotRenewed: {
@@ -96,7 +99,7 @@ function promtoolCase(alert: string, isTrouble: boolean): object {
 describe('the alerts', () => {
   const names = readFileSync(rules, 'utf8').match(/(?<=- alert: )\w+/g) ?? [];
 
-  it('fire for their own trouble only', { timeout: 600_000 }, () => {
+  it('fire only for their own problem', { timeout: 600_000 }, () => {
     const dir = mkdtempSync(path.join(tmpdir(), 'easegress-alerts-'));
     onTestFinished(() => rmSync(dir, { recursive: true }));
     const tests = names.flatMap((alert) => [promtoolCase(alert, true), promtoolCase(alert, false)]);

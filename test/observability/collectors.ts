@@ -1,5 +1,5 @@
 // Real collectors on loopback: the OTLP receiver of the OpenTelemetry Collector, Zipkin and Jaeger. Each is installed
-// if it is missing, and answers when its function resolves.
+// if it is missing, and is ready when its start function resolves.
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,7 +11,7 @@ import { reservePort } from '#test/support/ports.ts';
 
 const installer = path.join(import.meta.dirname, '..', '..', 'hack', 'test-servers', 'collectors.sh');
 
-/** `batches`: what it has accepted, as OTLP's JSON. */
+/** `batches` holds what the receiver has accepted, as OTLP JSON. */
 export async function startOtlpReceiver() {
   const [grpcPort, httpPort] = [await reservePort(), await reservePort()];
   const addresses = [`127.0.0.1:${grpcPort}`, `127.0.0.1:${httpPort}`];

@@ -1,5 +1,5 @@
-// Chromium clicks through every view of the console, with 0, 10 and 10,000 objects.
-// EASEGRESS_SCREENSHOTS names a folder that gets a picture of each view.
+// Chromium clicks through every view of the console, with 0, 10 and 10,000 objects. EASEGRESS_SCREENSHOTS names a
+// folder that gets a screenshot of each view.
 
 import path from 'node:path';
 import type { Browser, Page } from 'playwright-core';
@@ -16,7 +16,7 @@ afterAll(() => browser.close());
 const openTab = (page: Page, name: string) => page.getByRole('navigation').getByRole('link', { name }).click();
 const shows = (page: Page, text: string | RegExp) => expect.poll(() => page.locator('main').innerText()).toMatch(text);
 
-/** Runs axe and takes the pictures. */
+/** Runs axe and takes the screenshots. */
 async function inspect(page: Page, name: string, schemes: readonly ('light' | 'dark')[] = ['light']): Promise<void> {
   const folder = process.env['EASEGRESS_SCREENSHOTS'];
   for (const colorScheme of schemes) {
@@ -154,7 +154,7 @@ describe('with 10 objects', () => {
     await shows(page, /Takes it\s+.*\/checkout/);
   });
 
-  test('the live sample follows its filter, and says what is wrong with one', async () => {
+  test('the live sample follows its filter, and explains an invalid filter', async () => {
     await openTab(page, 'Requests');
     const apply = async (filter: string): Promise<void> => {
       await page.getByLabel('Filter expression').fill(filter);
@@ -169,7 +169,7 @@ describe('with 10 objects', () => {
     await inspect(page, '10-requests', both);
   });
 
-  test('proxies show their version, and certificates their days', async () => {
+  test('proxies show their version, and certificates their remaining days', async () => {
     await openTab(page, 'Proxies');
     await shows(page, /current.*\d+\.\d+\.\d+/s);
     await inspect(page, '10-proxies', ['dark']);
@@ -178,7 +178,7 @@ describe('with 10 objects', () => {
     await inspect(page, '10-certificates', both);
   });
 
-  test('the keyboard alone finds a route and opens it', async () => {
+  test('a route can be found and opened with the keyboard alone', async () => {
     await openTab(page, 'Proxies');
     await page.keyboard.press('?');
     await page.getByRole('dialog').waitFor();
@@ -245,7 +245,7 @@ test('markup in objects, file names and requests stays text', async () => {
   expect(opened.faults).toEqual([]);
 });
 
-test('a mesh and an MQTT broker get views of their own', async () => {
+test('a mesh and an MQTT broker get their own views', async () => {
   const port = await reservePort();
   await using opened = await openConsole(browser, {
     'all.yaml': manifest(
@@ -263,11 +263,11 @@ test('a mesh and an MQTT broker get views of their own', async () => {
   expect(opened.faults).toEqual([]);
 });
 
-test('below a path prefix, the page works with a slash and asks for one without', async () => {
+test('below a path prefix, the page works with a trailing slash, and asks for the slash if it is missing', async () => {
   await using opened = await openConsole(browser, {});
   const { page, link } = opened;
   const { origin } = new URL(link);
-  // Does what a route with a prefix does: it removes the prefix, and passes on nothing else.
+  // Acts like a route with a prefix: it strips the prefix, and forwards no other requests.
   await page.route('**/*', async (asked) => {
     const url = asked.request().url();
     const inner = url.replace(/\/ops\/?/, '/');

@@ -16,18 +16,18 @@ export interface Series {
 }
 
 export interface Prometheus extends AsyncDisposable {
-  /** `data` of a response of the HTTP API. Rejects if Prometheus reports an error. */
+  /** Returns `data` from a response of the HTTP API. Rejects if Prometheus reports an error. */
   api<Data>(page: string, parameters?: Readonly<Record<string, string>>): Promise<Data>;
   query(expression: string): Promise<readonly Series[]>;
 }
 
-/** Installs it if it is missing. */
+/** Installs the program if it is missing. */
 export function prometheusProgram(name: 'prometheus' | 'promtool'): string {
   const folder = execFileSync('bash', [path.join(root, 'hack', 'test-servers', 'prometheus.sh')], { encoding: 'utf8' });
   return path.join(folder.trim(), name);
 }
 
-/** `targets`: job → admin ports. The API answers a moment after this resolves. */
+/** `targets` maps jobs to admin ports. The API is ready a moment after this resolves. */
 export async function startPrometheus(targets: Readonly<Record<string, readonly number[]>>): Promise<Prometheus> {
   const dir = mkdtempSync(path.join(tmpdir(), 'easegress-prometheus-'));
   const config = {

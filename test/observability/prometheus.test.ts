@@ -130,7 +130,7 @@ function startMeshWithRegistry(port: number): Promise<Mesh> {
   );
 }
 
-/** The broker refuses the client `banned`, and the message of any other. */
+/** The broker refuses the client `banned`, and refuses this message from any other client. */
 async function publishBanned(port: number, clientId: string): Promise<void> {
   const options = { clientId, protocolVersion: 5, reconnectPeriod: 0 } as const;
   const client = await mqtt.connectAsync(`mqtt://127.0.0.1:${port}`, options, false).catch(() => null);
@@ -141,7 +141,7 @@ async function publishBanned(port: number, clientId: string): Promise<void> {
 interface Panel {
   readonly title: string;
   readonly targets?: readonly { expr: string; legendFormat: string }[];
-  /** Those of a collapsed row. */
+  /** The panels of a collapsed row. */
   readonly panels?: readonly Panel[];
 }
 
@@ -150,12 +150,12 @@ interface Model {
   readonly panels: readonly Panel[];
 }
 
-/** As Grafana fills in the variables when all values are selected. */
+/** Fills in the variables as Grafana does when all values are selected. */
 function filled(query: string): string {
   return query.replaceAll('$__rate_interval', '1m').replaceAll(/\$\w+/g, '.*');
 }
 
-/** They only return what is above zero, and causing it takes an overload. Their series must exist all the same. */
+/** These queries only return values above zero, which would take an overload. Their series must still exist. */
 const onlyUnderOverload = new Set(['connection: {{reason}}', 'shed: {{what}}']);
 
 describe.each(readdirSync(monitoringFolder).filter((name) => name.endsWith('.json')))('dashboard %s', (name) => {
@@ -213,7 +213,7 @@ describe('Prometheus', () => {
     }
   });
 
-  it('reads a hostile label as it was written, and the names of Easegress', async () => {
+  it("reads a hostile label unchanged, and Easegress's metric names", async () => {
     const [web] = await prometheus.query('httpserver_total_requests{httpServerName="web",backend="ok"}');
     expect(web?.metric['instanceName']).toBe(hostile);
     expect(await prometheus.query('httpserver_p99{httpServerName="web"} > 0')).toHaveLength(1);
@@ -228,7 +228,7 @@ describe('Prometheus', () => {
     const families: string[] = open.match(/(?<=^# TYPE )\S+/gm) ?? [];
     expect(families.filter((family, index) => families.indexOf(family) !== index)).toEqual([]);
     const lint = spawnSync(prometheusProgram('promtool'), ['check', 'metrics'], { input: plain, encoding: 'utf8' });
-    // The names of Easegress do not follow the conventions.
+    // Easegress's metric names do not follow the conventions.
     expect((lint.stdout + lint.stderr).split('\n').filter((line) => !/^(httpserver_|proxy_|$)/.test(line))).toEqual([]);
   });
 });

@@ -1,4 +1,4 @@
-// Every protocol of exporters against the program that defines it. The gateway has data threads here.
+// Tests every exporter protocol against the program that defines it. The gateway runs with data threads here.
 
 import { afterAll, expect, it, vi } from 'vitest';
 import { get } from '#test/support/answers.ts';
@@ -16,7 +16,7 @@ const world = running.use(
 );
 const port = await reservePort();
 
-/** With the first build of a collector. */
+/** Includes the first build of a collector. */
 const timeout = 600_000;
 const patience = { timeout: 30_000, interval: 100 };
 const parentId = 'f0f067aa0ba902b7';
@@ -39,7 +39,7 @@ async function jsonAt<T>(at: number, page: string): Promise<T> {
   return (await response.json()) as T;
 }
 
-it('exports by OTLP: gRPC, protobuf and JSON, with and without gzip', { timeout }, async () => {
+it('exports over OTLP with gRPC, protobuf and JSON, with and without gzip', { timeout }, async () => {
   await using receiver = await startOtlpReceiver();
   for (const protocol of ['grpc', 'http', 'http/json']) {
     for (const compression of ['none', 'gzip']) {
@@ -62,7 +62,7 @@ it('exports by OTLP: gRPC, protobuf and JSON, with and without gzip', { timeout 
   expect(await world.metrics()).toContain('easegress_spans_dropped_total 0');
 });
 
-it('exports to Zipkin, also with the older fields of Easegress', { timeout }, async () => {
+it("exports to Zipkin, including with Easegress's older fields", { timeout }, async () => {
   await using zipkin = await startZipkin();
   const url = `http://127.0.0.1:${zipkin.port}`;
   for (const tracing of [

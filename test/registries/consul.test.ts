@@ -1,5 +1,5 @@
-// The contract of the drivers at full size, with a real Consul. This version does not say when ACLs hide a service, so
-// missing permissions are only tested with the stand-in.
+// Runs the driver contract at full size against a real Consul. This version does not report when ACLs hide a service,
+// so missing permissions are only tested with the stand-in.
 
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
@@ -10,7 +10,7 @@ import { consulCases } from '#test/support/registries/http-cases.ts';
 
 registryContract('Consul', { start: () => startConsul(), isFullSize: true }, consulCases);
 
-test('keeps the instances when Consul restarts without its data, until they register again (D2, D4)', async () => {
+test('keeps the instances when Consul restarts without its data, until they register again', async () => {
   await using first = await startConsul();
   await first.put('orders', { id: 'a', address: '192.0.2.1', port: 1 });
   await using seen = await follow(first, ['orders']);
@@ -23,7 +23,7 @@ test('keeps the instances when Consul restarts without its data, until they regi
   expect(seen.history).toHaveLength(2);
 });
 
-test('in a catalog above 64 MiB, a change costs less than the services that are followed', async () => {
+test('in a catalog above 64 MiB, a change transfers less data than rereading the followed services', async () => {
   await using server = await startConsul();
   const register = (Service: string, bytes: number, Status = 'passing') => {
     const Check = {

@@ -1,5 +1,5 @@
-// The contract of the drivers with a real Eureka server, that of Spring Cloud. It has no login, and nothing makes it drop
-// a change, so passwords and a hash that differs are only tested with the stand-in.
+// Runs the driver contract against Spring Cloud's real Eureka server. It has no login and cannot be made to drop a
+// change, so passwords and hash mismatches are only tested with the stand-in.
 
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// The contract of the drivers at full size, with the real etcd and the real ZooKeeper.
+// Runs the driver contract at full size against a real etcd and a real ZooKeeper.
 
 import { registryContract } from '#test/support/registries/contract.ts';
 import { startEtcd } from '#test/support/registries/etcd-server.ts';

@@ -1,5 +1,5 @@
-// The contract of the drivers at full size, with a real Nacos 3. Nothing makes it expire a token early, so that and the
-// HTTP API of Nacos 2 are only tested with the stand-in.
+// Runs the driver contract at full size against a real Nacos 3. It cannot be made to expire a token early, so token
+// expiry and the HTTP API of Nacos 2 are only tested with the stand-in.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -20,7 +20,7 @@ const refusesName = (name: string): boolean => /[^!-~]/.test(name);
 registryContract('Nacos', { start: startNacos, refusesName, isFullSize: true }, (server) => {
   announcesEveryField(server);
 
-  test.each(['gRPC', 'HTTP'])('follows changes over %s beside a name that Nacos refuses (D1, D10)', async (way) => {
+  test.each(['gRPC', 'HTTP'])('follows changes over %s alongside a name that Nacos refuses', async (way) => {
     const closed = way === 'HTTP' && { grpcPort: await reservePort() };
     await using seen = await follow(server(), [way, 'a b'], {
       spec: ({ nacos }) => ({ nacos: { ...nacos, ...closed } }),
@@ -31,7 +31,7 @@ registryContract('Nacos', { start: startNacos, refusesName, isFullSize: true }, 
     expect(seen.watcher.state.message).toContain('service "a b": Nacos refuses the name');
   });
 
-  test('the real Java client and the driver see the instances of each other', { timeout: 900_000 }, () =>
+  test("the real Java client and the driver see each other's instances", { timeout: 900_000 }, () =>
     meetJavaClient(server()),
   );
 });

@@ -5,7 +5,7 @@ import { startEchoUpstream } from '#test/support/echo-upstream.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld } from '#test/support/world.ts';
 
-it('the sample sends requests to servers from etcd and from Consul, also after both have ended', async () => {
+it('the sample sends requests to servers from etcd and from Consul, even after both registries have stopped', async () => {
   await using first = await startEchoUpstream('echo-1');
   await using second = await startEchoUpstream('echo-2');
   const [port, etcd, consul] = [await reservePort(), await reservePort(), await reservePort()];

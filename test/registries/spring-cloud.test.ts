@@ -24,7 +24,7 @@ const applications = [
   },
 ];
 const names = applications.map(({ name }) => name);
-/** They only make the test shorter: by default, a change takes about a minute. */
+/** These only shorten the test: by default, a change takes about a minute. */
 const shortCaches = ['--eureka.client.registry-fetch-interval-seconds=1', '--spring.cloud.loadbalancer.cache.ttl=1s'];
 
 const manifests = (...more: string[]): string => `

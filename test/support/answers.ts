@@ -4,7 +4,7 @@ import { RawClient } from './raw-client.ts';
 
 export interface Answer {
   readonly status: number;
-  /** First line and fields, as they came. */
+  /** The status line and fields, as received. */
   readonly head: string;
   /** Values by lower-case name, in order. */
   readonly headers: ReadonlyMap<string, readonly string[]>;
@@ -20,13 +20,13 @@ export class KeptConnection implements AsyncDisposable {
     this.raw = new RawClient(port, undefined, host);
   }
 
-  /** Sends `request` and resolves with its answer. Rejects when the connection ends before. */
+  /** Sends `request` and resolves with its response. Rejects if the connection ends first. */
   async ask(request: string): Promise<Answer> {
     this.raw.send(request);
     return this.next(request.startsWith('HEAD '));
   }
 
-  /** The next answer, interim ones left out. */
+  /** The next response, skipping interim responses. */
   async next(toHead = false): Promise<Answer> {
     this.raw.received = this.raw.received.slice(this.from);
     this.from = 0;
@@ -81,13 +81,13 @@ export class KeptConnection implements AsyncDisposable {
   }
 }
 
-/** One request on a connection of its own. */
+/** Sends one request on a new connection. */
 export async function ask(port: number, request: string): Promise<Answer> {
   await using connection = new KeptConnection(port);
   return await connection.ask(request);
 }
 
-/** `fields` are whole header lines. */
+/** `fields` are complete header lines. */
 export function get(target: string, host = 'a.test', ...fields: readonly string[]): string {
   return [`GET ${target} HTTP/1.1`, `Host: ${host}`, ...fields, '', ''].join('\r\n');
 }

@@ -10,9 +10,9 @@ import { clusterFromKubeconfig } from '#operator/kubernetes/kubeconfig.ts';
 import { plainCluster } from '#test/support/plain-cluster.ts';
 
 export class ApiRelay implements AsyncDisposable {
-  /** Requests are refused by a closed connection. */
+  /** Refuses requests by closing the connection. */
   down = false;
-  /** Each event comes twice. */
+  /** Sends each event twice. */
   repeat = false;
   /** Overrides the resourceVersion that watches start from. */
   from: string | null = null;
@@ -97,7 +97,7 @@ export class ApiRelay implements AsyncDisposable {
   }
 
   private forward(response: ServerResponse, chunk: Buffer, watching: boolean): void {
-    // Events of the real server come in whole lines here; one that is cut in two is passed on as it is.
+    // The real server's events arrive as whole lines here. A line that is split in two is forwarded unchanged.
     const whole = chunk.at(-1) === 10;
     if (!watching || !this.repeat || !whole) return void response.write(chunk);
     for (const line of chunk.toString('utf8').split('\n').slice(0, -1)) response.write(`${line}\n${line}\n`);

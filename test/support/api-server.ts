@@ -17,11 +17,11 @@ import { reservePort } from './ports.ts';
 import { Program } from './program.ts';
 import { testAuthority } from './tls.ts';
 
-/** Plain values, so that it can be handed to the processes of tests. */
+/** Plain values, so that they can be passed to test processes. */
 export interface ApiServerAccess {
-  /** Path of a kubeconfig with every right. */
+  /** Path of a kubeconfig with full permissions. */
   readonly kubeconfig: string;
-  /** One line for each write, as JSON; `` in a cluster of the caller's own. */
+  /** One JSON line per write. Empty if the caller supplies the cluster. */
   readonly auditLog: string;
   readonly pids: readonly number[];
 }
@@ -31,24 +31,24 @@ export interface ApiServer extends AsyncDisposable {
 }
 
 export interface OwnApiServer extends ApiServer {
-  /** File of the key that tokens of ServiceAccounts are signed with. */
+  /** Path of the key that signs ServiceAccount tokens. */
   readonly accountsKey: string;
-  /** File of the certificate that the server is checked against. */
+  /** Path of the CA certificate that verifies the server. */
   readonly authority: string;
-  /** Kills the API server; etcd stays. */
+  /** Kills the API server; etcd keeps running. */
   stop(): Promise<void>;
-  /** Starts it anew over the same etcd. */
+  /** Starts the API server again on the same etcd. */
   start(): Promise<void>;
   /** Stops the server, runs the callback, and starts it again. */
   restart(meanwhile: () => Promise<void>): Promise<void>;
-  /** The same with etcd. The callback gets its data folder, to make or restore a backup. */
+  /** Like `restart`, but also restarts etcd. The callback gets etcd's data folder, to make or restore a backup. */
   restartWithStore(meanwhile: (folder: string) => Promise<void>): Promise<void>;
 }
 
 const root = join(import.meta.dirname, '..', '..');
 const patienceMs = 60_000;
 
-/** With `KUBECONFIG` that cluster is used, and left as it is but for the CRDs. */
+/** If `KUBECONFIG` is set, that cluster is used, and is left unchanged except for the CRDs. */
 export async function openApiServer(env: NodeJS.ProcessEnv = process.env): Promise<ApiServer> {
   const given = env['KUBECONFIG'] ?? '';
   if (given === '') {
@@ -80,7 +80,7 @@ export async function startApiServer(place: ApiServerPlace = onLoopback): Promis
   }
 }
 
-/** All that is started ends with `run`, also what a restart starts. */
+/** Everything started here ends with `run`, including what a restart starts. */
 async function startIn(run: AsyncDisposableStack, bin: string, place: ApiServerPlace): Promise<OwnApiServer> {
   const dir = await mkdtemp(join(tmpdir(), 'easegress-apiserver-'));
   run.defer(() => rm(dir, { recursive: true, force: true }));
@@ -159,7 +159,7 @@ function startEtcd(command: string, dir: string, port: number, peerPort: number)
   );
 }
 
-/** The API server waits a second after a first dial that is refused, so it is started when etcd listens. */
+/** The API server waits a second if its first dial is refused, so it is only started once etcd is listening. */
 async function listening(etcd: Program, port: number): Promise<void> {
   const end = performance.now() + patienceMs;
   while (performance.now() < end) {
@@ -228,7 +228,7 @@ async function writeFiles(
   return { port, kubeconfig: join(dir, 'admin.kubeconfig') };
 }
 
-/** Writes only, so that a test can count them. */
+/** Logs only writes, so that a test can count them. */
 const auditPolicy = `apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]
@@ -264,7 +264,7 @@ async function ready(server: Program, kubeconfig: string): Promise<void> {
   while (performance.now() < end) {
     await server.check();
     try {
-      // Its answer is the text `ok`.
+      // The response is the plain text `ok`.
       await client.stream({ path: '/readyz', accept: '*/*' }, () => undefined);
       return;
     } catch (error) {
@@ -279,7 +279,7 @@ export async function clientFor(kubeconfig: string): Promise<ApiClient> {
   return createApiClient(await clusterFromKubeconfig(kubeconfig, Date.now));
 }
 
-/** Once per server: the first object of a new kind is held for two seconds. */
+/** Called once per server, because the first object of a new kind is delayed by two seconds. */
 export async function installCrds(kubeconfig: string): Promise<void> {
   using client = await clientFor(kubeconfig);
   const folder = join(root, 'crds');
@@ -301,7 +301,7 @@ export async function installCrds(kubeconfig: string): Promise<void> {
   for (const plural of plurals) await served(client, `/apis/easegress.megaease.com/v1alpha1/${plural}`);
 }
 
-/** Established comes earlier than the first answer that is not 404. */
+/** A CRD becomes Established before its path stops returning 404. */
 async function served(client: ApiClient, path: string): Promise<void> {
   for (const end = performance.now() + patienceMs; ; await sleep(50)) {
     try {

@@ -1,4 +1,4 @@
-// A body that a test pushes by hand, and that remembers what its owner did with it.
+// A body that a test feeds by hand, and that records what its owner did with it.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/exchange/exchange.ts';
@@ -37,7 +37,7 @@ export class BodyProbe implements Body {
   }
 }
 
-/** A sink that writes down what it gets: chunks as text, `end`, `error Code`. */
+/** A sink that records what it gets: chunks as text, `end`, `error Code`. */
 export class SinkProbe implements BodySink {
   readonly got: string[] = [];
 

@@ -26,7 +26,7 @@ export interface ChartObject {
 export interface Release {
   readonly name?: string;
   readonly namespace?: string;
-  /** With the Pod of `helm test`. */
+  /** Includes the Pod of `helm test`. */
   readonly tests?: boolean;
   /** Added to the defaults of `helm template`. */
   readonly flags?: readonly string[];
@@ -62,7 +62,7 @@ export function renderText(
   return helm(['template', name, chartFolder, ...of], JSON.stringify(values));
 }
 
-/** Without CRDs, unless `values` ask for them. */
+/** Omits CRDs, unless `values` ask for them. */
 export async function render(values: Values = {}, release: Release = {}): Promise<Rendering> {
   return new Rendering(await renderText({ crds: { install: false }, ...values }, release));
 }
@@ -119,7 +119,7 @@ export class Workload {
     return at(this.pod, 'containers.0') as Readonly<Record<string, unknown>>;
   }
 
-  /** As the kubelet would hand them over, in a Pod called `pod` of that namespace. */
+  /** The arguments as the kubelet would pass them, in a Pod called `pod` in that namespace. */
   get args(): readonly string[] {
     const variables: Readonly<Record<string, string>> = {
       POD_NAME: 'pod',
@@ -139,7 +139,7 @@ export class Workload {
   }
 }
 
-/** `a.0.b` of a value. */
+/** Looks up a path such as `a.0.b` in a value. */
 export function at(value: unknown, path: string): unknown {
   let found = value;
   for (const key of path.split('.')) found = (found as Readonly<Record<string, unknown>> | undefined)?.[key];

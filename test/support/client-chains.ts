@@ -12,7 +12,7 @@ t7bAMS58
 -----END CERTIFICATE-----
 `;
 
-/** With the two intermediate CAs above it. */
+/** Includes the two intermediate CAs above it. */
 export const deepClient = {
   cert: `-----BEGIN CERTIFICATE-----
 MIIBnTCCAUOgAwIBAgIUWbI9+UzVpVPylr0mqTTu0OHg/VMwCgYIKoZIzj0EAwIw

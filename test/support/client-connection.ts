@@ -68,7 +68,7 @@ export class TestConnection {
   }
 }
 
-/** An origin that answers every request with `text`, then does what `after` says. */
+/** An origin that responds to every request with `text`, and then calls `after`. */
 export function origin(text: string, after: (connection: RawConnection) => void = () => {}): Promise<RawOrigin> {
   return startRawOrigin((connection) => {
     connection.onRequest(() => {

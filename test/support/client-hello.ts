@@ -1,6 +1,6 @@
-// A ClientHello of TLS 1.2 by hand, for names that no library sends (RFC 5246 7.4.1.2, RFC 6066 3).
+// A hand-built TLS 1.2 ClientHello, for names that no library sends (RFC 5246 7.4.1.2, RFC 6066 3).
 
-/** One record, a character per byte. `name` goes out as it is; null = no name is asked for. */
+/** Returns one record, one character per byte. `name` is sent unchanged; null sends no server name. */
 export function clientHello(name: string | null): string {
   const groups = extension(10, sized(2, Buffer.from('001d0017', 'hex')));
   const points = extension(11, sized(1, Buffer.from([0])));
@@ -18,7 +18,7 @@ export function clientHello(name: string | null): string {
   return Buffer.concat([Buffer.from('160301', 'hex'), sized(2, handshake)]).toString('latin1');
 }
 
-/** What the first record of an answer is: `alert 112` or `handshake`; `` = nothing came. */
+/** Describes the first record of a response: `alert 112` or `handshake`. Empty if nothing was received. */
 export function firstRecord(text: string): string {
   if (text.charCodeAt(0) === 21) return `alert ${text.charCodeAt(6)}`;
   return text.charCodeAt(0) === 22 ? 'handshake' : text;

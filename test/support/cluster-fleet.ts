@@ -19,7 +19,7 @@ export const release = 'easegress';
 export const pushAudience = 'easegress-push';
 const peerAudience = 'easegress-peer';
 
-/** How Node is started; absent: the sources, with debug pages. */
+/** How Node is started. Default: from the sources, with debug pages. */
 type ProcessOptions = Pick<FleetOptions, 'command' | 'debug' | 'nodeFlags'>;
 
 interface FleetWish {
@@ -35,15 +35,15 @@ export class ClusterFleet implements AsyncDisposable {
   readonly dir: string;
   /** Push ports of replicas 1, 2 …; reserved before they start. */
   readonly ports: readonly number[];
-  /** Of the first proxy; each further one has them 10,000 higher. */
+  /** The first proxy's port. Each further proxy's ports are 10,000 higher. */
   readonly port: number;
   readonly tlsPort: number;
-  /** Of replicas 1, 2 …: loopback, or addresses as Pods have them. */
+  /** Addresses of replicas 1, 2 …: loopback, or Pod-like addresses. */
   readonly addresses: readonly string[];
   /** ServiceAccount of the replicas. */
   private readonly account: string;
   private readonly kubeconfig: string;
-  /** Of every replica that is started from now on. */
+  /** Flags for every replica that is started from here on. */
   readonly flags: string[];
   private readonly mount: AsyncDisposable;
 
@@ -76,8 +76,8 @@ export class ClusterFleet implements AsyncDisposable {
   }
 
   /**
-   * Over the API server of that kubeconfig; `flags` are for every replica. `pods`: with addresses as Pods have them;
-   * `account`: the ServiceAccount of the replicas.
+   * Uses the API server of `kubeconfig`, and passes `flags` to every replica. `pods` gives the replicas Pod-like
+   * addresses, and `account` is their ServiceAccount.
    */
   static async create(
     kubeconfig: string,
@@ -107,7 +107,10 @@ export class ClusterFleet implements AsyncDisposable {
     return join(this.dir, `proxy-${proxy}.token`);
   }
 
-  /** What the chart lets operators do; `endpoints: false` takes EndpointSlices away, and `more` adds a feature's rules. */
+  /**
+   * Grants the permissions that the chart gives operators. `endpoints: false` omits EndpointSlices, and `more` adds a
+   * feature's rules.
+   */
   grant({ endpoints = true, more = [] as readonly AccessRule[] } = {}): Promise<void> {
     const rules = [...accessRules, ...more].filter(
       ({ resources }) => endpoints || !resources.includes('endpointslices'),
@@ -115,21 +118,21 @@ export class ClusterFleet implements AsyncDisposable {
     return grantRoles({ rules, release, account: this.account, own: this.namespace, watched: null });
   }
 
-  /** Replica n of 1, 2 …; resolves when it takes proxies. */
+  /** Starts replica `n`, counted from 1. Resolves when it accepts proxies. */
   async startOperator(n: number, apiPort = 0): Promise<Member> {
     const member = await this.launchOperator(n, apiPort);
     await this.ready(`operator-${n}`, member);
     return member;
   }
 
-  /** Does not wait until it is ready. `apiPort`: of a relay to the API server. */
+  /** Does not wait for readiness. `apiPort` is the port of a relay to the API server. */
   async launchOperator(n: number, apiPort = 0): Promise<Member> {
     const pod = `${release}-operator-${n}`;
     const { account } = this;
     const uid = await this.podOf(pod, account);
     const admin = await clusterFromKubeconfig(this.kubeconfig, Date.now);
     const file = join(this.dir, `${pod}.kubeconfig`);
-    // For the API server itself, so without an audience of ours.
+    // This token is for the API server itself, so it does not have our audience.
     const token = await this.tokens.token({ account, pod, audience: 'https://kubernetes.default.svc' });
     const url = apiPort === 0 ? admin.server : `https://127.0.0.1:${apiPort}`;
     await writeFile(file, kubeconfigText(url, (await admin.access()).ca, token), { mode: 0o600 });
@@ -159,7 +162,9 @@ export class ClusterFleet implements AsyncDisposable {
     ]);
   }
 
-  /** Listens on the objects' ports plus 10,000·(n−1). `via` = ports of operators other than the replicas' own. */
+  /**
+   * Listens on the objects' ports plus 10,000·(n−1). `via` lists operator ports to use instead of the replicas' own.
+   */
   async startProxy(n: number, { account = `${release}-proxy`, via = this.ports } = {}): Promise<Member> {
     const pod = `${release}-proxy-${n}`;
     await this.podOf(pod, account);

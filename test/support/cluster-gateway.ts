@@ -1,4 +1,4 @@
-// A gateway of real processes whose objects lie in a namespace of the ring's API server.
+// A gateway of real processes whose objects are in a namespace on the ring's API server.
 
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ export class Gateway implements AsyncDisposable {
   readonly namespace: TestNamespace;
   readonly fleet: Fleet;
   readonly port: number;
-  /** Of Ingresses. */
+  /** The TLS port for Ingresses. */
   readonly tlsPort: number;
   private readonly dir: string;
 
@@ -30,7 +30,7 @@ export class Gateway implements AsyncDisposable {
     this.fleet = new Fleet({ dir, threads: 1, core: null, objects, proxyFlags: ['--restrict-upstreams'] });
   }
 
-  /** `limited`: the operator may do nothing but what it is granted. `also`: further namespaces that it reads. */
+  /** `limited`: the operator only has the permissions that it is granted. `also`: further namespaces that it reads. */
   static async create({
     limited = false,
     flags = [] as readonly string[],
@@ -55,7 +55,7 @@ export class Gateway implements AsyncDisposable {
     await this.namespace.put('HTTPServer', 'web', { address: '127.0.0.1', port: this.port, rules });
   }
 
-  /** Until the proxy answers so. */
+  /** Waits until the proxy responds with this status and body. */
   async answers(text: string): Promise<void> {
     await until(`the proxy answers ${text}`, async () => {
       const answer = await ask(this.port, get('/')).catch(() => null);

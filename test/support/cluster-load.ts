@@ -8,7 +8,7 @@ import { KeptConnection, type Answer } from './answers.ts';
 export interface LoadTarget {
   readonly address: string;
   readonly host: string;
-  /** Further header lines, each with its line end. */
+  /** Additional header lines, each with its line ending. */
   readonly headers?: string;
 }
 
@@ -25,7 +25,10 @@ export interface LoadResult {
 const pauseMs = 20;
 const body = 'x'.repeat(64 * 1024);
 
-/** Resolves when `during` is done and every request has its answer. Requests take turns among several hosts of one address. */
+/**
+ * Resolves when `during` is done and every request has its response. Requests rotate among several hosts at one
+ * address.
+ */
 export async function under(
   target: LoadTarget | readonly LoadTarget[],
   during: () => Promise<void>,
@@ -64,7 +67,7 @@ class Load {
     return target;
   }
 
-  /** One after the other on a connection, as long as it lasts. */
+  /** Sends requests in sequence on one connection, for as long as it stays open. */
   async kept(method: 'GET' | 'POST'): Promise<void> {
     let connection = this.connect();
     while (!this.over) {

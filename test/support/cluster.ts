@@ -1,5 +1,5 @@
-// The ring's cluster as a test uses it: kubectl and helm as users run them, a namespace of the test's own, a backend, and
-// the address at which clients outside the Pod network reach the proxies.
+// Test helpers for the ring's cluster: kubectl and helm as users run them, a namespace per test, a backend, and the
+// address at which clients outside the Pod network reach the proxies.
 
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -7,16 +7,16 @@ import { inject } from 'vitest';
 import { KeptConnection, get, type Answer } from './answers.ts';
 import { until } from './fleet.ts';
 
-/** Plain values, so that it can be handed to the processes of tests. */
+/** Plain values, so that they can be passed to test processes. */
 export interface ClusterAccess {
   readonly kubeconfig: string;
-  /** Folder of kubectl and helm; `` = they are in PATH. */
+  /** The folder with kubectl and helm. Empty if they are in PATH. */
   readonly path: string;
-  /** Stops and starts programs of the node; `` in a cluster of the caller's own. */
+  /** Stops and starts the node's programs. Empty if the caller supplies the cluster. */
   readonly control: string;
-  /** Folder of the logs of the node's programs. */
+  /** The folder with the logs of the node's programs. */
   readonly logs: string;
-  /** One line for each write to the API server, as JSON; `` in a cluster of the caller's own. */
+  /** One JSON line per write to the API server. Empty if the caller supplies the cluster. */
   readonly auditLog: string;
   /** Where the chart is installed. */
   readonly namespace: string;
@@ -26,7 +26,7 @@ export interface ClusterAccess {
   readonly installed: readonly string[];
 }
 
-/** Rejects with what the command said. */
+/** Rejects with the command's output. */
 export function command(program: 'kubectl' | 'helm', args: readonly string[], input = ''): Promise<string> {
   const { kubeconfig, path } = inject('cluster');
   const env = { ...process.env, KUBECONFIG: kubeconfig, PATH: `${path}:${process.env['PATH'] ?? ''}` };
@@ -40,7 +40,7 @@ export function command(program: 'kubectl' | 'helm', args: readonly string[], in
   });
 }
 
-/** In the namespace of the chart. */
+/** Runs in the chart's namespace. */
 export function kubectl(...args: string[]): Promise<string> {
   return command('kubectl', ['--namespace', inject('cluster').namespace, ...args]);
 }
@@ -63,13 +63,13 @@ export async function proxyAddress(): Promise<string> {
   return address;
 }
 
-/** One request on a connection of its own. */
+/** Sends one request on a new connection. */
 export async function askAt(address: string, host: string, path = '/'): Promise<Answer> {
   await using connection = new KeptConnection(80, address);
   return await connection.ask(get(path, host));
 }
 
-/** Resolves when `act` is done and the Pods of `selector` that there were before are gone. */
+/** Resolves when `act` is done and the Pods that matched `selector` before it are gone. */
 export async function untilReplaced(namespace: string, selector: string, act: () => Promise<unknown>): Promise<void> {
   const pods = (): Promise<string> =>
     command('kubectl', ['--namespace', namespace, 'get', 'pods', '-l', selector, '-o', 'name']);
@@ -108,13 +108,16 @@ export class TestSpace {
     return command('kubectl', ['--namespace', this.name, 'apply', '-f', '-'], text);
   }
 
-  /** Pods that echo behind a Service, both of that name; `preStop` seconds lie between their removal and their end. */
+  /**
+   * Creates echo Pods and their Service, both with this name. The Pods keep running for `preStop` seconds after
+   * deletion.
+   */
   async echo(name: string, { replicas = 2, preStop = 0 } = {}): Promise<void> {
     await this.apply(echoObjects(name, replicas, preStop));
     await this.kubectl('rollout', 'status', `deployment/${name}`, '--timeout=60s');
   }
 
-  /** An Ingress of that name for the host that leads to the Service `service`. */
+  /** Creates an Ingress with this name that routes the host to the Service `service`. */
   async ingress(name: string, host: string, service: string): Promise<void> {
     const rule = `--rule=${host}/*=${service}:80`;
     await this.kubectl('create', 'ingress', name, '--class=easegress', rule);

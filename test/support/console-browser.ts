@@ -46,7 +46,7 @@ async function linkOf(gateway: GatewayProcess): Promise<string> {
   throw new Error(`the gateway printed no link:\n${gateway.log.join('\n')}`);
 }
 
-/** What axe finds on the page as it is now, one line for each element. */
+/** The violations that axe finds on the current page, one line per element. */
 export async function accessibilityFaults(page: Page): Promise<string[]> {
   if (await page.evaluate<boolean>(`typeof axe === 'undefined'`)) await page.evaluate(axe.source);
   const { violations } = await page.evaluate<axe.AxeResults>(`axe.run({ resultTypes: ['violations'] })`);

@@ -1,5 +1,5 @@
-// Ten objects with their servers and clients, for the console's tests and its picture in the README. One server of the
-// checkout fails, one route names a missing pipeline, and the certificate expires soon.
+// Ten objects with their servers and clients, for the console's tests and its screenshot in the README. One checkout
+// server fails, one route names a missing pipeline, and the certificate expires soon.
 
 import { once } from 'node:events';
 import { createServer, get } from 'node:http';

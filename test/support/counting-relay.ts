@@ -1,14 +1,15 @@
-// A TCP relay that counts what goes through it, for tests about bytes on the wire, and that can be cut.
+// A TCP relay that counts the bytes that pass through it, for tests about bytes on the wire. Its connections can be
+// cut.
 
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 
 export interface CountingRelay extends AsyncDisposable {
   readonly port: number;
-  /** Bytes towards whoever connected, since the last reset(). */
+  /** Bytes sent to the connecting side since the last reset(). */
   readonly received: number;
   reset(): void;
-  /** All connections end; new ones work. */
+  /** Closes all connections. New connections still work. */
   cut(): void;
 }
 

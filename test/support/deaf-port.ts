@@ -20,7 +20,7 @@ server.listen({ port: 0, host: '127.0.0.1', backlog: 1 }, () => {
 });
 `;
 
-/** Linux holds one connection more than the backlog says, and then takes no notice of further ones. */
+/** Linux queues one connection more than the backlog, and ignores any further connections. */
 const held = 2;
 
 export async function startDeafPort(): Promise<DeafPort> {

@@ -17,7 +17,7 @@ export interface DirectoryServer extends AsyncDisposable {
   readonly ca: string;
 }
 
-/** Its folder, or why it cannot be installed here. */
+/** Returns slapd's folder, or why it cannot be installed here. */
 export function installSlapd(): { readonly folder: string } | { readonly reason: string } {
   const script = path.join(import.meta.dirname, '../../hack/test-servers/slapd.sh');
   try {

@@ -1,4 +1,4 @@
-// A WebSocket server that gives back every message, as an origin of tests.
+// A WebSocket server that echoes every message, for use as an origin in tests.
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -12,7 +12,7 @@ export interface EchoSocket extends AsyncDisposable {
   readonly opened: () => number;
   /** Close codes of connections that have ended, in order. */
   readonly codes: readonly number[];
-  /** Resolves when it is true; tried when a connection comes or goes. */
+  /** Resolves when `condition` holds. It is checked whenever a connection opens or closes. */
   until(condition: () => boolean): Promise<void>;
 }
 

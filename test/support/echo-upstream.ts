@@ -57,7 +57,7 @@ export async function startEchoUpstream(name: string, port = 0): Promise<EchoUps
   };
 }
 
-/** Whether a connection begins with the preface of HTTP/2. */
+/** Detects whether a connection begins with the HTTP/2 preface. */
 function sniff(socket: Socket, decided: (isHttp2: boolean) => void): void {
   socket.on('error', () => {});
   socket.once('data', (first: Buffer) => {

@@ -1,4 +1,5 @@
-// A clock that only moves when a test says so. It has the shape that filters, upstreams and listeners get handed in.
+// A clock that only advances when a test tells it to. It implements the interface that filters, upstreams and listeners
+// are given.
 
 export class FakeClock {
   private time = 1000;

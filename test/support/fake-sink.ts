@@ -1,5 +1,5 @@
-// A sink without a runtime: remembers units as a proxy would, and lets a test hold applies back, refuse units and wait
-// for what arrives.
+// A sink without a runtime. It stores units as a proxy would, and lets a test delay applies, reject units and wait for
+// what arrives.
 
 import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/contract/messages.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
@@ -55,7 +55,7 @@ export class FakeSink implements UnitSink {
     }));
   }
 
-  /** Resolves when `condition` holds; asked again after each change. */
+  /** Resolves when `condition` holds. It is checked after each change. */
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) await new Promise<void>((resolve) => this.waiters.add(resolve));
   }

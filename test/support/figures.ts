@@ -1,5 +1,5 @@
-// Writes measured figures to test/bench/README.md, each kind between its own markers, with a line that states their
-// origin. The text around the markers is not generated.
+// Writes measurements to test/bench/README.md, each kind between its own markers, with a line that states where they
+// were taken. The text around the markers is not generated.
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import path from 'node:path';
 
 const page = path.join(import.meta.dirname, '..', 'bench', 'README.md');
 
-/** Puts `text` between the marks `NAME:begin` and `NAME:end`. */
+/** Puts `text` between the markers `NAME:begin` and `NAME:end`. */
 export function keepFigures(name: string, text: string): void {
   writeFileSync(page, withSection(readFileSync(page, 'utf8'), name, text));
 }

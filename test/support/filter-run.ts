@@ -9,7 +9,7 @@ import { TestKit, pipelineText, testContext, testRequest } from './pipeline-kit.
 
 export interface FilterRun {
   readonly ctx: Context;
-  /** Result that the filter gave; null while it waits. */
+  /** The filter's result, or null while it is still running. */
   readonly result: string | null;
   readonly end: FlowEnd | null;
   readonly response: PipelineResponse | null;
@@ -22,7 +22,10 @@ export class FilterBench {
   private readonly kind: string;
   private pipeline: PipelineInstance | null = null;
 
-  /** `spec` is what a person would write: defaults are applied as compile does. Null = `prepared` builds the pipeline. */
+  /**
+   * `spec` is what a user would write; defaults are applied as in compile. If it is null, `prepared` builds the
+   * pipeline.
+   */
   constructor(definition: FilterDefinition, spec: z.input<z.ZodObject> | null, kit: TestKit = new TestKit(definition)) {
     this.kit = kit;
     this.kind = definition.schema.kind;
@@ -40,12 +43,12 @@ export class FilterBench {
     return bench;
   }
 
-  /** A new version of the pipeline, as after an edit. */
+  /** Builds a new version of the pipeline, as after an edit. */
   update(definition: FilterDefinition, spec: z.input<z.ZodObject>): void {
     this.replace(buildPipeline(this.unit(definition, spec), this.kit));
   }
 
-  /** The same, for a filter that takes a while. */
+  /** Like `update`, for a filter that takes a while to prepare. */
   async prepare(definition: FilterDefinition, spec: z.input<z.ZodObject>): Promise<void> {
     this.replace(await preparePipeline(this.unit(definition, spec), this.kit));
   }

@@ -3,7 +3,7 @@ import { readFleetPorts } from '#operator/resources/fleet-port.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { createCompiler } from './extensions.ts';
 
-/** As in a cluster whose chart is installed as it is: ports 80 and 443 are the fleet's. */
+/** Compiles as in a cluster with the chart's default values, where the fleet owns ports 80 and 443. */
 export function fleetCompiler(objects: readonly RawObject[], trace?: (step: string) => void) {
   const read = readFleetPorts('');
   if ('faults' in read) throw new Error(read.faults.join());

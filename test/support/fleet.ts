@@ -9,19 +9,19 @@ import { cli } from './command.ts';
 import { reservePort } from './ports.ts';
 
 export interface FleetOptions {
-  /** Scratch folder; manifests are in its `manifests`. */
+  /** A scratch folder. Manifests are in its subfolder `manifests`. */
   readonly dir: string;
   readonly threads: number;
-  /** Pins a process to a core; null = any. */
+  /** Pins a process to a core. Null allows any core. */
   readonly core: number | null;
-  /** Flags by which the operator finds its objects; absent: the folder of manifests. */
+  /** Flags that tell the operator where its objects are. Default: the folder of manifests. */
   readonly objects?: readonly string[];
   readonly nodeFlags?: readonly string[];
-  /** What Node is given to run: a bundle. Absent: that of command.ts. */
+  /** The bundle that Node runs. Default: the file from command.ts. */
   readonly command?: string;
   /** Default true; a process without debug pages is 20 MB smaller. */
   readonly debug?: boolean;
-  /** Of proxies: durations. */
+  /** Durations for the proxies. */
   readonly grace?: string;
   readonly deadline?: string;
   readonly proxyFlags?: readonly string[];
@@ -67,7 +67,7 @@ export class Fleet {
     ]);
   }
 
-  /** Proxy `n` listens on the objects' ports plus 10,000·(n−1) and keeps its units in a folder of its own. */
+  /** Proxy `n` listens on the objects' ports plus 10,000·(n−1) and keeps its units in its own folder. */
   async startProxy(n: number, via = this.pushPort): Promise<Member> {
     const dir = path.join(this.options.dir, `proxy-${n}`);
     mkdirSync(dir, { recursive: true, mode: 0o700 });
@@ -103,7 +103,7 @@ export class Fleet {
     return member;
   }
 
-  /** Any command of ours, with pages on ports of its own. */
+  /** Starts any of our commands, with its own ports for its pages. */
   async start(name: string, args: readonly string[]): Promise<Member> {
     const [adminPort, debugPort] = [await reservePort(), await reservePort()];
     const { dir, core, nodeFlags = [], command = cli, debug = true } = this.options;
@@ -118,7 +118,7 @@ export class Fleet {
     return { child, pid: child.pid, adminPort, debugPort };
   }
 
-  /** Ends one member and waits for it. */
+  /** Stops one member and waits for it to exit. */
   async stop({ child }: Member, signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
     if (child.exitCode !== null || child.signalCode !== null) return child.exitCode;
     const closed = new Promise<number | null>((resolve) => child.once('exit', resolve));
@@ -151,7 +151,7 @@ export async function until(what: string, holds: () => Promise<boolean> | boolea
   throw new Error(`waited ${seconds} s until ${what}`);
 }
 
-/** Writes what a debug page says as JSON. */
+/** Fetches a debug page and parses it as JSON. */
 export async function debugPage<T>(member: Member, page: string): Promise<T> {
   const response = await fetch(`http://127.0.0.1:${member.debugPort}/debug/${page}`);
   if (!response.ok) throw new Error(`/debug/${page}: ${response.status}`);

@@ -1,4 +1,5 @@
-// Data threads with a Function filter, on one fake clock and one shared memory. Instances are played by the test.
+// Data threads with a Function filter, which share one fake clock and one shared memory. The test stands in for the
+// instances.
 
 import type { z } from 'zod';
 import type { FleetValues, TopicName } from '#proxy/contract/fleet-topics.ts';
@@ -22,7 +23,7 @@ export type BenchSpec = Omit<Stated, 'function' | 'revisions'> & {
   readonly revisions?: readonly Omit<NonNullable<Stated['revisions']>[number], 'pool'>[];
 };
 
-/** A request that an instance has. */
+/** A request that an instance is handling. */
 export class InstanceCall implements UpstreamCall {
   readonly revision: string;
   readonly request: UpstreamRequest;
@@ -40,7 +41,7 @@ export class InstanceCall implements UpstreamCall {
     this.endpoint = callbacks.server ?? 'any';
   }
 
-  /** The response has not ended before end(). */
+  /** The response stays open until end() is called. */
   start(status: number, body: Body | null, headers: Readonly<Record<string, string>> = {}): void {
     this.callbacks.sent?.();
     this.callbacks.head({ status, reason: '', headers: HeaderList.of(...Object.entries(headers)) }, body);
@@ -73,7 +74,7 @@ export class FunctionBench {
   readonly calls: InstanceCall[] = [];
   readonly reports: { readonly thread: number; readonly topic: TopicName; readonly values: FleetValues }[] = [];
   readonly warnings: string[] = [];
-  /** Of finished calls. */
+  /** The statuses of finished calls. */
   readonly statuses: number[] = [];
   readonly threads: readonly Pipelines[];
   private readonly cells = new Map<number, number>();
@@ -102,7 +103,7 @@ export class FunctionBench {
     this.update(spec);
   }
 
-  /** Those that an instance has not finished. */
+  /** The calls that instances have not finished yet. */
   get open(): InstanceCall[] {
     return this.calls.filter(({ isOver }) => !isOver);
   }
@@ -167,7 +168,7 @@ export class FunctionBench {
   }
 }
 
-/** A thread that the bell wakes needs a turn of the event loop, and may wake another. */
+/** A notified thread needs a turn of the event loop to wake up, and may wake another thread. */
 async function turns(): Promise<void> {
   for (let turn = 0; turn < 4; turn++) await new Promise(setImmediate);
 }

@@ -1,5 +1,6 @@
-// What the controllers and the kubelet would make of the Deployments of functions, for an API server without them. Each
-// replica is ready at once, except with the image `missing`; one server in this process answers for all Pods of a revision.
+// Simulates what the controllers and the kubelet do with the Deployments of functions, for an API server that has
+// neither. Each replica is ready at once, except with the image `missing`. One server in this process responds for all
+// Pods of a revision.
 
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type Server } from 'node:http';
@@ -17,7 +18,7 @@ export interface Deployment extends ClusterObject {
 }
 
 export class FunctionPods implements AsyncDisposable {
-  /** The numbers of replicas that each Deployment has had, in order. */
+  /** The replica counts that each Deployment has had, in order. */
   readonly history = new Map<string, number[]>();
   readonly requests: IncomingHttpHeaders[] = [];
   private readonly namespace: TestNamespace;
@@ -84,7 +85,7 @@ export class FunctionPods implements AsyncDisposable {
     await this.setStatus(`${pods}/${pod.metadata.name}`, { containerStatuses: [container] });
   }
 
-  /** The server answers with the name of the revision, after as many milliseconds as the header `Delay` says. */
+  /** The server responds with the revision's name, after the number of milliseconds in the `Delay` header. */
   private async addressOf(revision: string): Promise<string> {
     const known = this.servers.get(revision);
     if (known !== undefined) return known.address;

@@ -1,4 +1,4 @@
-// `easegress run` over a folder of manifests, as a process of its own: what a person starts.
+// Runs `easegress run` on a folder of manifests in a separate process, as a user would.
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

@@ -9,7 +9,7 @@ export interface Grants {
   readonly release: string;
   /** ServiceAccount of the operator; default: `<release>-operator`. */
   readonly account?: string;
-  /** Where the operator is. */
+  /** The operator's namespace. */
   readonly own: TestNamespace;
   /** The watched namespaces; null means all of them, and cluster-scoped objects. */
   readonly watched: readonly TestNamespace[] | null;
@@ -21,7 +21,7 @@ export async function grantRoles({ rules, release, account, own, watched }: Gran
   const name = `${release}-operator`;
   const subjects = [{ kind: 'ServiceAccount', name: account ?? name, namespace: own.name }];
   await bind(own, '', name, of('own'), subjects);
-  // Also where it has no right in the cluster: whoever made the fleet may have given it one.
+  // Bind even if no cluster permissions are needed, because the creator of the fleet may have granted some.
   await bind(own, 'Cluster', `${own.name}-${name}`, watched === null ? of('watched', 'cluster') : [], subjects);
   for (const each of watched ?? []) await bind(each, '', `${release}-watched`, of('watched'), subjects);
 }

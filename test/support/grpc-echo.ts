@@ -77,7 +77,7 @@ interface EchoService extends UntypedServiceImplementation {
 
 export class EchoServer implements AsyncDisposable {
   readonly name: string;
-  /** Calls of `chat` that the other side cancelled. */
+  /** The number of `chat` calls that the peer cancelled. */
   cancelled = 0;
   private readonly server = new Server(anySize);
   private port_ = 0;
@@ -135,7 +135,7 @@ export class EchoServer implements AsyncDisposable {
   }
 }
 
-/** How a call ended, with all messages of its answer. */
+/** How a call ended, with all response messages. */
 export interface CallEnd {
   readonly code: number;
   readonly details: string;

@@ -1,4 +1,4 @@
-// A listener with a handler that notes what it gets and answers as a test says.
+// A listener whose handler records what it gets, and responds as the test specifies.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import { BufferBody, readWhole } from '#proxy/exchange/body.ts';
@@ -24,13 +24,13 @@ export interface Http1Kit extends AsyncDisposable {
   readonly outcomes: Outcome[];
   readonly refused: ProxyError[];
   readonly connections: Int32Array;
-  /** As main sees them (figures.ts). */
+  /** As the main thread sees them (figures.ts). */
   readonly figures: Int32Array;
-  /** Why connections were turned away; each reason once. */
+  /** Why connections were rejected. Each reason is listed once. */
   turnedAway(): TurnedAway[];
-  /** From 127.0.0.1 unless told otherwise. */
+  /** Connects from 127.0.0.1 by default. */
   client(localAddress?: string): RawClient;
-  /** A client that has said nothing yet and speaks HTTP/2. */
+  /** An HTTP/2 client that has not sent anything yet. */
   http2(localAddress?: string): Http2Peer;
   until(condition: () => boolean): Promise<void>;
 }

@@ -1,4 +1,4 @@
-// A listener, a route and the Proxy filter before one origin, on real sockets, in the process of the test.
+// A listener, a route and the Proxy filter in front of one origin, on real sockets, in the test's process.
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 import { proxy } from '#proxy/filters/proxy/filter.ts';
@@ -32,7 +32,7 @@ export interface Gateway {
 
 const now = (): number => performance.now();
 
-/** Closed with `open`. */
+/** The gateway is closed when `open` is disposed of. */
 export async function startGateway(open: AsyncDisposableStack, text: GatewayText): Promise<Gateway> {
   const content = upstreamContentOf({ servers: [text.server], ...(text.content && { content: text.content }) });
   const upstream = createUpstream('upstream/test', content, {

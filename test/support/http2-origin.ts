@@ -27,7 +27,7 @@ export class Http2Origin implements AsyncDisposable {
     return (this.server.address() as AddressInfo).port;
   }
 
-  /** The connection with this number, when it is there and has got the head of that stream. */
+  /** Resolves with the connection of this number, once it exists and has received the head of `stream`. */
   async request(connection: number, stream: number): Promise<Http2Peer> {
     while (this.connections.length <= connection) await new Promise<void>((resolve) => this.watchers.push(resolve));
     const peer = this.connections[connection] as Http2Peer;

@@ -19,7 +19,7 @@ export interface SeenFrame {
 
 export interface SeenHead {
   readonly status: number;
-  /** Of a request: method, path and so on. */
+  /** Request only: the method, path and so on. */
   readonly method: string;
   readonly path: string;
   readonly authority: string;
@@ -30,7 +30,7 @@ export type Fields = readonly (readonly [name: string, value: string])[];
 
 const anything = { ...parserLimits, maxHeaderBytes: 1 << 24, maxFields: 1 << 16, maxCrumbs: 1 << 16 };
 
-/** A frame with its head. */
+/** A frame, including its header. */
 export function frame(type: number, flags: number, stream: number, payload: Buffer | string = ''): Buffer {
   const body = typeof payload === 'string' ? Buffer.from(payload, 'latin1') : payload;
   const whole = Buffer.alloc(9 + body.length);
@@ -107,7 +107,7 @@ export class Http2Peer implements AsyncDisposable {
     return new Http2Peer(connect({ port, host: '127.0.0.1', localAddress, noDelay: true }));
   }
 
-  /** The preface of a client, and settings. */
+  /** Sends the client preface and SETTINGS. */
   hello(settings: readonly (readonly [number, number])[] = []): this {
     return this.raw(preface).raw(settingsFrame(settings));
   }
@@ -125,7 +125,7 @@ export class Http2Peer implements AsyncDisposable {
     return this.raw(frame(type, flags, stream, payload));
   }
 
-  /** In as many frames as it takes. */
+  /** Sends the fields in as many frames as needed. */
   headers(stream: number, fields: Fields, flags: number = flag.endStream): this {
     const block = fieldBlock(fields);
     for (let at = 0; at === 0 || at < block.length; at += defaultFrameSize) {
@@ -148,13 +148,13 @@ export class Http2Peer implements AsyncDisposable {
     return this.frame(frameType.windowUpdate, 0, stream, number(increment));
   }
 
-  // ── what came ──
+  // ── received frames ──
 
   of(type: number, stream: number): SeenFrame[] {
     return this.frames.filter((each) => each.type === type && each.stream === stream);
   }
 
-  /** Of the last GOAWAY with an error, or the last one; -1 = none came. */
+  /** The code of the last GOAWAY with an error, or else of the last GOAWAY. -1 if none was received. */
   get goaway(): number {
     const last = this.of(frameType.goaway, 0).at(-1);
     return last === undefined ? -1 : uint32(last.payload, 4);
@@ -165,7 +165,7 @@ export class Http2Peer implements AsyncDisposable {
     return last === undefined ? -1 : uint31(last.payload, 0);
   }
 
-  /** Code of the RST_STREAM, -1 = none came. */
+  /** The RST_STREAM error code, or -1 if none was received. */
   resetCode(stream: number): number {
     const last = this.of(frameType.rstStream, stream).at(-1);
     return last === undefined ? -1 : uint32(last.payload, 0);
@@ -188,7 +188,7 @@ export class Http2Peer implements AsyncDisposable {
     return this.ended || this.closed;
   }
 
-  /** Tried whenever something comes; rejects when the connection closes before it holds. */
+  /** Checks `condition` whenever data arrives. Rejects if the connection closes before it holds. */
   async until(condition: () => boolean): Promise<this> {
     while (!condition()) {
       if (this.closed) throw new Error(`closed ${this.error} after ${JSON.stringify(this.summary())}`);

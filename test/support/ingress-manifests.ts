@@ -28,7 +28,7 @@ export function backend(service: string): Fields {
   return { service: { name: service, port: { name: 'http' } } };
 }
 
-/** A Service and the one endpoint that it has on this machine. */
+/** A Service with one endpoint on this machine. */
 export function service(name: string, port: number, { namespace = 'default' }: Meta = {}): Fields[] {
   const labels = { 'kubernetes.io/service-name': name };
   return [

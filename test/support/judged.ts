@@ -1,11 +1,11 @@
-// What only `.ci/run --all` does: the long forms of tests, figures that depend on the machine, and demanding that every
-// real server can be installed.
+// Helpers for what only `.ci/run --all` does: running the long forms of tests, reporting machine-dependent
+// measurements, and requiring that every real server can be installed.
 
 import { expect } from 'vitest';
 
 export const judgesFigures = process.env['EASEGRESS_JUDGE'] === 'figures';
 
-/** Reports a duration or a memory size that misses its target. Like a benchmark's figure, it fails no test. */
+/** Reports a duration or a memory size that misses its target. Like a benchmark result, it fails no test. */
 export function reportFigure(what: string, value: number, target: number): void {
   if (!judgesFigures || value < target) return;
   console.log(
@@ -13,7 +13,10 @@ export function reportFigure(what: string, value: number, target: number): void 
   );
 }
 
-/** The end of the title of a suite that is skipped because its server cannot be installed. With `--all`, it fails instead. */
+/**
+ * The title suffix for a suite that is skipped because its server cannot be installed. With `--all`, the suite fails
+ * instead.
+ */
 export function skippedBecause(reason: string): string {
   if (judgesFigures) throw new Error(reason);
   return ` (skipped: ${reason})`;

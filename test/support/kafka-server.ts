@@ -1,4 +1,4 @@
-// Real Kafka brokers on loopback, which make topics with three partitions when somebody first sends to them.
+// Real Kafka brokers on loopback. They create a topic with three partitions when it is first written to.
 
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -17,14 +17,14 @@ export interface KafkaServer extends AsyncDisposable {
   readonly address: string;
   /** Listeners with a certificate for `localhost`: one for user `ada` with password `lovelace`, one for client certificates. */
   readonly secure: { readonly sasl: number; readonly mutual: number; readonly authority: TestAuthority };
-  /** `count` different messages of a topic, in any order. Some arrive twice when a producer has to try again. */
+  /** Reads `count` distinct messages from a topic, in any order. Some arrive twice when a producer retries. */
   read(topic: string, count: number): Promise<Message[]>;
-  /** Answers nobody until `resume`. */
+  /** Stops responding until `resume` is called. */
   pause(): void;
   resume(): void;
 }
 
-/** The folder with its jars, or why it cannot be installed here. */
+/** Returns the folder with Kafka's jars, or why it cannot be installed here. */
 export function installKafka(): { readonly jars: string } | { readonly reason: string } {
   const script = path.join(import.meta.dirname, '../../hack/test-servers/kafka.sh');
   try {
@@ -98,7 +98,7 @@ export async function startKafkaCluster(jars: string): Promise<KafkaCluster> {
   return { addresses, nodes, [Symbol.asyncDispose]: () => running.disposeAsync() };
 }
 
-/** All messages that a topic has now, with repetitions, in the order of each partition. */
+/** All messages currently in a topic, including duplicates, in order within each partition. */
 export async function readAll(brokers: string[], topic: string): Promise<Message[]> {
   const consumer = consumerOf(brokers);
   const ends = await consumer.listOffsets({ topics: [topic] });

@@ -72,7 +72,10 @@ export class KnativeGateway implements AsyncDisposable {
     return started;
   }
 
-  /** Services without a selector, as revisions have them, each with a Pod of its name. Port 80 is HTTP/1.1, 81 is HTTP/2. */
+  /**
+   * Creates Services without a selector, like those of revisions, each with a Pod of the same name. Port 80 is
+   * HTTP/1.1, and 81 is HTTP/2.
+   */
   async revisions(...names: readonly string[]): Promise<void> {
     for (const name of names) {
       const ports = [
@@ -150,7 +153,7 @@ export class KnativeGateway implements AsyncDisposable {
   }
 }
 
-/** Without a schema. The cluster ring uses Knative's own CRD. */
+/** This CRD has no schema. The cluster ring uses Knative's own CRD. */
 async function installCrd(namespace: TestNamespace): Promise<void> {
   const { group, plural, apiKind: kind, version: name } = knativeIngressKind;
   const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };

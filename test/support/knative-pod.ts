@@ -1,4 +1,4 @@
-// A backend like the test images of Knative's conformance suite, at an address as Pods have them (pod-server.ts). It speaks
+// A backend like the test images of Knative's conformance suite, at a Pod-like address (pod-server.ts). It speaks
 // HTTP/1.1 and WebSocket on port 8012, and HTTP/2 and gRPC on port 8013, as Knative's queue-proxy does.
 
 import { once } from 'node:events';

@@ -10,11 +10,11 @@ interface LeaseObject {
 }
 
 export class LeaseApi {
-  /** Null = there is none. */
+  /** Null if there is no Lease. */
   lease: LeaseObject | null = null;
-  /** What each request is refused with; null = it is served. */
+  /** The error with which every request fails. If null, requests are served. */
   refuse: Error | null = null;
-  /** Requests are not answered. */
+  /** Requests get no response. */
   silent = false;
   readonly asked: string[] = [];
   readonly reach = createReach({ now: () => 0 });

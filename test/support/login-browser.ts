@@ -1,4 +1,4 @@
-// A browser in front of an OIDCAdaptor whose people log in at a LoginServer.
+// A browser in front of an OIDCAdaptor whose users log in at a LoginServer.
 
 import { expect } from 'vitest';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -10,7 +10,7 @@ import { FilterBench, type FilterRun } from './filter-run.ts';
 import type { LoginServer } from './login-server.ts';
 import { TestKit } from './pipeline-kit.ts';
 
-/** Of the gateway. */
+/** The gateway's URL. */
 export const site = 'https://shop.test';
 
 export const specFor = ({ shop, issuer }: LoginServer) => ({
@@ -71,7 +71,7 @@ export class LoginBrowser {
     }
   }
 
-  /** Until the provider is known. */
+  /** Repeats the request until the provider has been discovered. */
   async ask(url: string): Promise<FilterRun> {
     let run = await this.get(url);
     await expect.poll(async () => (run = await this.get(url)).response?.status).not.toBe(503);

@@ -39,14 +39,14 @@ export class LoginServer implements AsyncDisposable {
   readonly client = client;
   readonly shop = shop;
   readonly audience = audience;
-  /** Paths that were asked for. */
+  /** The requested paths. */
   readonly asked: string[] = [];
   readonly issuer: string;
-  /** Each can be used once. */
+  /** Each refresh token can be used once. */
   issuesRefreshTokens = false;
-  /** Of `ada`, by where they appear. */
+  /** The groups of `ada`, by where they appear. */
   groups: { id_token?: readonly string[]; userinfo?: readonly string[] } = {};
-  /** By path, to imitate other providers. */
+  /** Key: the path. These imitate other providers. */
   readonly deviations = new Map<string, Middleware>();
   private readonly server: ReturnType<typeof createServer>;
   private answer: RequestListener = () => {};
@@ -145,7 +145,7 @@ export class LoginServer implements AsyncDisposable {
     this.deviations.set(path, (call) => void Object.assign(call, { body, status }));
   }
 
-  /** Like Authelia and Hydra. oidc-provider itself takes a secret in both ways. */
+  /** Like Authelia and Hydra. oidc-provider itself accepts the secret either way. */
   requireBasicAuth(path: string): void {
     this.deviations.set(path, async (call, next) => {
       if (call.get('authorization') === '') Object.assign(call, { body: { error: 'invalid_client' }, status: 401 });
@@ -153,7 +153,7 @@ export class LoginServer implements AsyncDisposable {
     });
   }
 
-  /** Answers nothing from now on. */
+  /** Stops responding to requests. */
   fallSilent(): void {
     this.answer = () => {};
   }
@@ -162,7 +162,7 @@ export class LoginServer implements AsyncDisposable {
     this.answer = (_, response) => void response.writeHead(status).end(body);
   }
 
-  /** Logs a person in whom a gateway has sent to `page`. Returns the URL that their browser goes back to. */
+  /** Logs in a user whom a gateway has redirected to `page`. Returns the URL that their browser goes back to. */
   async logIn(page: string): Promise<string> {
     const jar = new Map<string, string>();
     for (let url = page; ;) {
@@ -179,7 +179,7 @@ export class LoginServer implements AsyncDisposable {
     }
   }
 
-  /** `jwt` or an opaque one. */
+  /** Returns a JWT or an opaque token. */
   async token(form: 'jwt' | 'opaque', scope = 'read'): Promise<string> {
     const resource = form === 'jwt' ? { resource: audience } : {};
     const answer = await this.post('/token', { grant_type: 'client_credentials', scope, ...resource });

@@ -1,5 +1,5 @@
-// A server's certificate for shop.test below an intermediate authority, which certificate.ts does not issue. Written once
-// with openssl; valid until 2126.
+// A server certificate for shop.test under an intermediate CA, which certificate.ts does not issue. Generated once with
+// openssl; valid until 2126.
 
 export const root = `-----BEGIN CERTIFICATE-----
 MIIBdTCCARugAwIBAgIUNuHU47zd9kX6VqpLY2FF/R+DDLkwCgYIKoZIzj0EAwIw

@@ -11,7 +11,7 @@ export function object(kind: string, name: string, spec: Fields): Fields {
   return { apiVersion: 'easegress.megaease.com/v1alpha1', kind, metadata: { name }, spec };
 }
 
-/** On loopback. `paths`: prefix → pipeline, or a whole path entry. */
+/** A server on loopback. Each of `paths` maps a prefix to a pipeline, or is a complete path entry. */
 export function server(name: string, port: number, paths: readonly Fields[], more: Fields = {}): Fields {
   return object('HTTPServer', name, { address: '127.0.0.1', port, rules: [{ paths }], ...more });
 }
@@ -24,7 +24,7 @@ export function pipeline(name: string, filters: readonly Fields[], more: Fields 
   return object('Pipeline', name, { filters, ...more });
 }
 
-/** Answers 200 with `body`. */
+/** Responds with 200 and `body`. */
 export function mock(name: string, body: string): Fields {
   return pipeline(name, [{ name: 'mock', kind: 'Mock', rules: [{ match: {}, code: 200, body }] }]);
 }

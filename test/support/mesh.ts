@@ -1,4 +1,4 @@
-// An operator over a folder, and applications with their sidecars, all in the process of the test.
+// An operator on a folder, and applications with their sidecars, all in the test's process.
 
 import { once } from 'node:events';
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
@@ -25,7 +25,7 @@ export interface MeshAnswer {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: string;
-  /** Name of the instance whose application answered; `` = none did. */
+  /** The name of the instance whose application responded. Empty if none did. */
   readonly instance: string;
 }
 
@@ -39,9 +39,9 @@ export interface InstanceOptions {
   /** Default: the name of the service. */
   readonly name?: string;
   readonly namespace?: string;
-  /** As `version=v2,zone=a`. */
+  /** In the form `version=v2,zone=a`. */
   readonly labels?: string;
-  /** Default: answers 200 with the request as JSON. */
+  /** Default: responds with 200 and the request as JSON. */
   readonly handler?: RequestListener;
   /** Further flags of the sidecar. They override those of the test. */
   readonly flags?: readonly string[];
@@ -55,10 +55,10 @@ export interface MeshInstance extends AsyncDisposable {
   readonly applicationPort: number;
   /** What the application has received. */
   readonly seen: SeenRequest[];
-  /** A call of the application through its sidecar. */
+  /** Makes a call as the application, through its sidecar. */
   call(host: string, path?: string, options?: CallOptions): Promise<MeshAnswer>;
   metrics(): Promise<string>;
-  /** Drains the sidecar, and waits until the others know. */
+  /** Drains the sidecar, and waits until the other sidecars have noticed. */
   stop(): Promise<void>;
 }
 
@@ -74,7 +74,7 @@ export async function startMesh(manifests: string, operatorFlags: readonly strin
 
 export class Mesh implements AsyncDisposable {
   readonly dir: string;
-  /** The operator's, with `token` and `ca.pem`. */
+  /** The operator's state folder, with `token` and `ca.pem`. */
   readonly stateDir: string;
   /** Warnings and errors of all processes, and changes of conditions. */
   readonly lines: string[] = [];
@@ -101,7 +101,7 @@ export class Mesh implements AsyncDisposable {
     return ['--operator', `127.0.0.1:${this.pushPort}`, ...files];
   }
 
-  /** Again on the same port after `stopOperator()`. */
+  /** After `stopOperator()`, this reuses the same port. */
   async startOperator(): Promise<void> {
     const folders = ['--files', join(this.dir, 'manifests'), '--state-dir', this.stateDir];
     const ports = ['--listen', `127.0.0.1:${this.pushPort}`, '--admin', '127.0.0.1:0'];
@@ -227,7 +227,7 @@ export class Mesh implements AsyncDisposable {
 
 const names = new WeakMap<Sidecar, string>();
 
-/** One request in cleartext, on a connection of its own. */
+/** Sends one cleartext request on a new connection. */
 export function callPort(port: number, path: string, options: CallOptions = {}): Promise<MeshAnswer> {
   const { method = 'GET', headers = {}, body } = options;
   return new Promise((resolve, reject) => {

@@ -45,12 +45,12 @@ function canonical(field: string): string {
 export interface Mirrored {
   readonly method: string;
   readonly url: string;
-  /** By name in lower case. */
+  /** Key: the lower-case name. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string;
 }
 
-/** What the server has described. */
+/** Parses the server's description of a request. */
 export function readMirrored(described: string): Mirrored {
   const [, method = '', url = '', fields = '', body = ''] =
     /^Your Request\n=+\nMethod: (.*)\nURL {3}: (.*)\nHeader:\n((?: {4}.*\n)*)Body {2}: ([^]*)\n$/.exec(described) ?? [];

@@ -1,4 +1,4 @@
-// The part of the contract of MQTT stores that is about `skipsAbsent`.
+// The part of the MQTT store contract that covers `skipsAbsent`.
 
 import { expect, it } from 'vitest';
 import { message } from './mqtt-store-client.ts';

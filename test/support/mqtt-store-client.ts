@@ -1,4 +1,4 @@
-// A client of an MQTT store, in the place of a connection. It records what the store sends.
+// A client of an MQTT store that stands in for a connection. It records what the store sends.
 
 import { expect } from 'vitest';
 import type {
@@ -60,7 +60,7 @@ export class StoreClient implements Receiver {
     return granted;
   }
 
-  /** Waits until the client has got exactly these payloads. */
+  /** Waits until the client has received exactly these payloads. */
   async gets(...texts: string[]): Promise<void> {
     await expect.poll(() => this.texts, { interval: 5, timeout: 10_000 }).toEqual(texts);
   }

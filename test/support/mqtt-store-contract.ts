@@ -10,7 +10,7 @@ import type { Start } from './mqtt-store-world.ts';
 /** Returns an empty store that is ready for calls. */
 type CreateStore = (options: StoreOptions) => Store | Promise<Store>;
 
-/** For a store that has a clock of its own. */
+/** For a store that has its own clock. */
 interface Time {
   now(): number;
   advance(ms: number): void | Promise<void>;

@@ -1,4 +1,4 @@
-// What the contract tests of MQTT stores run with.
+// The fixture for the contract tests of MQTT stores.
 
 import type { Message, OpenRequest, Store, StoreLimits } from '#proxy/mqtt/store/store.ts';
 import type { StoreClient } from './mqtt-store-client.ts';

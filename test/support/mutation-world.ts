@@ -6,7 +6,7 @@ import type { Json } from './mutations.ts';
 
 const encoded = (pem: string): string => Buffer.from(pem).toString('base64');
 
-/** By kind; hosts are below `domain`, and Services those of `namespace`. */
+/** Key: the kind. Hosts are below `domain`, and Services are in `namespace`. */
 export function soundObjects(
   namespace: string,
   domain: string,

@@ -3,7 +3,7 @@
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 
-/** As many changes as there are pairs of numbers. */
+/** Applies one mutation for each pair of numbers. */
 export function mutated(value: Json, numbers: readonly number[]): Json {
   let result = value;
   for (let i = 0; i + 1 < numbers.length; i += 2) {

@@ -7,7 +7,7 @@ const root = join(import.meta.dirname, '..', '..');
 
 export const nextBuild = '99.0.0';
 
-/** Makes it in `tree`, which must not be there yet. */
+/** Creates the copy in `tree`, which must not exist yet. */
 export async function makeNextVersion(tree: string): Promise<void> {
   for (const part of ['operator', 'proxy', 'hack', 'package.json', 'tsconfig.json']) {
     await cp(join(root, part), join(tree, part), { recursive: true });

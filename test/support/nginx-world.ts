@@ -65,7 +65,7 @@ export async function startNginxWorld(objects: readonly Fields[], operatorFlags:
     http,
     https,
     ask,
-    /** `app /target` if a Service answers, `302 location` for a redirect, else the status. */
+    /** Returns `app /target` if a Service responds, `302 location` for a redirect, and otherwise the status. */
     async outcome(host: string, target: string, ...fields: string[]): Promise<string> {
       const answer = await ask(host, target, ...fields);
       if (answer.body.includes('"server":')) return `${seenBy(answer).server} ${seenBy(answer).url}`;

@@ -1,5 +1,5 @@
-// Lets tests stop and start programs of the node, which belong to the process that set the ring up: `POST
-// /kubelet/stop`, answered when it is done.
+// Lets tests stop and start the node's programs, which belong to the process that set up the ring. A request such as
+// `POST /kubelet/stop` gets its response when the action is done.
 
 import { createServer } from 'node:http';
 import { once } from 'node:events';

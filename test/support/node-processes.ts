@@ -1,4 +1,4 @@
-// Processes of the product in Pods of this node: its namespace sees those of all Pods.
+// Finds the product's processes in the Pods of this node. The node's namespace can see the processes of all Pods.
 
 import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
@@ -15,7 +15,7 @@ export async function silence(pod: string): Promise<void> {
   throw new Error(`no process of the Pod ${pod} is on this machine`);
 }
 
-/** Their pids; with `pod` only of that Pod. */
+/** Returns the PIDs, limited to one Pod if `pod` is given. */
 export async function processesOf(component: 'operator' | 'proxy', pod = ''): Promise<number[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name));
   const flag = component === 'operator' ? '--pod-name=' : '--name=';

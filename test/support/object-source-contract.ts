@@ -28,7 +28,7 @@ export class ObjectWitness {
     for (const wake of this.waiting.splice(0)) wake();
   };
 
-  /** Resolves when `condition` holds; it is asked after every batch. The test's own time-out bounds it. */
+  /** Resolves when `condition` holds, which is checked after every batch. The test's own timeout limits the wait. */
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) await new Promise<void>((resolve) => this.waiting.push(resolve));
   }
@@ -38,7 +38,7 @@ export class ObjectWitness {
     return [...this.objects.values()].map(({ kind, name }) => `${kind}/${name}`).toSorted();
   }
 
-  /** `code message` of all findings, by place. */
+  /** `code message` of all findings, by location. */
   findings(): string[] {
     return [...this.diagnostics.values()].flat();
   }

@@ -1,5 +1,5 @@
-// Objects for tests of the operator, as a source would give them: written by hand, or from YAML in the
-// custom-resource form and in Easegress's own.
+// Objects for operator tests, as a source would deliver them. They are written by hand, or parsed from YAML in the
+// custom resource form or in Easegress's own form.
 
 import { loadAll } from 'js-yaml';
 import type { RawObject } from '#operator/resources/object.ts';
@@ -7,7 +7,7 @@ import { kinds } from '#operator/startup/extensions.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** An object of namespace `default`. */
+/** An object in the namespace `default`. */
 export function rawObject(kind: string, name: string, spec: Fields, change: Partial<RawObject> = {}): RawObject {
   return {
     kind,
@@ -24,7 +24,10 @@ export function rawObject(kind: string, name: string, spec: Fields, change: Part
   };
 }
 
-/** All documents of a file. With `metadata` it is a custom resource, without it Easegress's own form. */
+/**
+ * Parses all documents of a file. A document with `metadata` is a custom resource; any other is in Easegress's own
+ * form.
+ */
 export function objectsFromYaml(text: string): RawObject[] {
   return (loadAll(text) as Fields[]).map((document) => {
     const { apiVersion: _, kind, name, metadata, spec, ...rest } = document;

@@ -1,8 +1,8 @@
-// The Deployment by which commands find the operator of a cluster and its flags.
+// The Deployment through which commands find a cluster's operator and its flags.
 
 import type { TestNamespace } from './test-namespace.ts';
 
-/** As the chart has it, in short. */
+/** A shortened version of the chart's Deployment. */
 export async function deployOperator(
   namespace: TestNamespace,
   release: string,

@@ -1,4 +1,4 @@
-// How long proxies were without a session, as operators' debug pages tell it.
+// Measures how long proxies were without a session, according to the operators' debug pages.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { debugPage, type Member } from './fleet.ts';
@@ -33,7 +33,7 @@ export async function isHere(operators: readonly Member[], identity: string): Pr
   return (await sessionOf(operators, identity)) !== '';
 }
 
-/** Names of its open sessions, `` = none. */
+/** The names of the proxy's open sessions. Empty if it has none. */
 export async function sessionOf(operators: readonly Member[], identity: string): Promise<string> {
   const pages = await Promise.all(operators.map((one) => debugPage<Row[]>(one, 'sessions').catch(() => [])));
   const open = pages.flat().filter((row) => row.identity === identity && row.phase === 'open');

@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import { parserLimits, type ParserLimits } from '#proxy/http/limits.ts';
 import { MessageParser, parseEvent, type Role } from '#proxy/http1/parser.ts';
 
-/** Events as text, neighbouring chunks joined, so that any split of the input gives the same list. */
+/** Returns the events as text. Adjacent chunks are joined, so that any split of the input gives the same list. */
 function events(role: Role, input: Buffer, cuts: readonly number[], setup: Setup = {}): string[] {
   const parser = new MessageParser(role, { ...parserLimits, ...setup.limits });
   parser.answersHead = setup.answersHead === true;
@@ -68,7 +68,7 @@ export function latin1(text: string): Buffer {
   return Buffer.from(text, 'latin1');
 }
 
-/** Whole, byte by byte, and cut at random places: one reading only. */
+/** Parses the text whole, byte by byte and split at random. All results must be identical. */
 export function parse(role: Role, text: string, setup: Setup = {}): string[] {
   const input = latin1(text);
   const whole = events(role, input, [], setup);

@@ -1,5 +1,5 @@
-// A gateway with every kind of route and matcher for `/admin`, beside an open `/`. The host selects the kind, and the name of
-// the server that answers tells what was decided.
+// A gateway with every kind of route and matcher for `/admin`, next to an open `/`. The host selects the kind, and the
+// name of the responding server shows the routing decision.
 
 import { get } from './answers.ts';
 import { startEchoUpstream } from './echo-upstream.ts';

@@ -1,4 +1,4 @@
-// Replicas of an operator over real sockets. Who leads is decided by the test.
+// Operator replicas on real sockets. The test decides which replica is the leader.
 
 import { newHolderIdentity } from '#operator/kubernetes/holder.ts';
 import { peerPath } from '#operator/peers/messages.ts';
@@ -98,7 +98,7 @@ export class Replica {
     run.use(await startPushServer({ address, certificate, verifier, sessions, doors, log: silent }));
   }
 
-  /** Says hello; what it returns acknowledges all that was sent. */
+  /** Connects a proxy and sends its hello. The returned function acknowledges everything sent so far. */
   proxy(name: string): () => void {
     let version = '';
     const outlet = {

@@ -1,5 +1,6 @@
-// Pipelines for tests without an operator: a kind `Script` whose filters do what a test says, and a kit over the fake
-// clock. Counters that threads would share live in a map, so that two pipelines built from one kit share them.
+// Pipelines for tests without an operator: a kind `Script` whose filters do what a test says, and filter dependencies
+// with a fake clock. Counters that threads would share live in a map, so that two pipelines built from the same
+// dependencies share them.
 
 import { z } from 'zod';
 import type { PipelineContent, Unit } from '#proxy/contract/units.ts';
@@ -69,7 +70,7 @@ export class TestKit implements PipelineKit {
   readonly random = (): number => 0.5;
   /** Name of the pipeline of a FilterBench. */
   title = 'line';
-  /** What filters of a FilterBench take from elsewhere: text or bytes by `sourceId`, as `Secret//keys/jwt`. */
+  /** External values for the filters of a FilterBench: text or bytes by `sourceId`, such as `Secret//keys/jwt`. */
   readonly values: Record<string, string | Uint8Array> = {};
   /** Index of each event that a filter counted, in order. */
   readonly counted: number[] = [];
@@ -94,7 +95,7 @@ export class TestKit implements PipelineKit {
     const table = this.stores.open(request);
     return typeof table === 'string' ? Promise.reject(new Error(table)) : Promise.resolve(table);
   };
-  /** What users' code has logged, as `level text`. */
+  /** What user code has logged, as `level text`. */
   readonly logged: string[] = [];
   readonly log: NonNullable<PipelineKit['log']> = (level, { text }) => void this.logged.push(`${level} ${text}`);
 
@@ -105,7 +106,7 @@ export class TestKit implements PipelineKit {
   }
 }
 
-/** For filters whose servers or libraries have a clock of their own. */
+/** For filters whose servers or libraries have their own clock. */
 export class RealTimeKit extends TestKit {
   override readonly now = (): number => performance.now();
   override readonly timer = (ms: number, fn: () => void): (() => void) => {
@@ -118,7 +119,7 @@ type FlowNode = PipelineContent['flow'][number];
 
 export interface PipelineText {
   readonly title?: string;
-  /** Left out = all filters in order. */
+  /** Default: all filters in order. */
   readonly flow?: readonly Partial<FlowNode>[];
   readonly filters?: readonly Partial<PipelineContent['filters'][number]>[];
   readonly data?: Readonly<Record<string, unknown>>;

@@ -1,4 +1,4 @@
-// How a client of Kubernetes reaches a server of a test on loopback, which asks for no credentials.
+// The settings with which a Kubernetes client reaches a test server on loopback that requires no credentials.
 
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -1,5 +1,5 @@
-// A server at an address as Pods have them, which an EndpointSlice may name. Such addresses are this machine's only in
-// the network namespace that `npm run test:apiserver` makes.
+// A server at a Pod-like address, which an EndpointSlice may name. Such addresses are only local in the network
+// namespace that `npm run test:apiserver` creates.
 
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
@@ -16,12 +16,12 @@ export class PodServer implements AsyncDisposable {
     this.server = createServer((_request, response) => void response.end(name));
   }
 
-  /** Answers everything with `name`. */
+  /** Responds to every request with `name`. */
   static async start(name: string): Promise<PodServer> {
     if ((process.env['EASEGRESS_POD_ADDRESSES'] ?? '') === '') {
       throw new Error('Pods have no addresses here; run the test by `npm run test:apiserver -- PATH`');
     }
-    // Tests that run at the same time have a number each.
+    // Tests that run concurrently have different pool IDs.
     const pod = new PodServer(`10.77.${process.env['VITEST_POOL_ID'] ?? '0'}.${next++}`, name);
     pod.server.listen(pod.port, pod.address);
     await once(pod.server, 'listening');

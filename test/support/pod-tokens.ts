@@ -1,5 +1,5 @@
-// ServiceAccounts, Pods and tokens bound to them, as the API server makes them; and what a kubelet would mount. No
-// kubelet runs: a Pod is an object only.
+// ServiceAccounts, Pods and their bound tokens from the API server, and the files that a kubelet would mount. No
+// kubelet runs, so a Pod is only an object.
 
 import { renameSync, writeFileSync } from 'node:fs';
 import { ApiError } from '#operator/kubernetes/client.ts';
@@ -9,7 +9,7 @@ export interface TokenWish {
   readonly account: string;
   readonly pod: string;
   readonly audience: string;
-  /** The API server makes none that lasts less than ten minutes. */
+  /** The API server issues no token that lasts less than ten minutes. */
   readonly seconds?: number;
 }
 
@@ -24,7 +24,7 @@ export class PodTokens {
     await this.post('serviceaccounts', { metadata: { name } });
   }
 
-  /** Its uid. */
+  /** Returns the Pod's UID. */
   async pod(name: string, serviceAccountName: string): Promise<string> {
     const made = await this.post('pods', {
       metadata: { name },
@@ -86,7 +86,7 @@ export function mountKey(namespace: TestNamespace, configMap: string, file: stri
       const object = await namespace.get('ConfigMap', configMap).catch(() => null);
       const text = (object?.['data'] as Record<string, string> | undefined)?.['ca.crt'] ?? '';
       if (text !== '' && text !== written) {
-        // In one step, as the kubelet does it.
+        // Replace the file atomically, as the kubelet does.
         writeFileSync(`${file}.next`, text);
         renameSync(`${file}.next`, file);
         written = text;

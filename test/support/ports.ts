@@ -6,7 +6,7 @@ import { takeLock } from '#proxy/runtime/address-lock.ts';
 
 const first = 12_000;
 const count = 8_000;
-/** Proxies of one world listen this far apart. */
+/** The port offset between the proxies of one world. */
 export const portStep = 10_000;
 
 let next = Math.floor(Math.random() * count);

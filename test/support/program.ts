@@ -36,7 +36,7 @@ export class Program implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.ended !== '') return;
     const exited = once(this.child, 'exit');
-    // Its data is thrown away: nothing is gained by a clean end, which takes the API server seconds.
+    // Its data is discarded, so there is no point in a clean shutdown, which takes the API server seconds.
     this.child.kill('SIGKILL');
     await exited;
   }

@@ -1,5 +1,5 @@
-// fast-check for property tests, with one seed for all, so that a red run is red again on the next machine.
-// `PROPERTY_SEED=n npm test` tries another; what it finds becomes a case of its own.
+// fast-check for property tests, with one fixed seed, so that a failure reproduces on any machine. `PROPERTY_SEED=n npm
+// test` tries another seed. A failure found that way becomes a test case of its own.
 
 import * as fc from 'fast-check';
 

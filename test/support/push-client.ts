@@ -1,5 +1,5 @@
-// A push client that does only what a test tells it: sends messages or raw bytes, keeps every byte it got, reads or
-// does not read. For what a well-behaved proxy would never do.
+// A push client that does only what a test tells it to. It sends messages or raw bytes, records every byte that it
+// receives, and can stop reading. Tests use it for what a well-behaved proxy would never do.
 
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { encodeMessage, MessageDecoder } from '#proxy/contract/framing.ts';
@@ -18,7 +18,7 @@ export class PushClient implements AsyncDisposable {
   readonly messages: ToProxy[] = [];
   readonly stream: ClientHttp2Stream;
   readonly session: ClientHttp2Session;
-  /** Answered by the server, 0 when the connection broke before. */
+  /** The server's response status, or 0 if the connection broke first. */
   readonly status: Promise<number>;
   readonly closed: Promise<void>;
   private readonly chunks: Buffer[] = [];
@@ -63,7 +63,10 @@ export class PushClient implements AsyncDisposable {
     this.send({ type: 'hello', protocol, ...self, version: '', digest: '0-0', ...fields });
   }
 
-  /** Resolves with the first message of that type from `from` on that has arrived or will; rejects when it ended. */
+  /**
+   * Resolves with the first message of this type at or after index `from`, waiting if necessary. Rejects if the stream
+   * ends first.
+   */
   async next<T extends ToProxy['type']>(type: T, from = 0): Promise<Extract<ToProxy, { type: T }>> {
     for (;;) {
       const found = this.messages.slice(from).find((message) => message.type === type);

@@ -1,5 +1,5 @@
-// The publishing half of an operator, for tests: sessions and the push stream's server on port 0, with an authority
-// and a token file in a folder of their own. What compile would yield is handed in.
+// The publishing half of an operator, for tests: sessions and the push stream's server on port 0, with a CA and a token
+// file in their own folder. The test supplies what compile would produce.
 
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -31,7 +31,7 @@ export interface PushOperator extends AsyncDisposable {
 export interface PushOperatorOptions {
   readonly sessions?: Partial<SessionsOptions>;
   readonly server?: Partial<PushServerOptions>;
-  /** State folder of an earlier one: the same authority and tokens. */
+  /** The state folder of an earlier operator, to reuse its CA and tokens. */
   readonly dir?: string;
   readonly port?: number;
 }
@@ -67,7 +67,7 @@ export async function startPushOperator(options: PushOperatorOptions = {}): Prom
   };
 }
 
-/** A real stream source that waits next to nothing between attempts. */
+/** A real stream source with almost no delay between attempts. */
 export function sourceFor(
   operator: { port: number; ca: string },
   options: Partial<StreamSourceOptions> = {},

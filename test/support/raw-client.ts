@@ -1,14 +1,14 @@
-// A client that is nothing but a socket: it sends exact bytes and shows the exact bytes that came back.
+// A raw socket client. It sends exact bytes and exposes the exact bytes that come back.
 
 import { connect, type Socket } from 'node:net';
 
 export class RawClient implements AsyncDisposable {
   /** Everything received, one character per byte. */
   received = '';
-  /** The other side has ended its direction. */
+  /** The peer has sent FIN. */
   ended = false;
   closed = false;
-  /** Code of the socket's error, `` for none: ECONNRESET when the other side reset. */
+  /** The socket's error code, or an empty string. It is ECONNRESET if the peer reset the connection. */
   error = '';
   readonly socket: Socket;
   private watchers: (() => void)[] = [];
@@ -41,7 +41,7 @@ export class RawClient implements AsyncDisposable {
     return this;
   }
 
-  /** FIN; it still reads. */
+  /** Sends FIN but keeps reading. */
   end(): this {
     this.socket.end();
     return this;
@@ -51,7 +51,7 @@ export class RawClient implements AsyncDisposable {
     this.socket.resetAndDestroy();
   }
 
-  /** Resolves when `condition` holds; it is tried whenever something arrives or the connection ends. */
+  /** Resolves when `condition` holds. It is checked whenever data arrives or the connection ends. */
   async until(condition: (client: RawClient) => boolean): Promise<this> {
     while (!condition(this)) {
       if (this.closed) throw new Error(`connection closed (${this.error}) after ${JSON.stringify(this.received)}`);
@@ -64,7 +64,7 @@ export class RawClient implements AsyncDisposable {
     return this.until(() => this.received.includes(text));
   }
 
-  /** Everything until the other side ended or reset the connection. */
+  /** Returns everything received until the peer closes or resets the connection. */
   async untilEnd(): Promise<string> {
     await this.until(() => this.ended || this.closed);
     return this.received;

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { answer, startRawOrigin } from './raw-origin.ts';
 
 describe('the scripted origin', () => {
-  it('records whole requests and answers byte for byte', async () => {
+  it('records complete requests and responds with exact bytes', async () => {
     await using origin = await startRawOrigin((connection) => {
       connection.onRequest(() => connection.send(answer('ok')));
     });

@@ -26,7 +26,7 @@ export class RawConnection {
   received = '';
   ended = false;
   closed = false;
-  /** Code of the socket error, `` for none: ECONNRESET when the other side reset. */
+  /** The socket's error code, or an empty string. It is ECONNRESET if the peer reset the connection. */
   error = '';
   private readonly origin: { requests: string[]; changed(): void };
   private handler: ((request: string, connection: RawConnection) => void) | null = null;
@@ -52,7 +52,10 @@ export class RawConnection {
     });
   }
 
-  /** Calls `handler` for each request, once its body (Content-Length or chunked) is whole. Replaces the one before. */
+  /**
+   * Calls `handler` for each request, once its body (Content-Length or chunked) is complete. Replaces the previous
+   * handler.
+   */
   onRequest(handler: (request: string, connection: RawConnection) => void): void {
     this.handler = handler;
     this.findRequests();
@@ -62,7 +65,7 @@ export class RawConnection {
     this.socket.write(typeof text === 'string' ? Buffer.from(text, 'latin1') : text);
   }
 
-  /** Sends and then FIN. */
+  /** Sends `text`, followed by FIN. */
   end(text = ''): void {
     this.socket.end(Buffer.from(text, 'latin1'));
   }
@@ -71,7 +74,7 @@ export class RawConnection {
     this.socket.resetAndDestroy();
   }
 
-  /** Resolves when `condition` holds; it is tried whenever something arrives or the connection ends. */
+  /** Resolves when `condition` holds. It is checked whenever data arrives or the connection ends. */
   async until(condition: (connection: RawConnection) => boolean): Promise<void> {
     while (!condition(this)) await new Promise<void>((resolve) => this.watchers.push(resolve));
   }
@@ -143,12 +146,12 @@ export async function startRawOrigin(
   };
 }
 
-/** A whole answer with Content-Length. */
+/** A complete response with Content-Length. */
 export function answer(body: string, head = 'HTTP/1.1 200 OK'): string {
   return `${head}\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
 }
 
-/** Where the request that starts at `from` ends, or -1 while it is not whole. */
+/** The offset at which the request that starts at `from` ends, or -1 while it is incomplete. */
 function requestEnd(text: string, from: number): number {
   const headEnd = text.indexOf('\r\n\r\n', from);
   if (headEnd === -1) return -1;

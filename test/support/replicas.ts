@@ -1,5 +1,5 @@
-// Three operator replicas behind their Service, with proxies connected to the ones that a test selects. All are real
-// processes on a private API server.
+// Three operator replicas behind their Service, with proxies connected to the replicas that a test selects. All are
+// real processes on a private API server.
 
 import { readFile } from 'node:fs/promises';
 import type { ApiServerAccess } from './api-server.ts';
@@ -9,9 +9,9 @@ import { programmed, queueOf } from './written-status.ts';
 
 export const replicas = 3;
 
-/** What the API server's endpoint controller would make of the headless Service. */
+/** Creates what the endpoint controller would create for the headless Service. */
 async function announce({ namespace, addresses, ports }: ClusterFleet, which: readonly number[]): Promise<void> {
-  // Each replica has a port of its own here, and so a slice of its own.
+  // Each replica has its own port here, and therefore its own slice.
   for (const n of which) {
     await namespace.apply({
       apiVersion: 'discovery.k8s.io/v1',
@@ -24,7 +24,7 @@ async function announce({ namespace, addresses, ports }: ClusterFleet, which: re
   }
 }
 
-/** Number of the replica that holds the Lease, 0 = none does. */
+/** The number of the replica that holds the Lease, or 0 if none does. */
 export async function holder({ namespace, addresses }: ClusterFleet): Promise<number> {
   const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace.name}/leases/${release}-leader`;
   const lease = await namespace.client.request({ path }).catch(() => null);
@@ -45,7 +45,10 @@ export interface Written {
   readonly responseStatus: { readonly code: number };
 }
 
-/** Replicas that are in the Service, proxies 1, 2 … at those whose number is given, and one object that all run. */
+/**
+ * Replicas behind the Service, proxies 1, 2 … connected to the replicas with the given numbers, and one object that all
+ * of them run.
+ */
 export class Running implements AsyncDisposable {
   readonly fleet: ClusterFleet;
   private readonly auditLog: string;
@@ -58,7 +61,7 @@ export class Running implements AsyncDisposable {
   }
 
   static async start({ kubeconfig, auditLog }: ApiServerAccess): Promise<Running> {
-    // Has a name that is only known from the values of the chart.
+    // The ServiceAccount has a name that is only known from the chart's values.
     const fleet = await ClusterFleet.create(kubeconfig, replicas, [], { pods: true, account: 'chosen' });
     const running = new Running(fleet, auditLog);
     await announce(fleet, [1, 2, 3]);
@@ -84,7 +87,7 @@ export class Running implements AsyncDisposable {
     return until(what, async () => (await programmed(this.fleet.namespace, kind, name)) === wanted, seconds);
   }
 
-  /** Replica n ends and another takes its place. */
+  /** Stops replica n and starts a replacement. */
   async restart(n: number): Promise<void> {
     const code = await this.fleet.fleet.stop(this.operator(n));
     if (code !== 0) throw new Error(`replica ${n} has ended with ${String(code)}`);
@@ -92,7 +95,7 @@ export class Running implements AsyncDisposable {
     await until('one leads', async () => (await holder(this.fleet)) !== 0);
   }
 
-  /** Until the leader has heard of that many proxies, and has nothing left to write. */
+  /** Waits until the leader knows of this many proxies and has nothing left to write. */
   async settled(proxies: number): Promise<void> {
     await until(
       'the leader knows of all proxies and has nothing to write',
@@ -108,13 +111,13 @@ export class Running implements AsyncDisposable {
     );
   }
 
-  /** Writes of status and Events so far, by the Pod of the replica. */
+  /** The status and Event writes that the replica's Pod has made so far. */
   async writesOf(n: number): Promise<readonly Written[]> {
     const own = `"${release}-operator-${n}"`;
     return (await this.lines()).filter((line) => line.includes(own)).flatMap(readWritten);
   }
 
-  /** By all of them. */
+  /** The writes of all replicas. */
   async writes(): Promise<readonly Written[]> {
     return (await this.lines()).filter((line) => line.includes(`"${release}-operator-`)).flatMap(readWritten);
   }

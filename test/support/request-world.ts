@@ -1,5 +1,5 @@
-// A listener with one owner, its rules and its pipelines of scripts, without sockets: a request goes in as an
-// exchange, the answer and the record come out.
+// A listener with one owner, its rules and its scripted pipelines, without sockets. A request goes in as an exchange,
+// and the response and the record come out.
 
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
@@ -21,7 +21,7 @@ import { ownerContent } from './units.ts';
 import { type PipelineText, type Script, TestKit, pipelineText, scriptedFilter, testPeer } from './pipeline-kit.ts';
 import { ScriptedExchange } from './scripted-exchange.ts';
 
-/** A script that answers with `status`. */
+/** A script that responds with `status`. */
 export function answer(status: number, result = '', body: Body | null = null): Script {
   return (ctx) => {
     ctx.response = { status, reason: '', headers: new HeaderList(), body };
@@ -31,22 +31,25 @@ export function answer(status: number, result = '', body: Body | null = null): S
 
 export interface WorldText {
   readonly scripts?: Readonly<Record<string, Script>>;
-  /** By title; each becomes a slot `pipeline/default/<title>`. Left out = one called `main` with the filter `main`. */
+  /**
+   * Key: the title. Each becomes a slot `pipeline/default/<title>`. Default: one pipeline `main` with the filter
+   * `main`.
+   */
   readonly pipelines?: Readonly<Record<string, PipelineText>>;
   readonly owner?: Partial<OwnerContent>;
   readonly rule?: Partial<RuleContent>;
-  /** Of the only rule; left out = any path leads to `main`. */
+  /** The paths of the only rule. Default: every path leads to `main`. */
   readonly paths?: readonly Partial<PathContent>[];
   readonly trusted?: readonly string[];
   readonly maxInFlight?: number;
   /** Default: false. */
   readonly requestIds?: boolean;
   readonly onShed?: ListenerRuntime['onShed'];
-  /** For exchanges of real connections; left out = the kit's clock, which stands still. */
+  /** For exchanges on real connections. Default: the fake clock, which does not advance. */
   readonly now?: () => number;
-  /** Kinds beside `Script`. */
+  /** Filter kinds in addition to `Script`. */
   readonly kinds?: readonly FilterDefinition[];
-  /** Upstreams that filters of pipelines name. */
+  /** Upstreams that the pipelines' filters refer to. */
   readonly upstreams?: Readonly<Record<string, Upstream>>;
 }
 
@@ -116,7 +119,7 @@ export class RequestWorld {
     return exchange;
   }
 
-  /** The only record there is. */
+  /** The only record. */
   get record(): RequestRecord {
     const [record] = this.records;
     if (record === undefined || this.records.length !== 1) throw new Error(`${this.records.length} records`);

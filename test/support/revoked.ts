@@ -1,4 +1,5 @@
-// An authority with two clients, one of which its revocation list names. Written once with openssl, valid for a century.
+// A CA with two client certificates, one of which is on its revocation list. Generated once with openssl, valid for a
+// century.
 
 export const revokingCa = `-----BEGIN CERTIFICATE-----
 MIIBfjCCASOgAwIBAgIUNZkEpmIcPuwOz+Zit3w4iMwYTa4wCgYIKoZIzj0EAwIw

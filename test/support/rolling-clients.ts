@@ -30,12 +30,12 @@ export function tally(): Tally {
 const pauseMs = 40;
 const pause = (): Promise<void> => sleep(Math.random() * pauseMs);
 
-/** One request after the other on a kept connection. */
+/** Sends requests in sequence on a keep-alive connection. */
 export async function keptRequests(load: RollingLoad, counts: Tally): Promise<void> {
   let connection = new KeptConnection(load.plain);
   for (let n = 0; !load.over; n++) {
     if (connection.raw.ended || connection.raw.closed) {
-      // It had been idle: the end came before the next request.
+      // The connection was idle, and closed before the next request.
       counts.moved++;
       connection = await anew(connection, load);
     }
@@ -101,7 +101,7 @@ class Sessions {
   }
 }
 
-/** RFC 9113, 8.7: nothing has been done with a refused stream, so it is asked again, on whatever connection is current. */
+/** RFC 9113, 8.7: a refused stream has not been processed, so it is retried on the current connection. */
 const asksAgain = 3;
 
 /** Requests over HTTP/2, two at a time. */
@@ -130,7 +130,7 @@ export async function streams(load: RollingLoad, counts: Tally): Promise<void> {
   await sessions.close();
 }
 
-/** A call in both directions that lasts until the gateway goes away, and is ended by the client in order. */
+/** A bidirectional call that lasts until the gateway shuts down, and that the client then ends cleanly. */
 export async function calls(load: RollingLoad, counts: Tally): Promise<void> {
   const sessions = new Sessions(load, counts);
   while (!load.over) {
@@ -165,7 +165,10 @@ export async function calls(load: RollingLoad, counts: Tally): Promise<void> {
   await sessions.close();
 }
 
-/** Messages and their echoes; a socket that is closed with 1001 is followed by another one, in turn with TLS and without. */
+/**
+ * Sends messages and waits for their echoes. A socket that is closed with 1001 is replaced, alternating between TLS and
+ * cleartext.
+ */
 export async function webSockets(load: RollingLoad, counts: Tally): Promise<void> {
   const urls = [`ws://127.0.0.1:${load.plain}/ws`, `wss://127.0.0.1:${load.secure}/ws`];
   for (let n = Math.round(Math.random()); !load.over; n++) {

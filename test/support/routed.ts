@@ -19,7 +19,7 @@ export function routed(units: Units, listener: string, asked: Asked): string {
   return routerOf(units, listener)(asked);
 }
 
-/** The same, for many questions. */
+/** Like `routed`, for many requests. */
 export function routerOf(units: Units, listener: string): (asked: Asked) => string {
   const table = new HostTable<string>();
   const contents = new Map([...units].map(([name, { unit }]) => [name, unit.content]));

@@ -1,4 +1,4 @@
-// Short ways to write rules, owners and requests in tests of the router.
+// Shorthands for rules, owners and requests in router tests.
 
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
@@ -23,7 +23,7 @@ export function path(fields: Partial<PathContent> = {}): PathContent {
   };
 }
 
-/** Hosts in Easegress's spelling: `a.io`, `*.a.io`, `www.a.*`; an expression as `~pattern`. */
+/** Hosts in Easegress's notation: `a.io`, `*.a.io`, `www.a.*`. A regular expression is written as `~pattern`. */
 export function hosts(...values: string[]): RuleContent['hosts'] {
   return values.map((value) => {
     if (value.startsWith('~')) return { kind: 'regexp', value: value.slice(1) };

@@ -42,7 +42,7 @@ export interface TestRunner extends Runner {
   readonly sink: UnitSink;
   /** Fields, with `level` and `message`. */
   readonly logs: Readonly<Record<string, unknown>>[];
-  /** Resolves with the message of the unit's rejection, or ``. */
+  /** Resolves with the message of the unit's rejection, or an empty string. */
   put(name: string, code: string, more?: Partial<FunctionContent>): Promise<string>;
   call(name: string, path?: string, init?: RequestInit): Promise<Response>;
   text(name: string, path?: string, init?: RequestInit): Promise<string>;

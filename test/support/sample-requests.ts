@@ -32,7 +32,7 @@ export interface SampleResponse {
 }
 
 export interface CommandPlace {
-  /** Actual port by the one in the sample. */
+  /** Maps each port in the sample to the actual port. */
   readonly ports: ReadonlyMap<string, number>;
   /** Reads a file that the command refers to. */
   readonly file: (name: string) => string;
@@ -89,7 +89,7 @@ export async function runCommand(text: string, { ports, file }: CommandPlace): P
   };
 }
 
-/** Of the commands in front of curl. */
+/** The output of the commands in front of curl. */
 function outputOf(words: readonly string[]): Buffer {
   if (words[0] === 'head') {
     expect(words).toEqual(['head', '-c', words[2], '/dev/zero', '|']);

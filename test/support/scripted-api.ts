@@ -22,7 +22,7 @@ export class ScriptedApi implements AsyncDisposable {
       const step = this.steps.shift();
       if (step !== undefined) step(response, request);
       for (const wake of this.waiting.splice(0)) wake();
-      // Without a step left the request stays open: a watch on which nothing happens.
+      // With no step left, the request stays open, like a watch without events.
     });
   }
 
@@ -37,7 +37,7 @@ export class ScriptedApi implements AsyncDisposable {
     return plainCluster(this.server);
   }
 
-  /** Resolves with the n-th request, from 1. */
+  /** Resolves with the n-th request, counted from 1. */
   async request(count: number): Promise<URL> {
     while (this.asked.length < count) await new Promise<void>((resolve) => this.waiting.push(resolve));
     return new URL(this.asked[count - 1] ?? '', 'http://api.test');
@@ -58,7 +58,7 @@ export function refuses(status: number, message = '', headers: Readonly<Record<s
   return (response) => void response.writeHead(status, headers).end(JSON.stringify({ message }));
 }
 
-/** A watch that says this and then ends, is cut, or stays open. */
+/** A watch that sends these lines and then ends, is cut, or stays open. */
 export function watchOf(lines: readonly (string | object)[], then: 'end' | 'cut' | 'stay' = 'stay'): ScriptStep {
   return (response) => {
     response.writeHead(200);

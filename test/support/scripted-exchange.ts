@@ -1,5 +1,5 @@
-// An exchange without a protocol: what a handler answers is written down, and the test says when the client leaves or
-// takes the rest of the answer.
+// An exchange without a protocol. It records the handler's response, and the test decides when the client disconnects
+// or reads the rest of the response.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, Exchange, Outcome, Peer, RequestHead, ResponseHead } from '#proxy/exchange/exchange.ts';
@@ -24,9 +24,9 @@ export class ScriptedExchange implements Exchange {
 
   readonly informed: number[] = [];
   answer: ResponseHead | null = null;
-  /** Body of the answer as text; what has arrived so far. */
+  /** The response body received so far, as text. */
   text = '';
-  /** How the answer ended: `` not yet, `end`, or the code of an error. */
+  /** How the response ended: `end` or an error code. Empty while it has not ended. */
   ended = '';
   private gone: ProxyError | null = null;
 
@@ -64,7 +64,7 @@ export class ScriptedExchange implements Exchange {
     this.finish(cause.code, cause);
   }
 
-  /** The client goes away. */
+  /** The client disconnects. */
   leave(cause: ProxyError): void {
     if (this.ended !== '') return;
     this.gone = cause;

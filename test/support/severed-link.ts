@@ -12,7 +12,7 @@ export interface SeveredLink extends AsyncDisposable {
   pull(): void;
   /** New connections are accepted, but go silent too. */
   swallow(): void;
-  /** New connections work again; what was made before stays as it is. */
+  /** New connections work again. Existing connections stay as they are. */
   mend(): void;
 }
 

@@ -1,4 +1,4 @@
-// An Ingress with its Service and one EndpointSlice, as tests over the API server want them.
+// An Ingress with its Service and one EndpointSlice, for tests against the API server.
 
 import type { TestNamespace } from './test-namespace.ts';
 

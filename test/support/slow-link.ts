@@ -5,7 +5,7 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 
 export interface SlowLink extends AsyncDisposable {
   readonly port: number;
-  /** Milliseconds for what arrives from now on, in each direction. */
+  /** The delay in milliseconds for data that arrives from here on, in each direction. */
   delayMs: number;
 }
 

@@ -3,11 +3,11 @@
 export interface SnippetCase {
   readonly server?: string;
   readonly location?: string;
-  /** Of the Ingress. Default: `/`. */
+  /** The path of the Ingress. Default: `/`. */
   readonly path?: string;
   /**
-   * `[METHOD ]target[|header]`, and the outcome: who got which target, else the status with the location or body. Headers
-   * `T-…` follow, with `>` if the backend got them and with `<` if the client did.
+   * Maps `[METHOD ]target[|header]` to the outcome: which backend got which target, or else the status with the
+   * location or body. Headers `T-…` follow, with `>` if the backend got them and with `<` if the client did.
    */
   readonly requests: Readonly<Record<string, string>>;
 }

@@ -1,4 +1,4 @@
-// Spans from OTLP's JSON in a flat form, and a collector in this process that takes them.
+// Flattens spans from OTLP JSON, and provides an in-process collector that receives them.
 
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type RequestListener } from 'node:http';
@@ -19,7 +19,7 @@ interface OtlpSpan {
 }
 
 export interface Span extends OtlpSpan {
-  /** With those of the resource. */
+  /** Includes the attributes of the resource. */
   readonly attributes: Readonly<Record<string, string | number>>;
 }
 

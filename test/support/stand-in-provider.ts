@@ -1,4 +1,4 @@
-// A stand-in for an OpenID provider, where everybody is Ada without a question.
+// A stand-in for an OpenID provider that logs everybody in as Ada without a prompt.
 
 import { generateKeyPairSync, sign } from 'node:crypto';
 

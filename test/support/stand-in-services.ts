@@ -1,6 +1,6 @@
-// Stand-ins for the services that the recipes in config/samples/cookbook call: small JSON APIs, a converter of feeds, chats,
-// a translator, a language model, an authorisation server and an OpenID provider. All are on one port, each below a path of its own. For
-// `npm start` and tests.
+// Stand-ins for the services that the recipes in config/samples/cookbook call: small JSON APIs, a feed converter, chat
+// services, a translator, a language model, an authorisation server and an OpenID provider. All share one port, each
+// under its own path. `npm start` and tests use them.
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
@@ -27,7 +27,7 @@ const json = (value: unknown, status = 200): Reply => ({
 });
 
 function services(): readonly (readonly [string, Service])[] {
-  /** Of both chats. Whoever wants to see it asks for `/last-message`. */
+  /** The last message sent to either chat service. It is served at `/last-message`. */
   let lastMessage = '';
   const order = (version: string): Service => {
     return () => json({ order_id: '7001', order_status: 1, order_version: version });
@@ -71,7 +71,7 @@ function services(): readonly (readonly [string, Service])[] {
       },
     ],
     ['/bot42:token/getFile', ({ url }) => json({ result: { file_path: `photos/${url.searchParams.get('file_id')}` } })],
-    // Bytes that are no text, as those of a picture.
+    // Binary data, like that of an image.
     ['/file/bot42:token/photos/', () => ({ type: 'image/png', body: Buffer.from([0x89, 0x50, 0xff, 0x00, 0xc3]) })],
     ['/annotate', ({ body }) => annotate(body)],
     ['/TranslateText', ({ body, headers }) => translate(body, headers)],
@@ -120,7 +120,7 @@ export async function startStandInServices(port = 0): Promise<EchoUpstream> {
   };
 }
 
-/** Always compressed, as the public converters do it. */
+/** Always compressed, like the responses of the public converters. */
 function feed(url: string): Reply {
   const items = [
     { title: 'Tea & "biscuits"', url: `${url}/1` },
@@ -138,14 +138,14 @@ function textIn(body: string): string | null {
   }
 }
 
-/** Reads the number of bytes out of a picture. */
+/** The text that it recognises in an image is the image's bytes in hex. */
 function annotate(body: string): Reply {
   const { requests } = JSON.parse(body) as { requests: readonly { readonly image: { readonly content: string } }[] };
   const bytes = Buffer.from(requests[0]?.image.content ?? '', 'base64');
   return json({ responses: [{ fullTextAnnotation: { text: `picture\n${bytes.toString('hex')}` } }] });
 }
 
-/** Knows one word. Refuses requests without a signature. */
+/** Translates only one word. Refuses unsigned requests. */
 function translate(body: string, headers: Headers): Reply {
   if (headers.get('authorization')?.startsWith('AWS4-HMAC-SHA256 Credential=AKID/') !== true)
     return json({ message: 'The request signature is missing' }, 403);

@@ -2,7 +2,7 @@
 
 import { get, KeptConnection } from './answers.ts';
 
-/** Gives `status body` of each answer whose status is not 200, in order; rejects when the connection is cut. */
+/** Returns `status body` for each response whose status is not 200, in order. Rejects if the connection is cut. */
 export async function badAnswers(port: number, during: () => Promise<void>, target = '/'): Promise<string[]> {
   await using connection = new KeptConnection(port);
   const found: string[] = [];

@@ -5,17 +5,17 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface BalancerMember {
-  /** Where its connections go, by name of the port. */
+  /** The ports that connections are forwarded to, by port name. */
   readonly ports: Readonly<Record<string, number>>;
   readonly adminPort: number;
 }
 
 export interface TcpBalancer extends AsyncDisposable {
-  /** Own ports, by the same names. */
+  /** The balancer's own ports, by the same names. */
   readonly ports: Readonly<Record<string, number>>;
   /** Connections that every member refused. */
   readonly refused: () => number;
-  /** Resolves when it is ready. */
+  /** Resolves when the member is ready. */
   add(member: BalancerMember): Promise<void>;
   remove(member: BalancerMember): void;
 }
@@ -96,7 +96,7 @@ export async function startTcpBalancer(names: readonly string[]): Promise<TcpBal
   };
 }
 
-/** Bytes, the end and the reset of `from` reach `to`. */
+/** Forwards data, FIN and resets from `from` to `to`. */
 function join(from: Socket, to: Socket): void {
   let ended = false;
   from.on('data', (data: Buffer) => {

@@ -12,7 +12,7 @@ import { ownGroup } from '#operator/resources/index.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 import { clientFor, kubeconfigText } from './api-server.ts';
 
-/** Of an object, as it is sent and as it comes back. */
+/** An object as it is sent to the API server and returned by it. */
 export interface ClusterObject {
   readonly apiVersion: string;
   readonly kind: string;
@@ -45,7 +45,7 @@ export class TestNamespace implements Disposable {
     this.client = client;
   }
 
-  /** On the ring's server, or on that one. */
+  /** Uses the ring's API server, unless `kubeconfig` names another. */
   static async create(kubeconfig: string = inject('apiServer').kubeconfig): Promise<TestNamespace> {
     const client = await clientFor(kubeconfig);
     const name = `t-${randomBytes(5).toString('hex')}`;
@@ -66,7 +66,7 @@ export class TestNamespace implements Disposable {
     return answer as ClusterObject;
   }
 
-  /** An object of ours. */
+  /** Applies one of our custom resources. */
   put(kind: string, name: string, spec: Readonly<Record<string, unknown>>): Promise<ClusterObject> {
     return this.apply({ apiVersion: `${ownGroup}/v1alpha1`, kind, metadata: { name }, spec });
   }
@@ -79,7 +79,7 @@ export class TestNamespace implements Disposable {
     return (await this.client.request({ path: this.path(kind, name) })) as ClusterObject;
   }
 
-  /** A kubeconfig of the ServiceAccount `limited`, which may do nothing but what it is granted. */
+  /** A kubeconfig for the ServiceAccount `limited`, which only has the permissions that it is granted. */
   async limitedKubeconfig(dir: string, ofAdmin: string = inject('apiServer').kubeconfig): Promise<string> {
     const accounts = `/api/v1/namespaces/${this.name}/serviceaccounts`;
     await this.client.request({ method: 'POST', path: accounts, body: { metadata: { name: 'limited' } } });
@@ -95,7 +95,7 @@ export class TestNamespace implements Disposable {
     return file;
   }
 
-  /** What `limited` may do here, and no more. */
+  /** Grants `limited` exactly these permissions in this namespace. */
   async grant(rules: readonly Readonly<Record<string, unknown>>[]): Promise<void> {
     const apiVersion = 'rbac.authorization.k8s.io/v1';
     await this.apply({ apiVersion, kind: 'Role', metadata: { name: 'limited' }, rules });
@@ -112,7 +112,7 @@ export class TestNamespace implements Disposable {
     this.client[Symbol.dispose]();
   }
 
-  /** Of an object, on the server. */
+  /** The API path of an object. */
   path(kind: string, name: string): string {
     const known = kinds.get(kind);
     const collection = known === undefined ? others[kind] : collectionPath(known);

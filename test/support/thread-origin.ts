@@ -6,11 +6,11 @@ import { Worker } from 'node:worker_threads';
 
 export interface ThreadOrigin extends AsyncDisposable {
   readonly port: number;
-  /** When it returns every connection has been reset, and nothing has run here meanwhile. */
+  /** When this returns, every connection has been reset, and nothing has run on this thread in the meantime. */
   resetWhileThisThreadWaits(): void;
 }
 
-/** Answers each request with its method and the number of its connection. */
+/** Responds to each request with its method and the number of its connection. */
 const program = `
 const { createServer } = require('node:net');
 const { parentPort, workerData: done } = require('node:worker_threads');

@@ -12,7 +12,7 @@ import { answer } from './http1-kit.ts';
 import { listenerContent } from './listener-content.ts';
 import { certificateContent, tlsContent } from './tls.ts';
 
-/** As a client of TLS takes them. */
+/** A certificate and key in the form that a TLS client takes. */
 export function pair({ certificate, key }: KeyedCertificate): { readonly cert: string; readonly key: string } {
   return { cert: certificate, key };
 }

@@ -1,4 +1,4 @@
-// Certificates as an HTTPServer states them.
+// Certificates in the form in which an HTTPServer specifies them.
 
 import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
 

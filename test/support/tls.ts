@@ -69,11 +69,11 @@ export interface TlsAnswer {
 
 export interface TlsAsk extends ConnectionOptions {
   readonly port: number;
-  /** What is sent; the answer is read until the server closes. */
+  /** The data to send. The response is read until the server closes. */
   readonly send?: string;
 }
 
-/** One connection from hello to close. Server certificates are not judged unless `ca` is given. */
+/** Runs one connection from hello to close. Server certificates are only verified if `ca` is given. */
 export function askTls(options: TlsAsk): Promise<TlsAnswer> {
   const { send = 'GET / HTTP/1.1\r\nHost: a.test\r\nConnection: close\r\n\r\n', ...rest } = options;
   return new Promise((resolve) => {

@@ -1,4 +1,4 @@
-// Finished requests as the observer gets them, for tests and benchmarks of figures.
+// Finished requests as the observer gets them, for tests and benchmarks of stats.
 
 import { connectionRecord } from '#proxy/data-plane/connection-record.ts';
 import type { RequestRecord } from '#proxy/records/record.ts';

@@ -38,7 +38,7 @@ export function ownerUnit(name: string, listener: string, content: Partial<Owner
   return make('owner', name, ownerContent(name, listener, content));
 }
 
-/** An owner that leaves everything open, but for `content`. */
+/** An owner without any restrictions, except those in `content`. */
 export function ownerContent(name: string, listener: string, content: Partial<OwnerContent> = {}): OwnerContent {
   return {
     listener,

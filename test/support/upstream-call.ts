@@ -1,5 +1,5 @@
-// Calls of an upstream (or of one connection in the client role) seen from a test: the whole answer as one value, and
-// the parts of a request that most tests do not care about.
+// Test helpers for calls to an upstream, or to one connection in the client role. They return the whole response as one
+// value, and fill in the parts of a request that most tests do not care about.
 
 import { BodyRelay } from '#proxy/exchange/body-relay.ts';
 import { BufferBody } from '#proxy/exchange/body.ts';
@@ -21,12 +21,12 @@ export function makeRequest(change: Partial<UpstreamRequest> = {}): UpstreamRequ
   };
 }
 
-/** As from a client: it can be read once. */
+/** Like a client's body, it can only be read once. */
 export function textBody(text: string): Body {
   return new BodyRelay(new BufferBody(Buffer.from(text, 'latin1')));
 }
 
-/** A body whose bytes come when the test says so, and that shows what its reader asks for. */
+/** A body whose bytes arrive when the test pushes them, and that records what its reader asks for. */
 export class PushBody implements Body {
   readonly length: number;
   paused = false;
@@ -79,7 +79,7 @@ export class PushBody implements Body {
   }
 }
 
-/** An answer as it comes in. Its body is read at once unless `read` is false. */
+/** An incoming response. Its body is read at once unless `read` is false. */
 export class Answer implements UpstreamCallbacks, BodySink {
   responseHead: ResponseHead | null = null;
   source: Body | null = null;
@@ -149,7 +149,7 @@ export class Answer implements UpstreamCallbacks, BodySink {
     return this.ended || this.failure !== null || this.bodyError !== null;
   }
 
-  /** Resolves with itself when the answer is whole or has failed. */
+  /** Resolves with this object when the response is complete or has failed. */
   async finished(): Promise<this> {
     await this.until((answer) => answer.over);
     return this;
@@ -164,7 +164,7 @@ export class Answer implements UpstreamCallbacks, BodySink {
   }
 }
 
-/** Sends and waits for the whole answer. */
+/** Sends a request and waits for the whole response. */
 export function ask(upstream: Upstream, change: Partial<UpstreamRequest> = {}): Promise<Answer> {
   const answer = new Answer();
   answer.call = upstream.send(makeRequest(change), answer);

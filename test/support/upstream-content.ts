@@ -1,4 +1,4 @@
-// Contents of upstream units for tests: one server on loopback unless the test says more.
+// Contents of upstream units for tests. The default is one server on loopback.
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 

@@ -21,7 +21,7 @@ export interface ValkeyServer extends AsyncDisposable {
 
 let installed: string | undefined;
 
-/** The end of a suite's title if the server cannot be installed here, and otherwise empty. */
+/** The suffix for a suite's title if the server cannot be installed here, and otherwise empty. */
 export function valkeyIsMissing(): string {
   try {
     install();

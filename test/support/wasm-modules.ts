@@ -13,7 +13,7 @@ interface Assembly {
 }
 
 export type Code = (assembly: Assembly) => readonly number[];
-/** A text is passed as a string, a Buffer as data, a number as i32, a bigint as i64. */
+/** A string is passed as a string, a Buffer as data, a number as i32, and a bigint as i64. */
 type Argument = Code | string | Buffer | number | bigint;
 
 const otherSignatures: Readonly<Record<string, string>> = {
@@ -44,7 +44,7 @@ export const when = (condition: Code, ...body: readonly Code[]): Code => raw(con
 export const trap = raw(0x00);
 /** Whether the request has that header. */
 export const has = (name: string): Code => raw(call('host_req_get_header', name), 0x28, 0, 0, value(1), 0x4b);
-/** Leaves the former number of pages, or -1. */
+/** Leaves the previous number of pages, or -1, on the stack. */
 export const grow = (pages: number): Code => raw(value(pages), 0x40, 0);
 
 export interface ModuleParts {
@@ -87,7 +87,7 @@ export function assemble({
       return dataAt + data.length - bytes.length;
     },
   };
-  // Global 0 is the top of the heap, which each run starts anew.
+  // Global 0 is the top of the heap, which is reset for each run.
   const functions = [
     { name: 'wasm_run', type: '() -> i32', code: raw(value(heapAt), 0x24, 0, ...run, value(0)) },
     { name: 'wasm_alloc', type: '(i32) -> i32', code: alloc },

@@ -1,4 +1,5 @@
-// A certificate whose key is too short for OpenSSL (RSA, 1024 bits). Written once with openssl; it has no other fault.
+// A certificate whose key is too short for OpenSSL (RSA, 1024 bits). Generated once with openssl; it is otherwise
+// valid.
 
 export const weakCertificate = `-----BEGIN CERTIFICATE-----
 MIICBDCCAW2gAwIBAgIUbz7D9iL34GKlN93Shu54UkzepDcwDQYJKoZIhvcNAQEL

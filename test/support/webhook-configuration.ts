@@ -9,7 +9,7 @@ export const webhookConfigurations = '/apis/admissionregistration.k8s.io/v1/vali
 export interface WebhookPlace {
   readonly name: string;
   readonly port: number;
-  /** Whose objects are judged. */
+  /** The namespace whose objects are validated. */
   readonly namespace: string;
 }
 

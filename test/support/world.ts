@@ -47,11 +47,11 @@ export interface WorldOptions {
   readonly operatorFlags?: Readonly<Record<string, string>>;
   /** More flags of the proxies. */
   readonly flags?: Readonly<Record<string, string>>;
-  /** Milliseconds until a port that was taken is tried again. */
+  /** Milliseconds until a port that was in use is retried. */
   readonly retryMs?: number;
-  /** Milliseconds for which a removed port still answers. */
+  /** Milliseconds for which a removed port keeps serving. */
   readonly graceMs?: number;
-  /** Where proxies look for the operator, when not at its own port: a relay. */
+  /** Returns the port of a relay that proxies use instead of the operator's own port. */
   readonly relay?: (operatorPort: number) => Promise<number>;
 }
 
@@ -78,7 +78,7 @@ export class World implements AsyncDisposable {
   readonly dir = mkdtempSync(path.join(tmpdir(), 'easegress-world-'));
   readonly manifests = path.join(this.dir, 'manifests');
   readonly logs: LogLine[] = [];
-  /** What the operator printed for a person. */
+  /** The operator's human-readable output. */
   readonly printed: string[] = [];
   readonly proxies: (Proxy | null)[] = [];
   private readonly options: WorldOptions;
@@ -211,7 +211,7 @@ export class World implements AsyncDisposable {
     return proxy;
   }
 
-  /** Writes the file as an editor does; resolves when every proxy has answered for what it changed. */
+  /** Writes the file as an editor does. Resolves when every proxy has acknowledged or rejected the changes. */
   async write(name: string, text: string | Uint8Array): Promise<void> {
     await this.change(() => this.put(name, text));
   }
@@ -239,7 +239,10 @@ export class World implements AsyncDisposable {
     await this.control.loop.settled();
   }
 
-  /** Resolves when `holds`; it is tried whenever anything happened: an object, a status, an acknowledgement, a log line. */
+  /**
+   * Resolves when `holds` is true. It is checked after every event: an object change, a status, an acknowledgement or a
+   * log line.
+   */
   async until(what: string, holds: () => boolean): Promise<void> {
     const late = Promise.withResolvers<never>();
     const timer = setTimeout(
@@ -263,7 +266,7 @@ export class World implements AsyncDisposable {
     throw new Error(`waited until ${what}`);
   }
 
-  /** One request on a connection of its own. */
+  /** Sends one request on a new connection. */
   ask(port: number, request: string): Promise<Answer> {
     return ask(port, request);
   }
@@ -272,7 +275,7 @@ export class World implements AsyncDisposable {
     return ask(port, get(target, host));
   }
 
-  /** Of `Kind name`. */
+  /** The status of the object `Kind name`. */
   status(object: string): ObjectStatus {
     const [kind = '', name = ''] = object.split(' ');
     const status = this.control.statuses.all.get(`${kind}/default/${name}`);
@@ -296,7 +299,7 @@ export class World implements AsyncDisposable {
     return this.control.store.placeDiagnostics().get(name) ?? [];
   }
 
-  /** The access log's line about a path, as JSON; written within 100 ms of the answer. */
+  /** The access log line for a path, as JSON. It is written within 100 ms of the response. */
   async logged(urlPath: string, index = 0): Promise<Readonly<Record<string, unknown>>> {
     for (const end = performance.now() + patienceMs; performance.now() < end;) {
       const text = existsSync(this.accessLog(index)) ? readFileSync(this.accessLog(index), 'utf8') : '';

@@ -29,19 +29,19 @@ export interface Sent {
 
 export class WriterWorld implements Disposable {
   readonly clock = new FakeClock();
-  /** Status. */
+  /** Status writes. */
   readonly sent: Sent[] = [];
   readonly events: Sent[] = [];
   /** Responses for the next requests; they take precedence over all others. */
   readonly refusals: ApiError[] = [];
-  /** Whether Events are answered 500. */
+  /** Whether Event writes get a 500. */
   eventsFail = false;
   /** Writes succeed but are lost, as after restoring a backup. */
   forgets = false;
   addresses: readonly PublishedAddress[] = [{ ip: '203.0.113.7' }];
-  /** The annotation of the Gateway API's CRDs. Null = reading them is forbidden. */
+  /** The annotation of the Gateway API's CRDs. Null means that reading them is forbidden. */
   bundleVersion: string | null = 'v1.6.3';
-  /** False: the proxies run what they ran before. */
+  /** If false, the proxies keep running their previous units. */
   acknowledging = true;
   proxies = 1;
   connected = true;
@@ -58,7 +58,7 @@ export class WriterWorld implements Disposable {
   private readonly leaders = new Set<(leading: boolean) => void>();
   private readonly movers = new Set<() => void>();
   private applied = new Map<string, string>();
-  /** How many of the proxies run that, the first ones. */
+  /** How many of the proxies are up to date, counted from the first. */
   private upToDate = 1;
   private version = 1000;
 
@@ -131,7 +131,7 @@ export class WriterWorld implements Disposable {
     this.change({ type: 'delete', key });
   }
 
-  /** The proxies, or the first few of them, say that they run what they are meant to. */
+  /** All proxies, or only the first `upToDate`, acknowledge their current units. */
   ack(upToDate = this.proxies): void {
     this.upToDate = upToDate;
     if (this.acknowledging) {
@@ -151,7 +151,7 @@ export class WriterWorld implements Disposable {
     for (const listener of this.movers) listener();
   }
 
-  /** Somebody else writes a status. */
+  /** Simulates a status write by another client. */
   overwrite(key: string, status: Mapping, managers: readonly string[] = []): void {
     const before = this.stored.get(key);
     this.stored.set(key, { uid: before?.uid ?? `uid of ${key}`, version: String(++this.version), status, managers });
@@ -185,7 +185,7 @@ export class WriterWorld implements Disposable {
 
   private change(...changes: ObjectChange[]): void {
     const delta = this.compiler.update(changes);
-    // What is acknowledged is always a later step of the view.
+    // A changed unit is a later step of the view, so its earlier acknowledgement no longer counts.
     for (const { unit } of delta.upserts) this.applied.delete(unit.name);
     this.tell({ objects: changes, delta });
   }

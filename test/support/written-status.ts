@@ -26,7 +26,7 @@ export function conditionOf(object: ClusterObject, type: string): WrittenConditi
   return conditionsOf(object).find((condition) => condition.type === type);
 }
 
-/** `Programmed=True, 3`: the last number is the generation that was looked at. */
+/** For example `True, 3`: the status of Programmed, followed by the observed generation. */
 export async function programmed(namespace: TestNamespace, kind: string, name: string): Promise<string> {
   const { status, observedGeneration, reason } = conditionOf(await namespace.get(kind, name), 'Programmed') ?? {};
   if (status === undefined) return 'nothing';
@@ -74,7 +74,7 @@ export async function eventsIn(namespace: TestNamespace): Promise<readonly Writt
   return ((await namespace.client.request({ path })) as { items: readonly WrittenEvent[] }).items;
 }
 
-/** Writes the status of an object as somebody else does. */
+/** Writes an object's status as another field manager. */
 export async function writeStatus(
   namespace: TestNamespace,
   kind: string,
@@ -90,13 +90,13 @@ export async function writeStatus(
   });
 }
 
-/** Objects and Events that the operator has yet to look at or write. */
+/** The number of objects and Events that the operator has yet to process or write. */
 export async function queueOf({ adminPort }: Member): Promise<number> {
   const text = await (await fetch(`http://127.0.0.1:${adminPort}/metrics`)).text();
   return Number(/^easegress_operator_status_queue (\d+)$/m.exec(text)?.[1] ?? Number.NaN);
 }
 
-/** Who has applied some of the status of an object. */
+/** The field managers of an object's status. */
 export async function statusManagers(namespace: TestNamespace, kind: string, name: string): Promise<readonly string[]> {
   const { managedFields } = (await namespace.get(kind, name)).metadata as {
     managedFields?: readonly { readonly manager: string; readonly subresource?: string }[];

@@ -13,7 +13,7 @@ const options = sidecarOptionsSchema.parse({ operator: 'operator.test:9443', ima
 interface Stated {
   readonly service?: string;
   readonly namespace?: string;
-  /** Without their prefix. */
+  /** Keys are given without their prefix. */
   readonly annotations?: Readonly<Record<string, string>>;
   readonly ports?: readonly object[];
   readonly spec?: object;
@@ -103,7 +103,7 @@ it.each<[string, Stated, unknown[]]>([
   expect(review(stated)).toEqual({ errors: [], warnings });
 });
 
-it('warns of a misspelt annotation', () => {
+it('warns about a misspelt annotation', () => {
   expect(review({ annotations: { 'log-levle': 'debug' } }).warnings).toEqual([expect.stringContaining('log-level?')]);
 });
 
@@ -114,7 +114,7 @@ it('keeps the request of the sidecar within its limit', () => {
   expect(memory('memory-limit', '1Gi')).toEqual({ ...resources, limits: { memory: '1Gi' } });
 });
 
-it('keeps a sidecar that another webhook has changed, and replaces one with a former CA (M2)', () => {
+it('keeps a sidecar that another webhook has changed, and replaces one with an outdated CA', () => {
   const changes = (sidecar: object): string[] =>
     (review({ spec: { initContainers: [{ name: 'first' }, sidecar] } }).patch ?? [])
       .filter(({ path }) => path.startsWith('/spec/initContainers'))
@@ -124,7 +124,7 @@ it('keeps a sidecar that another webhook has changed, and replaces one with a fo
   expect(changes(restored)).toEqual(['replace /spec/initContainers/1']);
 });
 
-it('sets the HTTP proxy and its exceptions in those containers that have none', () => {
+it('sets the HTTP proxy and its exceptions in containers that do not set them', () => {
   const containers = [
     { name: 'own', env: [{ name: 'HTTP_PROXY', value: 'http://corporate' }] },
     { name: 'app' },

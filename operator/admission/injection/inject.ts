@@ -12,7 +12,7 @@ import { caVariable, sidecarContainer, sidecarVolumes } from './sidecar-containe
 export interface Injector {
   readonly options: SidecarOptions;
   readonly className: string;
-  /** PEM: the CAs of the operator. */
+  /** The operator's CAs, as PEM. */
   readonly ca: string;
 }
 
@@ -55,8 +55,8 @@ function obstacleOf({ metadata, spec }: Pod): string | null {
 }
 
 /**
- * The sidecar comes first, so that other init containers can call services. One that is already there keeps what other
- * webhooks did to it. It is only replaced if it is outdated, as in a Pod that was restored from a backup.
+ * The sidecar comes first, so that other init containers can call services. An existing sidecar keeps the changes of
+ * other webhooks. It is only replaced if it is outdated, as in a Pod that was restored from a backup.
  */
 function placed({ spec }: Pod, container: { readonly args: readonly string[] }, ca: string): PatchOperation[] {
   const path = '/spec/initContainers';

@@ -1,4 +1,4 @@
-// What the operator's owner decides about injected sidecars. Parts in the form of Kubernetes are checked by its API server.
+// The administrator's settings for injected sidecars. Parts in Kubernetes format are validated by the API server.
 
 import { z } from 'zod';
 

@@ -37,7 +37,7 @@ export const sidecarName = 'easegress-sidecar';
 
 export interface Wishes {
   readonly service: string;
-  /** 0: the application takes no calls. */
+  /** 0 if the application accepts no calls. */
   readonly port: number;
   /** Valid annotations, without their prefix. */
   readonly stated: Readonly<Partial<Record<keyof typeof annotations, string>>>;
@@ -48,7 +48,7 @@ export interface Wishes {
 }
 
 const cpu = [/^(\d+(\.\d+)?|\.\d+|\d+m)$/, 'a number of cores such as `0.5` or `500m`'] as const;
-// Without a unit it would be bytes, and with `m` thousandths of a byte.
+// Without a unit the value would mean bytes, and with `m` thousandths of a byte.
 const memory = [/^\d+(\.\d+)?[MG]i?$/, 'an amount of memory such as `256Mi`'] as const;
 
 const annotations = {

@@ -25,7 +25,7 @@ export const sidecarVolumes = [
 
 export interface SidecarPlace {
   readonly namespace: string;
-  /** PEM: the CAs of the operator. */
+  /** The operator's CAs, as PEM. */
   readonly ca: string;
 }
 
@@ -47,7 +47,7 @@ export function sidecarContainer(wishes: Wishes, options: SidecarOptions, { name
       `--operator=${options.operator}`,
       `--token-file=${token.mountPath}/token`,
       `--state-dir=${state.mountPath}`,
-      // The application has ended by then, so there is nothing to accept connections for.
+      // The application has exited by then, so there is no reason to keep accepting connections.
       '--grace=0s',
       '--deadline=5s',
       `--log-level=${wishes.stated['log-level'] ?? options.logLevel}`,
@@ -79,8 +79,9 @@ function podField(name: string, fieldPath: string) {
 }
 
 /**
- * Kubernetes refuses a request above its limit, so a default gives way to what the Pod states. It also refuses containers
- * that exceed the Pod's own `resources`, so there the sidecar has no defaults and shares that budget.
+ * Kubernetes rejects a request above its limit, so a default yields to the value that the Pod specifies. It also
+ * rejects containers that exceed the Pod's own `resources`, so in such a Pod the sidecar has no defaults and shares
+ * that budget.
  */
 function resourcesOf({ stated, shared }: Wishes, { resources }: SidecarOptions) {
   const unshared = (amounts: typeof resources.limits) =>

@@ -1,4 +1,4 @@
-// `easegress compare`: sends the same requests to two gateways and shows, per Ingress, how the answers differ.
+// `easegress compare`: sends the same requests to two gateways and shows, per Ingress, how the responses differ.
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
@@ -62,7 +62,7 @@ export const compareFields = {
 type Settings = z.infer<z.ZodObject<typeof compareFields>>;
 
 interface Compared extends GroupedProbe {
-  /** At the old gateway. */
+  /** The status from the old gateway. */
   readonly status: string;
   readonly differences: readonly Difference[];
 }
@@ -120,7 +120,7 @@ async function compareAll(
     const old = await send(settings.old, probe, sending);
     const now = await send(settings.new, probe, sending);
     const status = statusOf(old);
-    // Two gateways that cannot be reached do not agree.
+    // Two unreachable gateways must not count as a match.
     if ('failure' in old)
       return { ...probe, status, differences: [{ what: 'status', old: status, new: statusOf(now) }] };
     const found = differences(old, now, settings.ignoreHeaders);
@@ -139,7 +139,7 @@ async function compareAll(
   return results;
 }
 
-/** Groups with differences come last. Statuses show whether equal answers were only refusals. */
+/** Groups with differences come last. The statuses show whether matching responses were merely rejections. */
 function groupLines(requests: readonly Compared[]): string[] {
   const groups = [...Map.groupBy(requests, ({ group }) => group)].map(([group, all]) => {
     const different = all.filter((one) => one.differences.length > 0);

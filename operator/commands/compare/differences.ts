@@ -1,4 +1,4 @@
-// What differs between two answers, apart from what always does. Bodies and values of cookies are never shown.
+// Compares two responses, ignoring the parts that always differ. Bodies and cookie values are never shown.
 
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import type { Result } from './send.ts';
@@ -11,7 +11,7 @@ export interface Difference {
   readonly new: string | null;
 }
 
-/** They describe the connection, the moment or the gateway. */
+/** These headers describe the connection, the time or the gateway. */
 const alwaysDifferent: ReadonlySet<string> = new Set([
   'age',
   'connection',
@@ -30,7 +30,7 @@ const ofOwnPage: ReadonlySet<string> = new Set(['body', 'header content-type']);
 
 export function differences(old: Result, now: Result, ignoredHeaders: readonly string[]): Difference[] {
   const [before, after] = [partsOf(old, ignoredHeaders), partsOf(now, ignoredHeaders)];
-  // With another status everything else differs too.
+  // If the status differs, everything else does too.
   const names =
     before.get('status') === after.get('status') ? new Set([...before.keys(), ...after.keys()]) : ['status'];
   const ownPage =
@@ -42,7 +42,7 @@ export function differences(old: Result, now: Result, ignoredHeaders: readonly s
     .filter((one) => one.old !== one.new && !(ownPage && ofOwnPage.has(one.what)));
 }
 
-/** Leaves out what also differs between two answers of the old gateway, such as a page with a timestamp. */
+/** Omits what also differs between two responses of the old gateway, such as a page with a timestamp. */
 export function lastingDifferences(
   [first, second]: readonly [Result, Result],
   now: Result,
@@ -68,7 +68,7 @@ function partsOf(result: Result, ignoredHeaders: readonly string[]): ReadonlyMap
     if (alwaysDifferent.has(name) || ignoredHeaders.includes(name)) continue;
     if (name === 'set-cookie') for (const cookie of values) parts.set(...cookiePart(cookie));
     else if (name === 'location') {
-      // A sign-in URL has a new `state` each time, which must not hide another destination.
+      // A sign-in URL has a new `state` each time, which must not mask a different destination.
       const [place, query] = values.join(', ').split(/\?(.*)/);
       parts.set('header location', place).set('query of location', query);
     } else parts.set(`header ${name}`, values.join(', '));

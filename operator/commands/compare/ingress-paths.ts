@@ -1,5 +1,5 @@
-// The hosts and paths of Ingresses, to make up requests and to group results. Grouping only approximates the routing of
-// the two gateways: the longest path that matches wins.
+// The hosts and paths of Ingresses, used to generate requests and group results. Grouping only approximates the routing
+// of the two gateways: the longest matching path wins.
 
 import { wwwCounterpart } from '#operator/compile/ingress/nginx-claims.ts';
 import type { IngressSpec } from '#operator/resources/ingress/ingress.ts';
@@ -21,7 +21,7 @@ export interface IngressPlace {
   readonly matches: (path: string) => boolean;
 }
 
-/** Stands for the wildcard of a host, and for paths that no rule names. */
+/** Placeholder for the wildcard of a host, and for paths that no rule names. */
 const madeUp = 'easegress-compare';
 
 export class IngressPaths {
@@ -39,7 +39,10 @@ export class IngressPaths {
     this.byUpstream = Map.groupBy(ordered, ({ upstream }) => upstream);
   }
 
-  /** Each path, and one below it, which shows rewrites. Then `/` of each host, which may redirect without having a path. */
+  /**
+   * Requests each path and one below it, which reveals rewrites. Then requests `/` on each host, which may redirect
+   * even without such a path.
+   */
   requests(): { host: string; target: string }[] {
     const ofPaths = this.all.flatMap(({ host, path, exact, matches }) => {
       const start = exact ? path : exampleOf(path);
@@ -96,7 +99,7 @@ function placesOf({ namespace, name, spec }: Ingress): IngressPlace[] {
   );
 }
 
-/** With their aliases. `` stands for unknown hosts, which a default backend may get. */
+/** Includes aliases. `` stands for unknown hosts, which a default backend may serve. */
 function hostsOf({ spec: { rules, defaultBackend, nginx } }: Ingress): string[] {
   const hosts = rules.map(({ host }) => host);
   const route = nginx?.route;
@@ -117,7 +120,7 @@ function matcherOf(path: string): (asked: string) => boolean {
   return (asked) => `${asked}/`.startsWith(folder);
 }
 
-/** For an expression, the text before its first operator, with the first of plain alternatives. */
+/** For a regular expression, the text before its first operator, using the first of any literal alternatives. */
 function exampleOf(path: string): string {
   const plain = path.replaceAll(/\((?:\?:)?([\w/-]+)(?:\|[\w/$-]*)*\)\??/g, '$1').replaceAll(/\\([./-])/g, '$1');
   const [start = ''] = plain.split(special, 1);

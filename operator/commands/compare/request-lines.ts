@@ -1,4 +1,4 @@
-// Reads one request from a line of a list or of an access log: that of ingress-nginx or ours, as text or JSON.
+// Parses one request from a line of a list or an access log. Supports ingress-nginx's log and ours, as text or JSON.
 
 import { domainToASCII } from 'node:url';
 
@@ -49,7 +49,7 @@ function fromJson(line: string): Parts | undefined {
   if (!line.endsWith('}')) return undefined;
   let fields: ReadonlyMap<string, unknown>;
   try {
-    // `kubectl logs` may put a prefix before it. Text between braces can only be an object.
+    // `kubectl logs` may prefix the line. JSON that starts with a brace can only be an object.
     fields = new Map(Object.entries(JSON.parse(line.slice(line.indexOf('{'))) as object));
   } catch {
     return undefined;
@@ -63,7 +63,7 @@ function fromJson(line: string): Parts | undefined {
   const method = first('http.request.method', 'request_method', 'method') ?? verb;
   const path = whole ?? first('request_uri', 'url.path', 'path', 'uri');
   if (path === undefined || method === undefined) {
-    // Docker and log collectors wrap the original line. A single word in there is a message, not a host.
+    // Docker and log collectors wrap the original line. A single wrapped word is a message, not a host.
     const wrapped = first('log', 'message', 'textPayload', 'line')?.trim() ?? '';
     return /HTTP\/|\}$/.test(wrapped) ? partsOf(wrapped) : undefined;
   }

@@ -23,9 +23,9 @@ export interface Reply {
   readonly headers: IncomingMessage['headersDistinct'];
   /** At most `longestBody` bytes. */
   readonly body: Buffer;
-  /** The body broke off or did not end in time. */
+  /** The body was cut off or timed out. */
   readonly unfinished: boolean;
-  /** Start of the fingerprint, if the certificate has the name of the host. */
+  /** The start of the fingerprint, if the certificate is for the host. */
   readonly certificate: string | undefined;
 }
 
@@ -48,7 +48,8 @@ export async function send(
     signal,
     maxHeaderSize: 256 * 1024,
     servername: isIP(name) === 0 ? name : '',
-    // Certificates are compared instead: hosts without one of their own get a self-signed one from both gateways.
+    // Certificates are compared rather than verified: both gateways serve a self-signed certificate for hosts that have
+    // none.
     rejectUnauthorized: false,
   });
   // Errors after the head also end the response, where they are handled.

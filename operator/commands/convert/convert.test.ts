@@ -42,7 +42,7 @@ describe('easegress convert ingress', () => {
     expect(err).toContain('Gateway infra/main needs a certificate for a.test on port 443');
   });
 
-  it('does not take the name of an object that a person has written, but reuses its own', async () => {
+  it('does not reuse the name of a hand-written object, but reuses its own names', async () => {
     const slow = ingress('app', { rules }, ours('proxy-timeout', '5m'));
     const first = await convert([slow]);
     expect((await convert([slow, ...first.written.map((one) => ({ ...one }))])).names).toEqual(first.names);
@@ -89,7 +89,7 @@ describe('easegress convert ingress', () => {
     expect(err).toContain(reason);
   });
 
-  it('warns of what behaves differently', async () => {
+  it('warns about differences in behaviour', async () => {
     const { code, err } = await convert([nginxIngress('web', { 'proxy-body-size': '1k' }, { host: '*.a.test' })]);
     expect(code).toBe(0);
     expect(err).toMatch(/warning: .*Ingress default\/web: \*\.a\.test matches one label/);

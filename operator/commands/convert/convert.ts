@@ -1,5 +1,5 @@
-// `easegress convert ingress`: prints Gateways, HTTPRoutes and Pipelines that answer like the given Ingresses, and on standard
-// error what they cannot express. It only reads.
+// `easegress convert ingress`: prints Gateways, HTTPRoutes and Pipelines that behave like the given Ingresses, and
+// reports on standard error what they cannot express. The command is read-only.
 
 import { z } from 'zod';
 import { statedClass } from '#operator/resources/ingress/nginx-class.ts';
@@ -70,8 +70,8 @@ export async function convertCommand(argv: readonly string[], terminal: Terminal
 }
 
 /**
- * Ingresses of ingress-nginx mean what they meant there, also if the operator does not serve that class. Existing routes are
- * read even if it does not serve them, so that the result overwrites none of them.
+ * ingress-nginx Ingresses keep their ingress-nginx semantics, even if the operator does not serve that class. Existing
+ * routes are read even if the operator does not serve them, so that the output overwrites none of them.
  */
 function forConversion(asked: CommandArguments, terminal: Terminal): CommandArguments {
   const adopt: CommandArguments['adopt'] = (flags, place) => {
@@ -83,7 +83,7 @@ function forConversion(asked: CommandArguments, terminal: Terminal): CommandArgu
   return { ...asked, adopt };
 }
 
-/** Oldest first. Another class is left out, because its Ingresses may be meant for another audience. */
+/** Oldest first. Other classes are skipped, because their Ingresses may be meant for a different audience. */
 function ingressesOf(input: Input, further: readonly string[]): { ingresses: ReadIngress[]; notes: string[] } {
   const ingresses: ReadIngress[] = [];
   const others = new Map<string, number>();

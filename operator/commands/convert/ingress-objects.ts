@@ -1,5 +1,5 @@
-// The objects that replace one Ingress: a Gateway with its certificates, HTTPRoutes for its hosts, and their Pipelines. They
-// name nothing that another conversion writes, so Ingresses can be converted and applied one by one.
+// The objects that replace one Ingress: a Gateway with its certificates, HTTPRoutes for its hosts, and their Pipelines.
+// They refer to nothing that another conversion writes, so Ingresses can be converted and applied one by one.
 
 import { anyHost, hostsOfIngress } from '#operator/compile/ingress/claims.ts';
 import type { Fields } from '#operator/nginx/route.ts';
@@ -12,7 +12,7 @@ export interface Context {
   readonly survey: Survey;
   readonly names: Names;
   readonly className: string;
-  /** `name` or `namespace/name` of an existing Gateway; '' to write one. */
+  /** `name` or `namespace/name` of an existing Gateway; '' to generate one. */
   readonly gateway: string;
   readonly ports: { readonly http: number; readonly https: number };
 }
@@ -126,7 +126,7 @@ function routesOf({ raw }: ReadIngress, sites: readonly Site[], parent: Fields, 
     for (const rules of pieces(all, most.rules)) {
       add('', redirects ? ports.https : tls ? null : ports.http, rules);
       if (!redirects) continue;
-      // Only these paths, because others of the host may belong to an object that serves plain HTTP.
+      // Match only these paths, because the host's other paths may belong to an object that serves plain HTTP.
       const matches = rules.flatMap((rule) => rule['matches']);
       add('-redirect', ports.http, [{ matches, filters: [{ type: 'RequestRedirect', requestRedirect }] }]);
     }

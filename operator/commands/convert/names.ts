@@ -1,4 +1,4 @@
-// Names for converted objects. Applying them must not overwrite an object that a person has written, or each other.
+// Names for converted objects. When applied, they must not overwrite a hand-written object or each other.
 
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
 

@@ -52,7 +52,7 @@ export class RuleWriter {
       return [];
     });
     const hasRegexps = members.some((member) => usesRegexps(member, host));
-    // Among regular expressions the longest wins in ingress-nginx, and the first in a route.
+    // Among regular expressions, the longest wins in ingress-nginx but the first wins in a route.
     if (hasRegexps) paths.sort((a, b) => b.path.length - a.path.length);
     const rules = paths.map((path) => this.rule(host, path, hasRegexps));
     const backend = winners.has(rootKey) ? null : this.fallbackOf(members, paths);
@@ -190,7 +190,7 @@ function usesRegexps({ spec }: ReadIngress, host: string): boolean {
 function matchOf({ path, pathPrefix = '/', pathRegexp }: PathReading['matches'][number]): Fields {
   if (path !== undefined) return { path: { type: 'Exact', value: escaped(path) } };
   if (pathRegexp === undefined) return { path: { type: 'PathPrefix', value: escaped(pathPrefix) } };
-  // An expression of ingress-nginx matches the start of the path, and one of a route the whole path.
+  // An ingress-nginx expression matches the start of the path, while a route's expression must match the whole path.
   return { path: { type: 'RegularExpression', value: `(?:${pathRegexp}).*` } };
 }
 

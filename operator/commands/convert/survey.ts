@@ -1,5 +1,5 @@
-// What Ingresses decide together about a host: who has each path, and which certificate it has. Routes have no such
-// dependencies on each other, so the converter writes the outcome into each of them.
+// What Ingresses jointly determine for a host: which Ingress serves each path, and which certificate is used. Routes
+// have no such dependencies on each other, so the converter writes the outcome into each route.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { anyHost, hostsOfIngress, placeKey } from '#operator/compile/ingress/claims.ts';

@@ -1,4 +1,4 @@
-// With a folder, the instances of a mesh service are in no file: sidecars announce them to the operator.
+// With a folder, the instances of a mesh service are not in any file: sidecars announce them to the operator.
 
 import { z } from 'zod';
 import { keyOf } from '#operator/resources/object.ts';
@@ -17,7 +17,7 @@ const instancesPage = z.array(
   }),
 );
 
-/** Adds the instances that the operators at these debug addresses know. One in a cluster has no such page. */
+/** Adds the instances known to the operators at these debug addresses. An operator in a cluster has no such page. */
 export async function withAnnounced(input: Input, addresses: readonly string[]): Promise<Input> {
   const pages = await Promise.all(addresses.map((one) => readPage(debugUrl(one), 'instances', { absent: null })));
   const slices = pages
@@ -28,7 +28,7 @@ export async function withAnnounced(input: Input, addresses: readonly string[]):
   return { ...input, objects: [...all.values()], keys: [...all.keys()] };
 }
 
-/** Without an operator to ask, an empty pool of the mesh is no sign of a fault. */
+/** Without an operator to query, an empty mesh pool does not indicate a fault. */
 export function awaitingSidecars(answer: ListenerAnswer): ListenerAnswer {
   const { pipeline } = answer;
   if (pipeline === null) return answer;

@@ -1,6 +1,6 @@
-// `easegress explain HOST/PATH`: which rule would serve a request, which were considered and why not, through which
-// pipeline and to which endpoints. The objects are compiled here and the proxy's own router is asked, which is handed in,
-// because this half of the product does not know the other one. Without a port every listener is asked.
+// `easegress explain HOST/PATH`: shows which rule would serve a request, why other rules do not match, and the pipeline
+// and endpoints that the request would reach. The objects are compiled here and passed to the proxy's own router, which
+// is injected because the operator does not depend on the proxy. Without a port, every listener is queried.
 
 import { z } from 'zod';
 import { ipVersion } from '#proxy/primitives/ip.ts';
@@ -47,7 +47,7 @@ export const explainFields = {
 interface Answer extends ListenerAnswer {
   /** The existing hosts, listed when no owner has the requested one. */
   readonly hosts: readonly string[];
-  /** Those that concern the selected route or, without one, the objects that have the host. */
+  /** Findings about the selected route or, if there is none, about the objects that declare the host. */
   readonly findings: readonly PlacedFinding[];
   /** With `--debug`: the live states on the path of the request. */
   readonly live?: StatesPage;
@@ -112,7 +112,10 @@ function onPath(explanation: Explanation, live: StatesPage | null): Pick<Answer,
   return { live: { ...live, states: live.states.filter(({ unit }) => units.includes(unit)) } };
 }
 
-/** Some listener serves it, and those that do not have no such path: a server for all hosts of another port may say so. */
+/**
+ * At least one listener serves the request, and all others respond with 404, as a catch-all server on another port may
+ * do.
+ */
 function isWell(answers: readonly Answer[]): boolean {
   return answers.some(isServed) && answers.every((one) => isServed(one) || one.status === 404);
 }
@@ -152,7 +155,7 @@ function textOf(answer: Answer, method: string, now: number): string {
   ]);
 }
 
-/** Filters do not run here. An Ingress only has others than its Proxy if annotations have added them. */
+/** Filters do not run here. An Ingress has filters besides its Proxy only if annotations add them. */
 function targetText({ pipeline, target }: Answer): string | null {
   const filtered = pipeline !== null && pipeline.name.startsWith('pipeline/Ingress/') && pipeline.flow.length > 1;
   if (pipeline?.name.startsWith('pipeline/FunctionSpec/') === true && pipeline.flow.length > 1) {

@@ -20,7 +20,7 @@ describe('explain', () => {
     expect(code).toBe(0);
   });
 
-  it('shows the revisions, and does not take one without instances for an error', async () => {
+  it('shows the revisions, and does not treat a revision without instances as an error', async () => {
     const metadata = { name: 'hello-00001', labels: { [functionLabel]: 'hello', [readyLabel]: 'true' } };
     const revision = { apiVersion: 'apps/v1', kind: 'ControllerRevision', metadata, revision: 1, data: inline };
     const { code, out } = await explained('localhost/fn/default/hello', hello(), revision);

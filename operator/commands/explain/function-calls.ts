@@ -1,4 +1,4 @@
-// The functions that a pipeline calls, for `explain`. Their pools differ from others: an empty one makes requests wait.
+// The functions that a pipeline calls, for `explain`. Unlike other pools, a function's empty pool makes requests wait.
 
 import type { AnyUnit } from '#proxy/contract/units.ts';
 import { expandedFunctionSchema } from '#proxy/filters/schemas.ts';

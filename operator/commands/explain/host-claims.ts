@@ -39,7 +39,7 @@ export function claimsByObject(host: string, { objects, compiler, units, statuse
   return stating.slice(0, most).map((object) => {
     const reason = why(object);
     if (reason !== null) return { object, reason: `not served here: ${reason}` };
-    // One that is refused may still have its hosts, which answer 503.
+    // A refused object may still hold its hosts, which respond with 503.
     const refused = statuses
       .get(keyOf(object))
       ?.conditions.some(({ type, status }) => type === 'Accepted' && status === 'False');
@@ -48,7 +48,7 @@ export function claimsByObject(host: string, { objects, compiler, units, statuse
   });
 }
 
-/** As clients name them: `port 8443 (https)`. */
+/** Listeners as clients see them: `port 8443 (https)`. */
 function listenersByOrigin(units: ClaimSources['units']): Map<string, Set<string>> {
   const served = new Map<string, Set<string>>();
   for (const { unit } of units.values()) {
@@ -66,7 +66,7 @@ function hostsOf({ kind, spec }: RawObject, kinds: Kinds): string[] {
   return stated.flatMap((host) => (typeof host === 'string' && host !== '' ? hostName(host) : []));
 }
 
-/** A wildcard counts whatever it stands for: this only says where to look. */
+/** All kinds of wildcard match alike, because the result is only a hint about where to look. */
 function covers(stated: string, host: string): boolean {
   if (stated.startsWith('*')) return host.endsWith(stated.slice(1));
   return stated.endsWith('*') ? host.startsWith(stated.slice(0, -1)) : stated === host;

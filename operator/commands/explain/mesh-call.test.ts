@@ -49,11 +49,11 @@ describe('explain --from', () => {
     expect(await run(place, '--from', from)).toEqual([code, expect.stringMatching(text)]);
   });
 
-  it('lists the services if the caller is none of them', async () => {
+  it('lists the services if the caller is not one of them', async () => {
     await expect(run('stock/', '--from', 'order')).rejects.toThrow('use one of shop/orders, shop/rates, shop/stock');
   });
 
-  it('is needed to ask a sidecar', async () => {
+  it('is required to explain a call through a sidecar', async () => {
     expect(await run('rates/public/a')).toEqual([1, expect.stringContaining('nothing listens')]);
   });
 });

@@ -12,7 +12,7 @@ import { type Explain, hostOf, type ListenerAnswer, type Request } from './reque
 type Units = ReadonlyMap<string, AnyUnit>;
 
 interface Call {
-  /** As in `--from`. */
+  /** The value of `--from`. */
   readonly from: string;
   readonly request: Request;
   readonly objects: readonly RawObject[];
@@ -66,7 +66,9 @@ function statedService(objects: readonly RawObject[], { namespace, name }: MeshS
     .find((service) => service.name === name);
 }
 
-/** The router's explanation knows no certificates, so the rule keeps only the paths that exist for the caller. */
+/**
+ * The router's explanation ignores certificates, so the rule is reduced to the paths that are available to the caller.
+ */
 function asSeenBy(units: Units, name: string, id: string): Units {
   const rule = units.get(name);
   if (rule?.kind !== 'rule') return units;

@@ -1,5 +1,5 @@
-// What `easegress explain` and the console share: reading a request, and asking the router of each listener that could
-// receive it. The router is handed in, because this half of the product does not know the other one.
+// Shared by `easegress explain` and the console: parses a request and queries the router of each listener that could
+// receive it. The router is injected, because the operator does not depend on the proxy.
 
 import type { ExplainedUpstream, Explanation, Question } from '#proxy/contract/explanation.ts';
 import { isSidecarListener } from '#proxy/contract/sidecar.ts';
@@ -12,7 +12,7 @@ import { callsOf, type FunctionCall } from './function-calls.ts';
 /** `listener` is the name of a unit. */
 export type Explain = (units: ReadonlyMap<string, AnyUnit>, listener: string, question: Question) => Explanation;
 
-/** Loads the proxy's router with the first question, so that an idle operator does not hold it. */
+/** Loads the proxy's router on first use, so that an idle operator does not keep it in memory. */
 export type LoadRouter = () => Promise<Explain>;
 
 interface Place {
@@ -24,7 +24,7 @@ interface Place {
 
 export interface Request extends Pick<Question, 'method' | 'headers' | 'ip'> {
   readonly place: Place;
-  /** What the proxy adds to all ports. The place may name a port with or without it. */
+  /** The offset that the proxy adds to all ports. The address may give a port with or without it. */
   readonly portOffset?: number;
   /** From publicPortsOf(). The place may name either port. */
   readonly publicPorts?: ReadonlyMap<number, number>;
@@ -36,7 +36,7 @@ export interface ListenerAnswer extends Explanation {
   readonly functions?: readonly FunctionCall[];
 }
 
-/** Without a port every listener is asked. Those without the host are left out if another one serves it. */
+/** Without a port, every listener is queried. Listeners without the host are omitted if another listener serves it. */
 export function askListeners(
   units: ReadonlyMap<string, AnyUnit>,
   request: Request,
@@ -103,7 +103,10 @@ export function waitsFor({ functions = [] }: ListenerAnswer, { name }: Explained
   return functions.some(({ upstreams }) => upstreams.includes(name));
 }
 
-/** A host with a path, or a whole URL; null for anything else. The path stays as typed, since dots and escapes decide. */
+/**
+ * Parses a host with a path, or a full URL; null for anything else. The path stays as typed, since dots and escapes
+ * affect routing.
+ */
 export function placeOf(text: string): Place | null {
   const read = /^(?:(https?):\/\/)?(\[[\da-fA-F:.]+\]|[^/:?#\s]+)(?::(\d{1,5}))?(\/[^#\s]*|\?[^#\s]*)?(?:#\S*)?$/i.exec(
     text,
@@ -112,7 +115,7 @@ export function placeOf(text: string): Place | null {
   if (host === undefined || hostName(host) === '') return null;
   const named = scheme === undefined ? null : scheme.toLowerCase() === 'https' ? 'https' : 'http';
   return {
-    // As a client sends it.
+    // Normalize the host as a client would.
     host: hostName(host),
     port: port === undefined ? null : Number(port),
     scheme: named,
@@ -120,7 +123,7 @@ export function placeOf(text: string): Place | null {
   };
 }
 
-/** As a browser sends it. */
+/** Escapes as a browser would. */
 function escapeUnicode(target: string): string {
   return target.toWellFormed().replace(/\P{ASCII}+/gu, (run) => encodeURIComponent(run));
 }
@@ -136,7 +139,7 @@ export function keyOfTitle(title: string): string {
   return title.replace(' ', '/');
 }
 
-/** As clients name it: a proxy may bind another one. */
+/** The port that clients use. A proxy may bind a different port. */
 function portOf({ name }: Unit<'listener'>): number {
   return Number(name.slice(name.lastIndexOf(':') + 1));
 }

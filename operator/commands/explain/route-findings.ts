@@ -1,5 +1,5 @@
-// Selects the findings that concern one request, for `easegress explain` and the console. Once a route is selected, those
-// of other rules, paths and hosts are left out. Where it is unclear whose a finding is, it stays.
+// Selects the findings that concern one request, for `easegress explain` and the console. Once a route is selected,
+// findings about other rules, paths and hosts are dropped. A finding that cannot be attributed is kept.
 
 import { z } from 'zod';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';

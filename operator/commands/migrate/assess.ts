@@ -20,7 +20,7 @@ export interface Assessment {
   /** Only if it has snippets and they are off. */
   readonly withSnippets?: Outcome;
   readonly findings: readonly Omit<Diagnostic, 'object'>[];
-  /** Objects that it names and that are absent. They do not count against it. */
+  /** Referenced objects that are missing. They do not affect the outcome. */
   readonly absent: readonly string[];
 }
 

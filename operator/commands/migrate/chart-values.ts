@@ -29,7 +29,7 @@ export interface ChartValues {
 type Draft = Readonly<Record<'proxy' | 'port' | 'limits' | 'tls' | 'tracing', Fields>> & { readonly data: Annotations };
 type Reader = (value: string, draft: Draft) => KeyFacts;
 
-/** `nginxClass`: further values under that key. */
+/** `nginxClass`: additional values under that key. */
 export function chartValues(data: Annotations, nginxClass: Fields = {}): ChartValues {
   const names = Object.keys(data).toSorted();
   const config = Object.fromEntries(Object.entries(data).filter(([name]) => configOptions.has(name)));
@@ -155,7 +155,10 @@ function namesOf(field: string, unknownOf: (names: readonly string[]) => readonl
   };
 }
 
-/** As in ingress-nginx, only Ingresses with `enable-opentelemetry`, or all with that option, are traced. */
+/**
+ * As in ingress-nginx, only Ingresses with `enable-opentelemetry` are traced, or all of them if that option is set
+ * globally.
+ */
 function readCollector(host: string, draft: Draft): KeyFacts {
   const option = (name: string, usual: string): string => draft.data[name]?.trim() || usual;
   const address = `${host}:${option('otlp-collector-port', '4317')}`;

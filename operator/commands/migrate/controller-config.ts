@@ -28,7 +28,10 @@ type ConfigMap = z.infer<typeof configMap>;
 const nameLabel = 'app.kubernetes.io/name';
 const chartNames = ['ingress-nginx', 'rke2-ingress-nginx'];
 
-/** `wanted`: `namespace/name`; `` for the one that looks like the controller's; `true` also takes the only one in files. */
+/**
+ * `wanted`: `namespace/name`, or `` for the ConfigMap that looks like the controller's. `true` also accepts the only
+ * ConfigMap in the files.
+ */
 export async function findControllerConfig(
   asked: CommandArguments,
   terminal: Terminal,
@@ -56,7 +59,7 @@ function isOfController({ metadata: { name, labels } }: ConfigMap): boolean {
   return chartNames.includes(labels?.[nameLabel] ?? '') && name.endsWith('-controller');
 }
 
-/** A text says why they cannot be read. */
+/** Returns a message if they cannot be read. */
 async function inFiles({ files }: CommandArguments, terminal: Terminal): Promise<ConfigMap[] | string> {
   const events = await readPlaces(files, terminal);
   const found = events.flatMap((event) => {

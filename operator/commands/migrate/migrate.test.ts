@@ -29,7 +29,7 @@ describe('easegress migrate nginx', () => {
     { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'app' } },
   ];
 
-  it('sorts the Ingresses of a chart whose Services and Secrets are absent', async () => {
+  it('classifies the Ingresses of a chart whose Services and Secrets are absent', async () => {
     const { code, out, err } = await migrate(manifest(...items));
     expect([code, err]).toEqual([1, '']);
     expect(out.split('\n').filter((line) => /^(W| {2}\S)/.test(line))).toEqual([
@@ -52,7 +52,7 @@ describe('easegress migrate nginx', () => {
     );
   });
 
-  it('reads a list of kubectl, takes flags without values, and prints JSON', async () => {
+  it('reads a List from kubectl, accepts flags without values, and prints JSON', async () => {
     const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
     const { out } = await migrate(list, '--nginx-class', '--nginx-snippets', '-o', 'json');
     expect(JSON.parse(out)).toMatchObject({ total: 6, movable: 4 });

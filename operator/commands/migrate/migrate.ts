@@ -1,5 +1,5 @@
-// `easegress migrate nginx`: what would happen to each Ingress of ingress-nginx, and with --configmap the chart values for
-// its global options. It only reads.
+// `easegress migrate nginx`: shows what would happen to each ingress-nginx Ingress and, with --configmap, the chart
+// values for the controller's global options. The command is read-only.
 
 import { z } from 'zod';
 import { hasNginxClass, statedClass } from '#operator/resources/ingress/nginx-class.ts';

@@ -1,16 +1,19 @@
-// Reads objects as an operator that serves the class nginx would, also before one is installed.
+// Reads objects as an operator serving the nginx class would, even before such an operator is installed.
 
 import type { CommandArguments } from '../arguments.ts';
 import { type Input, readInput } from '../read-input.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** `assumed`: further flags. They and the class only count unless the cluster's operator already serves such a class. */
+/**
+ * `assumed`: additional flags. They and the class apply only if the cluster's operator does not already serve an nginx
+ * class.
+ */
 export function readNginxInput(
   asked: CommandArguments,
   terminal: Terminal,
   assumed: readonly string[] = [],
 ): Promise<Input> {
-  // Charts often leave the class to the cluster.
+  // Charts often omit the class and rely on the cluster's default.
   const usual = [
     `--nginx-class=${asked.settings.nginxClass || 'nginx'}`,
     `--nginx-classless=${!asked.cluster}`,

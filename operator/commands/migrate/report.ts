@@ -1,4 +1,4 @@
-// The text of `easegress migrate nginx`. The worst comes last, where it stays on the screen.
+// The output of `easegress migrate nginx`. The worst outcomes come last, so that they stay on the screen.
 
 import { nginxPrefix } from '#operator/nginx/catalogue.ts';
 import { writeYaml } from '#operator/sources/yaml.ts';

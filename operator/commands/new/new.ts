@@ -1,4 +1,4 @@
-// `easegress new filter NAME` and `easegress new wasm NAME`: create a folder with a project that works.
+// `easegress new filter NAME` and `easegress new wasm NAME`: create a folder with a working project.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

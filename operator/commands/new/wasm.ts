@@ -36,7 +36,7 @@ const moduleText = `// While \`npm start\` runs, \`npm run build\` replaces the 
 import { parameter, request, response } from ${bindings};
 export { wasm_alloc, wasm_free, wasm_init } from ${bindings};
 
-/** 0 goes on to the next filter. 1 to 9 are the results wasmResult1 to wasmResult9, which end the flow or jump. */
+/** 0 continues with the next filter. 1 to 9 are the results wasmResult1 to wasmResult9, which end the flow or jump. */
 export function wasm_run(): i32 {
   const name = request.header('X-Name');
   response.setHeader('Content-Type', 'text/plain; charset=utf-8');

@@ -22,7 +22,7 @@ export interface ObjectArguments extends z.infer<typeof objectSettings> {
   readonly allNamespaces: boolean;
 }
 
-/** An object in the answers of /conditions. */
+/** An object in a response from /conditions. */
 export const objectRow = z.object({
   kind: z.string(),
   namespace: z.string(),
@@ -57,7 +57,7 @@ export interface Change {
   readonly action: 'apply' | 'delete';
   readonly kind: string;
   readonly name: string;
-  /** Resolves with what it has done, such as `create`. */
+  /** Resolves with the action taken, such as `create`. */
   readonly run: () => Promise<string>;
 }
 
@@ -90,7 +90,7 @@ export function selection({ namespace, allNamespaces }: ObjectArguments, kind: s
   return { kind, ...(allNamespaces ? { 'all-namespaces': 'true' } : { namespace }) };
 }
 
-/** Returns the JSON of the answer, or null if it has no body. */
+/** Returns the parsed JSON response, or null if it has no body. */
 export async function callApi(server: string, path: readonly string[], request: Request = {}): Promise<unknown> {
   const { method = 'GET', query = {}, body = null } = request;
   const target = `/apis/v2/${path.map(encodeURIComponent).join('/')}?${new URLSearchParams(query).toString()}`;

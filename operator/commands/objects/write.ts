@@ -1,5 +1,5 @@
-// `easegress apply` and `easegress delete`: change the objects of a gateway that runs from a folder. They print what egctl
-// prints for each object, and go on after one that is refused.
+// `easegress apply` and `easegress delete`: change the objects of a gateway that runs from a folder. They print the
+// same output as egctl for each object, and continue after an object is rejected.
 
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';

@@ -63,7 +63,7 @@ function tabsOf({ view, sort, kind, namespace, name }: TopQuery, width: number):
   return tabs.length <= width ? tabs : `[${view}]  ${order}`;
 }
 
-/** Breaks at spaces. Further lines are indented like the text behind a label. */
+/** Wraps at spaces. Continuation lines are aligned with the text after a label. */
 function wrapped(line: Line, width: number): Line[] {
   if (line.text.length <= width || width < 3 * labelWidth) return [line];
   const space = line.text.lastIndexOf(' ', width);

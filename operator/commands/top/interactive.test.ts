@@ -92,7 +92,7 @@ it.each([
   [200, 60],
   [30, 8],
   [1, 1],
-])('fits %i by %i, and names stay text', async (width, height) => {
+])('fits a terminal of %i by %i, and prints no control characters from names', async (width, height) => {
   const { seen, press } = start();
   seen.size = [width, height];
   await press('down');
@@ -117,7 +117,7 @@ it('scrolls to the selected row, shows it in detail, and focuses on its object',
   expect(seen.queries.at(-1)).toMatchObject({ kind: '', namespace: '', name: '', view: 'servers' });
 });
 
-it('marks the last page as stale while the operator is away, and goes on', async () => {
+it('marks the last page as stale while the operator is unreachable, and then recovers', async () => {
   const { seen, text } = start();
   seen.error = 'connection refused';
   await vi.advanceTimersByTimeAsync(2_000);
@@ -127,7 +127,7 @@ it('marks the last page as stale while the operator is away, and goes on', async
   expect(text()).not.toContain('STALE');
 });
 
-it('asks nothing while paused, and gives the terminal back at the end', async () => {
+it('sends no requests while paused, and restores the terminal on exit', async () => {
   const { seen, press, done } = start();
   await press('space');
   await vi.advanceTimersByTimeAsync(10_000);

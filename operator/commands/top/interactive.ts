@@ -1,11 +1,15 @@
-// `top` at a terminal: refreshes the page and follows the keys. If a refresh fails, the last page stays, marked as stale.
+// `top` in a terminal: refreshes the page and handles key presses. If a refresh fails, the last page stays, marked as
+// stale.
 
 import { sortNames, viewNames, type TopPage, type TopQuery } from '#operator/top/page.ts';
 import { frameOf, type FrameState } from './frame.ts';
 import type { Line } from './report.ts';
 
 export interface Screen {
-  /** Takes over the terminal until the result is disposed of. Keys have Node's names; a request to end is `q`. */
+  /**
+   * Takes over the terminal until the result is disposed of. Keys use Node's names, and a request to quit arrives as
+   * `q`.
+   */
   open(listener: { readonly key: (name: string) => void; readonly resized: () => void }): Disposable;
   size(): readonly [width: number, height: number];
   draw(lines: readonly Line[]): void;
@@ -33,7 +37,7 @@ class InteractiveTop implements Disposable {
   readonly quit = Promise.withResolvers<void>();
   private readonly kit: InteractiveKit;
   private state: FrameState;
-  /** What the next refresh asks for. */
+  /** The query for the next refresh. */
   private wanted: TopQuery;
   private timer: NodeJS.Timeout | undefined;
   private isReading = false;

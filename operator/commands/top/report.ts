@@ -12,7 +12,7 @@ export interface Line {
   readonly style?: 'red' | 'yellow' | 'green' | 'bold' | 'dim' | 'inverse';
 }
 
-/** Of the labels in front of problems. */
+/** The width of the labels in front of problems. */
 export const labelWidth = 11;
 const maxListed = 5;
 const styles = { failing: 'red', slower: 'yellow', refusing: 'yellow', slow: 'yellow', recovered: 'bold' } as const;

@@ -18,7 +18,7 @@ export interface SourceSettings {
 }
 
 const answer = z.union([topPage, z.object({ error: z.string() })]);
-/** An operator asks several questions in a row, and waits in each for a proxy that hangs. */
+/** The operator runs several queries in a row, and each may wait for an unresponsive proxy. */
 const timeoutMs = 30_000;
 
 export class TopSource implements Disposable {
@@ -63,7 +63,7 @@ export class TopSource implements Disposable {
   }
 
   private async address(): Promise<string> {
-    // Any replica knows the whole fleet, so of a list as `status` takes it, the first is enough.
+    // Any replica knows the whole fleet, so if given a list (as `status` accepts), use only the first address.
     const [debug = ''] = this.settings.debug.split(',');
     if (debug !== '') return debug;
     this.target ??= await this.findOperator();

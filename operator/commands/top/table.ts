@@ -25,7 +25,7 @@ const percentiles = ['p25', 'p50', 'p75', 'p90', 'p95', 'p98', 'p99', 'p999'] as
 const gap = '  ';
 const bars = '▁▂▃▄▅▆▇█';
 
-/** The first line has the titles, and one follows for each row. */
+/** The first line has the column titles, followed by one line per row. */
 export function tableLines({ rows }: TopPage, query: TopQuery, { isWide, width }: TableLayout): Line[] {
   if (rows.length === 0) return [{ text: `No ${query.view} had requests in the last 15 minutes.` }];
   const names: Column[] = [
@@ -50,7 +50,7 @@ export function tableLines({ rows }: TopPage, query: TopQuery, { isWide, width }
   });
 }
 
-/** All figures of one row. */
+/** All stats of one row. */
 export function detailLines(row: TopRow): Line[] {
   const { name, object, rates, latency, totals } = row;
   const over = (key: 'requests' | 'errors' | 'failures'): string =>
@@ -116,7 +116,7 @@ function codesOf({ codes }: TopRow, limit: number): string {
   );
 }
 
-/** One bar a minute, scaled to the highest of the row. */
+/** One bar per minute, scaled to the row's maximum. */
 function trendOf({ minutes }: TopRow, sort: TopQuery['sort']): string {
   const values = minutes.map((minute) => minute[sort === 'latency' ? 'meanMs' : sort] ?? 0);
   const highest = Math.max(...values);

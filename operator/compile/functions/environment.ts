@@ -1,5 +1,5 @@
-// The environment of an inline function, with the values of Secrets and ConfigMaps as they are now. The order is that of a
-// Pod: `envFrom`, then `env`, and the later one wins.
+// The environment of an inline function, with the current values from Secrets and ConfigMaps. The order is the same as
+// in a Pod: `envFrom`, then `env`, and later entries win.
 
 import type { FunctionTemplate } from '#operator/resources/function/template.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';

@@ -13,7 +13,7 @@ import { redactedObject, createCompiler, type TestOptions } from '#test/support/
 
 const inline = { runtime: 'inline', source: { inline: "export default () => new Response('hi')" } };
 
-/** The smaller, the older. */
+/** A smaller `age` means an older object. */
 const aged = (age: number, namespace = 'default') => ({ namespace, createdAt: `2026-01-0${age}T00:00:00Z` });
 
 function fn(name: string, spec: object = {}, change: Partial<RawObject> = {}): RawObject {
@@ -81,7 +81,7 @@ const inCluster = {
 } as const;
 
 describe('the route of a function', () => {
-  it('is /fn/<namespace>/<name> of any host, and its name in a header', () => {
+  it("is /fn/<namespace>/<name> on any host, or the function's name in a header", () => {
     const { paths, codes, names } = compiled([fn('a')]);
     expect(codes('a')).toEqual([]);
     expect(names('listener')).toEqual(['listener/default/*:8080']);
@@ -91,7 +91,7 @@ describe('the route of a function', () => {
     ]);
   });
 
-  it('goes to the older of two functions, and the other one says so', () => {
+  it('goes to the older of two functions, and the newer one reports the conflict', () => {
     const route = { hosts: ['A.io'], path: '/x' };
     const { paths, codes, messages } = compiled([fn('a', { route }, aged(2)), fn('b', { route }, aged(1))]);
     expect([codes('a'), codes('b')]).toEqual([['RouteConflict'], []]);
@@ -263,7 +263,7 @@ describe('the revisions of a function', () => {
   const shares = (spec: object, ...revisions: RawObject[]) =>
     compiled([fn('a', spec), ...revisions]).call()?.['revisions'];
 
-  it('give all requests to the newest one that has been ready, or else to the newest', () => {
+  it('send all requests to the newest revision that has been ready, or else to the newest', () => {
     expect(shares({}, revision(1, true), revision(2, false))).toMatchObject([{ name: 'a-00001', percent: 100 }]);
     expect(shares({}, revision(1, false), revision(2, false))).toMatchObject([{ name: 'a-00002', percent: 100 }]);
   });
@@ -275,7 +275,7 @@ describe('the revisions of a function', () => {
     expect(names('function')).toEqual(['function/default/a-00001']);
   });
 
-  it('are split by `traffic`; the share of a missing or unready one goes to the latest', () => {
+  it('are split by `traffic`, and the share of a missing or unready revision goes to the latest', () => {
     const traffic = [
       { revision: 'a-00001', percent: 10, tag: 'old' },
       { latest: true, percent: 60 },
@@ -291,7 +291,7 @@ describe('the revisions of a function', () => {
     expect(codes('a')).toEqual(['RevisionNotFound']);
   });
 
-  it('reach the runner if they are called, the newest, or the ready one before; a stopped function has none', () => {
+  it('are sent to the runner if they are called, the newest or the previous ready revision, unless the function is stopped', () => {
     const all = [revision(1, true), revision(2, true), revision(3, true), revision(4, false), revision(5, false)];
     const { names, content } = compiled([fn('a', { scale: { min: 1 } }), ...all]);
     expect(names('function')).toEqual([2, 3, 5].map((number) => `function/default/a-0000${number}`));
@@ -305,7 +305,7 @@ describe('the revisions of a function', () => {
     expect(inputs(true)).not.toBe(inputs(false));
   });
 
-  it('have the Service of the runner, of their own, or an empty pool until it exists', () => {
+  it("use the runner's Service or their own, and an empty pool until that exists", () => {
     const endpoints = (...objects: RawObject[]) => {
       const { content, codes } = compiled(objects, { functions: inCluster });
       expect(codes('a')).toEqual([]);
@@ -322,7 +322,7 @@ describe('the revisions of a function', () => {
     expect(endpoints(fn('a', spec), revision(1, true, container))).toBe(null);
   });
 
-  it('of Knative are called by the host <name>.<namespace>.<suffix>', () => {
+  it('are called at the host <name>.<namespace>.<suffix> on Knative', () => {
     const spec = { runtime: 'knative', image: 'a', source: undefined, knative: { hostSuffix: 'example.com' } };
     const { content } = compiled([fn('a', spec)], { functions: inCluster });
     expect(content('upstream', 'FunctionSpec/default/a/function/a')?.servers).toMatchObject([
@@ -394,7 +394,7 @@ describe('a function', () => {
     ['UnsupportedRuntime', container, { ...inCluster, runtimes: ['inline' as const] }],
     ['RuntimeNeedsCluster', container, functionsOfFiles],
     ['', { className: 'other' }, inCluster],
-  ])('that may not run here has no units (%s)', (code, spec, functions) => {
+  ])('has no units if it may not run here (%s)', (code, spec, functions) => {
     const { codes, units } = compiled([fn('a', spec), revision(1, true)], { functions });
     expect([codes('a').join(), units.size]).toEqual([code, 0]);
   });

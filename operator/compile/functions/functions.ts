@@ -92,7 +92,7 @@ function asRouteConflict(found: Diagnostic): Diagnostic {
   return diagnostic('RouteConflict', found.object, found.path, message);
 }
 
-/** Empty if older members have the path for all methods of the function. */
+/** Empty if older members own the path for all of the function's methods. */
 function ownPath(object: FunctionObject, { lost }: HostMember, base: PathContent): PathContent[] {
   const { pathType, stripPrefix, methods: stated } = object.spec.route;
   const methods = stated.filter((method) => lost[method] === undefined);
@@ -105,15 +105,16 @@ function ownPath(object: FunctionObject, { lost }: HostMember, base: PathContent
   return [{ ...base, ...match, rewriteTarget, setHeaders, methods: routedMethods(object, methods) }];
 }
 
-/** Without it, the function could not make links and redirects to itself. */
+/** The function needs this header to build links and redirects to itself. */
 function prefixHeader(path: string): string {
   // In `setHeaders`, a dollar sign starts a variable.
   return escapePath(path.replace(/\/$/, '')).replaceAll('$', '%24');
 }
 
 /**
- * It ranks below all paths of the host. Otherwise a client could put the response of a function into a shared cache, under
- * the URL of another application. Empty if the route only exposes some paths of the function, because this passes any.
+ * This path ranks below all other paths of the host. Otherwise a client could put a function's response into a shared
+ * cache under the URL of another application. Empty if the route exposes only some of the function's paths, because
+ * this path would expose all of them.
  */
 function pathByName(read: Reader, object: FunctionObject, base: PathContent): PathContent[] {
   const { namespace, name, spec } = object;
@@ -123,7 +124,9 @@ function pathByName(read: Reader, object: FunctionObject, base: PathContent): Pa
   return [{ ...base, headers, methods: routedMethods(object, spec.route.methods) }];
 }
 
-/** DELETE cancels an asynchronous call. With a new method from the adaptor, the filter could not tell it from a call. */
+/**
+ * DELETE cancels an asynchronous call. If the adaptor changes the method, the filter cannot distinguish it from a call.
+ */
 function routedMethods({ spec }: FunctionObject, methods: readonly string[]): string[] {
   const cancels = spec.async.enabled && methods.length > 0 && (spec.route.requestAdaptor?.method ?? '') === '';
   return [...new Set(cancels ? [...methods, 'DELETE'] : methods)];

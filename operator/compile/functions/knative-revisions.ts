@@ -11,7 +11,7 @@ import { portNamed } from '../references.ts';
 
 /** `pool`: fields that all pools get. */
 export function knativeRevisions(read: Reader, { namespace, name, spec }: TypedObject<'FunctionSpec'>, pool: object) {
-  // It has the name of its Knative Service. Those of other classes are not parsed.
+  // The Ingress is named after its Knative Service. Ingresses of other classes are not parsed.
   const ingress = find(read, 'KnativeIngress', namespace, name)?.object ?? null;
   const rules = ingress === null ? [] : knativeRoutes(ingress.spec, namespace).rules;
   const at = (label: string) => {

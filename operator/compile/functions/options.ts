@@ -1,4 +1,5 @@
-// Which functions this gateway runs. One that it does not run gets no route, so it cannot take a host from others.
+// Decides which functions this gateway runs. Any other function gets no route, so it cannot take a host from other
+// objects.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { podFaults } from '#operator/resources/function/pod-policy.ts';
@@ -34,7 +35,10 @@ export const functionOptions: InputKind<FunctionOptions> = {
   absent: functionsOfFiles,
 };
 
-/** Drops a function that may not run here, and refuses one that asks too much of its Pods. Other objects are unchanged. */
+/**
+ * Drops a function that may not run here, and refuses a function whose Pod settings are not allowed. Other objects are
+ * unchanged.
+ */
 export function allowedFunction(parsed: ParseResult, options: FunctionOptions, tenancy: Tenancy): ParseResult {
   const { value } = parsed;
   if (value?.kind !== 'FunctionSpec') return parsed;

@@ -10,7 +10,7 @@ import type { Group } from '../group.ts';
 export interface RevisionClaim {
   readonly name: string;
   readonly runtime: FunctionRuntime;
-  /** It has been ready at some time. */
+  /** Whether the revision has ever been ready. */
   readonly ready: boolean;
 }
 
@@ -29,7 +29,7 @@ export function revisionClaim({ namespace, name, labels, spec }: TypedObject<'Co
   return { key: `${namespace}/${owner}`, member: String(spec.revision).padStart(16, '0'), value };
 }
 
-/** Oldest first. Those of another runtime are left over from an earlier function with this name. */
+/** Oldest first. Revisions of another runtime are left over from an earlier function with this name. */
 export function revisionsOf(read: Reader, { namespace, name, spec }: TypedObject<'FunctionSpec'>): RevisionClaim[] {
   const all = Array.from(read.get(functionRevisions, `${namespace}/${name}`)?.entries() ?? [], ([, claim]) => claim);
   return all.filter(({ runtime }) => runtime === spec.runtime);

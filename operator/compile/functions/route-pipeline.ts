@@ -33,7 +33,7 @@ export function routePipeline(read: Reader, route: FunctionRoute, source: Source
   const filters = filtersOf(route, origin.name, before?.content);
   const spec = { flow: [], filters, resilience: [], data: {}, refused: false };
   const made = compilePipeline(read, { spec, key, title: key, source, imported: false, path: 'spec' });
-  // The fields of the filter have the names of those of the function.
+  // The filter's fields have the same names as the function's.
   const diagnostics = made.diagnostics.map((one) => ({
     ...one,
     path: one.path.replace(/\.filters\[\d+\](\.revisions.*)?/, ''),

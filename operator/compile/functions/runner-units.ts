@@ -30,7 +30,8 @@ export function runnerUnits(read: Reader, object: InlineFunction, { origin, inpu
   if (spec.state === 'stopped') return { units: [], diagnostics };
   const revisions = revisionsOf(read, object);
   const called = new Set(sharesOf(spec.traffic, revisions).map(({ name }) => name));
-  // The newest has to load before it gets requests. Proxies that have not switched yet still call the ready one before it.
+  // The newest revision has to load before it gets requests. Proxies that have not switched yet still call the previous
+  // ready revision.
   const spare = [...revisions.filter(({ ready }) => ready).slice(-2), ...revisions.slice(-1)];
   const units: CompiledUnit[] = [];
   for (const revision of new Set([...called, ...spare.map(({ name }) => name)])) {

@@ -17,7 +17,7 @@ function strict(async: object) {
   };
 }
 
-it('lets the results of a tenant into the cluster only at its own Services', () => {
+it('lets a tenant deliver results inside the cluster only to its own Services', () => {
   const { pipeline, findings } = strict({
     enabled: true,
     callbackUrls: ['http://hooks.shop.svc/', 'https://example.com/'],
@@ -35,7 +35,7 @@ it.each([
   expect(findings).toContain(`CrossNamespaceReference spec.async.${path}`);
 });
 
-it('lets proxies hold the calls that all workers of an inline function cannot take', () => {
+it('lets proxies queue calls while all workers of an inline function are busy', () => {
   const data = { runtime: 'inline', source: { inline: 'export default () => new Response()' } };
   const revision = rawObject(
     'ControllerRevision',

@@ -57,7 +57,8 @@ function ownRevisions(
       : { name: share.name, port: 'http' };
     // The Service may be created after its revision. Until then the pool is empty, and requests wait.
     const exists = (find(read, 'Service', namespace, service.name)?.object ?? null) !== null;
-    // A runner limits each worker itself. What all of them cannot take waits in the proxies, where `coldStart` applies.
+    // A runner limits each worker itself. Requests beyond their combined capacity wait in the proxies, where
+    // `coldStart` applies.
     const concurrency = spec.concurrency * (isInline ? spec.scale.max || usualMaxWorkers : 1);
     return { ...share, concurrency, pool: exists ? { ...unlimited, service } : unlimited };
   });

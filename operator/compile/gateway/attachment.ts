@@ -36,7 +36,7 @@ export interface AttachedListener {
 
 export type ParentReason = 'Accepted' | 'NoMatchingParent' | 'NotAllowedByListeners' | 'NoMatchingListenerHostname';
 
-/** The verdict on one entry of `parentRefs` that names a Gateway of ours, or one of its ListenerSets. */
+/** The verdict on one entry of `parentRefs` that names one of our Gateways, or one of its ListenerSets. */
 export interface ParentVerdict {
   /** Position in `spec.parentRefs`. */
   readonly index: number;

@@ -42,7 +42,7 @@ describe('a BackendTLSPolicy', () => {
     expect(reasons(compile([service, bundle(authority), policy(validation, target)]))).toEqual([refused, unresolved]);
   });
 
-  it('follows its ConfigMap and its rivals', () => {
+  it('follows changes to its ConfigMap and to competing policies', () => {
     const compiler = createCompiler();
     const update = (...objects: (typeof service)[]) =>
       compiler.update(objects.map((object) => ({ type: 'upsert', object })));

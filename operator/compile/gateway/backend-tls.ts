@@ -85,7 +85,7 @@ export const backendTlsPolicyCell: CellKind<Output> = {
       targetFault(read, origin, target, `spec.targetRefs[${index}]`),
     );
     const faults = targets.filter((fault) => fault !== null);
-    // A policy that applies to one of its targets is accepted. The other targets get findings.
+    // A policy is accepted if it applies to at least one of its targets. The other targets get findings.
     const [lost] = faults.length === targets.length ? faults : [];
     const refused = trust.refused ?? (lost && { reason: lost.reason, message: lost.finding.message });
     const { unresolved } = trust;

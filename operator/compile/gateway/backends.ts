@@ -1,5 +1,5 @@
-// Resolves a backendRef of a route: a port of a Service, a Pipeline or a FunctionSpec. It makes no units. The caller builds
-// the pipeline of the rule around the result.
+// Resolves a backendRef of a route: a port of a Service, a Pipeline or a FunctionSpec. It creates no units. The caller
+// builds the rule's pipeline around the result.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin, PipelineContent } from '#proxy/contract/units.ts';
@@ -51,7 +51,7 @@ export type Backend = { readonly diagnostics: readonly Diagnostic[] } & (
   | { readonly type: 'function'; readonly filter: FilterEntry }
   | {
       readonly type: 'invalid';
-      /** gRPC clients read 503 as UNAVAILABLE, which the specification asks for. */
+      /** gRPC clients map 503 to UNAVAILABLE, which the specification requires. */
       readonly status: 500 | 503;
       /** Null if the reference is correct, but its target cannot be used. */
       readonly unresolved: Fault<RouteReference> | null;
@@ -84,7 +84,7 @@ export interface BackendShare<T> {
   readonly share?: { readonly weight: number; readonly rest: number };
 }
 
-/** The backends that get requests. Invalid ones keep their share, as the specification asks. */
+/** The backends that get requests. Invalid backends keep their share, as the specification requires. */
 export function sharesOf<T extends { readonly weight?: number | null | undefined }>(
   refs: readonly T[],
 ): BackendShare<T>[] {
@@ -101,7 +101,7 @@ function serviceBackend(read: Reader, ref: BackendReference, use: BackendUse): B
   const { route, path } = use;
   const target = { kind: 'Service', namespace: namespaceOf(ref, use), name: ref.name };
   const title = `Service ${target.namespace}/${target.name}`;
-  // The grant comes first, so that a route cannot find out which Services another namespace has.
+  // Check the grant first, so that a route cannot find out which Services another namespace has.
   const refused = refusal(read, route, target, { object: route, path: `${path}.namespace` });
   if (refused !== null) return invalid(use, 'RefNotPermitted', refused);
   const service = find(read, 'Service', target.namespace, target.name)?.object?.spec;

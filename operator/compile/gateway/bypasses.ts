@@ -1,5 +1,5 @@
-// Finds the matches of a route that take requests away from an Ingress that restricts access. It is no error: a public path
-// below a protected one is common. But annotations do not apply to routes, so both objects get a warning.
+// Finds the matches of a route that take requests away from an Ingress that restricts access. This is not an error: a
+// public path below a protected one is common. But annotations do not apply to routes, so both objects get a warning.
 
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
@@ -21,11 +21,11 @@ interface Place {
   readonly restricts: boolean;
   readonly isExact: boolean;
   readonly path: string;
-  /** What all paths that it matches start with. A prefix has no trailing slash. */
+  /** The common start of all paths that it matches. A prefix has no trailing slash. */
   readonly start: string;
 }
 
-/** `members` are those of one host, oldest first. `yielding`: positions of the matches that lose to one of them. */
+/** `members`: the members of one host, oldest first. `yielding`: positions of the matches that lose to a member. */
 export function bypassesOf(
   route: RouteObject,
   members: readonly IngressHostClaim[],
@@ -60,7 +60,7 @@ function isOpen({ filters, backendRefs }: TypedObject<'HTTPRoute' | 'GRPCRoute'>
 
 /** The places that would get requests of the match if the route did not exist. */
 function displaced({ conditions: { path, pathPrefix, pathRegexp } }: Match, places: readonly Place[]): Place[] {
-  // cert-manager's routes must pass any login.
+  // cert-manager's routes must bypass any login.
   if (path?.startsWith('/.well-known/acme-challenge/') === true) return [];
   const pattern = pathRegexp?.replace(/^\^\(\?:\^?(.*)\)\$$/s, '$1');
   const start = path ?? pathPrefix?.replace(/\/$/, '') ?? certainStart(pattern ?? '');

@@ -63,7 +63,7 @@ export function adoptedControllerOf(read: Reader, name: string): { readonly cont
   return controller === undefined || controller === read.get(ingressOptions, '').controller ? {} : { controller };
 }
 
-/** What to do about a class that does not exist. The chart only creates its classes if their CRD is there before it. */
+/** The remedy for a class that does not exist. The chart creates its classes only if their CRD is already installed. */
 export function missingClassRemedy(name: string, { className, controller }: IngressOptions): string {
   if (`${name}-`.startsWith(`${className}-`)) {
     return `if the CRDs of the Gateway API were installed after the chart, run \`helm upgrade\` again to create it; otherwise create it with \`controllerName: ${controller}\``;

@@ -76,7 +76,10 @@ export function prefixOf({ matches }: HttpRule | GrpcRule): string | null {
   return prefixes.size === 1 && only !== null ? decoded(only) : null;
 }
 
-/** Checks that the schemas do not make. A cluster's API server makes most of them too, but a folder has none. */
+/**
+ * Checks that the schemas do not cover. In a cluster the API server performs most of them too, but a folder has no API
+ * server.
+ */
 export function faultOf(filters: readonly RouteFilter[], above: string, prefix: string | null): FilterFault | null {
   for (const [index, { urlRewrite, requestRedirect, requestMirror }] of filters.entries()) {
     const at = `${above}.filters[${index}]`;
@@ -113,7 +116,7 @@ function editOf({ set, add, remove }: HeaderModifier): Fields {
   return { del: remove, set: byName(set), add: byName(add) };
 }
 
-/** Of names that differ only in case, the first counts, as the specification asks. */
+/** If names differ only in case, the first one counts, as the specification requires. */
 function byName(headers: HeaderModifier['set']): Fields {
   const firsts = new Map<string, [string, string]>();
   for (const { name, value } of headers)
@@ -128,12 +131,15 @@ function pathChange(change: PathModifier | undefined, prefix: string): Fields {
   return { path: { replacePrefix: { prefix, replace: decoded(replacePrefixMatch) } } };
 }
 
-/** Routes write paths as they are sent, while our filters escape theirs. */
+/** Routes specify paths in escaped form, while our filters do their own escaping. */
 function decoded(path: string): string {
   return path.includes('%') ? decodeEscapes(headerBytes(path)) : path;
 }
 
-/** A standard port is left open, so that it also fits a client whose TLS ended at a load balancer. */
+/**
+ * A standard port is left unspecified, so that the redirect also suits a client whose TLS was terminated at a load
+ * balancer.
+ */
 function redirectOf({ scheme, hostname, port, statusCode }: RedirectFilter, listener: PublicListener): Fields {
   const isStandard = listener.port === (listener.scheme === 'https' ? 443 : 80);
   const stated = { scheme, hostname, port: port ?? (scheme !== undefined || isStandard ? undefined : listener.port) };

@@ -120,7 +120,7 @@ function serviceOf(state: GatewayState, spec: GatewaySpec): WantedService | unde
   return { fleet: placement.fleet, ports, addresses, labels, annotations };
 }
 
-/** Numbers of routes by listener. Key: the object key of a Gateway or ListenerSet. */
+/** Route counts by listener. Key: the object key of a Gateway or ListenerSet. */
 const attachedCell: CellKind<readonly (readonly [listener: string, routes: number])[]> = {
   name: 'gateway-attached',
   level: levels.hosts,
@@ -137,7 +137,7 @@ const attachedCell: CellKind<readonly (readonly [listener: string, routes: numbe
   },
 };
 
-/** A cell of its own, so that an edit of one route does not count all routes again. Key: the object key. */
+/** A separate cell, so that editing one route does not recount all routes. Key: the object key. */
 const validRouteCell: CellKind<boolean> = {
   name: 'gateway-route-valid',
   level: levels.lookups,
@@ -196,7 +196,7 @@ function ownPorts(read: Reader, state: GatewayState, source: Source): CompiledUn
   for (const { served, bindPort, clients } of listeners) {
     if (served?.placement.kind !== 'separate' || bindPort === null || units.has(bindPort)) continue;
     const inherited = ownPortSettings(read, served.scheme === 'https', clients);
-    // Another fleet has other peers, which the flags of its proxies name.
+    // Other fleets have different peers, which their proxies' flags specify.
     const settings =
       served.placement.fleet === defaultFleet ? inherited : { ...inherited, trustedPeers: '', proxyProtocolFrom: '' };
     const content = listenerContent(bindPort, settings, defaultCertificate(listeners, served.port));

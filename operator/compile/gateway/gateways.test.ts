@@ -102,13 +102,13 @@ describe('a GatewayClass', () => {
     expect(made.listeners()).toEqual(['']);
   });
 
-  it('of another controller is left alone with its Gateways', () => {
+  it('is ignored, along with its Gateways, if it belongs to another controller', () => {
     const made = world([gatewayClass({}, { controllerName: 'x.io/other' }), gateway([http, { ...http, name: 'b' }])]);
     expect([made.facts(key), made.facts('Gateway/default/web')]).toEqual([null, null]);
     expect([...made.findings(), ...made.names()]).toEqual([]);
   });
 
-  it('that does not exist is reported', () => {
+  it('is reported if it does not exist', () => {
     const made = world([gateway([http], { gatewayClassName: 'typo' })]);
     expect(made.findings()).toEqual(['GatewayClassNotFound spec.gatewayClassName']);
   });
@@ -128,7 +128,7 @@ describe('a Gateway', () => {
     expect(made.names()).toEqual([]);
   });
 
-  it('is told that a shared address has no labels', () => {
+  it('gets a finding if it sets labels for a shared address', () => {
     const made = world([gateway([http], { infrastructure: { labels: { team: 'a' } } })]);
     expect(made.findings()).toEqual(['InfrastructureIgnored spec.infrastructure']);
   });
@@ -152,7 +152,7 @@ describe('a listener', () => {
       'InvalidRouteKinds served',
       'ListenerReferenceInvalid',
     ],
-  ])('%j is %s, and spares the others', (listener, reasons, code) => {
+  ])('%j is %s, and does not affect the other listeners', (listener, reasons, code) => {
     const good = { ...http, name: 'good', hostname: 'good.test' };
     const made = world([secret(), secret('other'), gateway([listener, good])], cluster());
     expect(made.listeners()).toEqual([reasons, 'served']);
@@ -167,7 +167,7 @@ describe('a listener', () => {
     expect(made.names('listener/')).toEqual(['listener/default/*:80']);
   });
 
-  it('loses a certificate with its grant', () => {
+  it('loses a certificate when its grant is removed', () => {
     const from = [{ group: 'gateway.networking.k8s.io', kind: 'Gateway', namespace: 'default' }];
     const grant = rawObject('ReferenceGrant', 'g', { from, to: [{ kind: 'Secret' }] }, { namespace: 'other' });
     const made = world([secret('other'), grant, gateway([secured({ namespace: 'other' })])]);
@@ -235,7 +235,7 @@ describe('with strict tenancy, a shared listener', () => {
     expect(made.findings()).toEqual(has ? [] : ['HostNotGranted spec.listeners[0].hostname']);
   });
 
-  it('has the hostname of an older route that names its Gateway', () => {
+  it('may use the hostname of an older route that refers to its Gateway', () => {
     const spec = { parentRefs: [{ name: 'web', namespace: 'default' }], hostnames: ['a.test'] };
     expect(world([secret(), rawObject('HTTPRoute', 'r', spec, theirs), web('a.test')], strict).listeners()).toEqual([
       'served',
@@ -338,7 +338,7 @@ describe('a route', () => {
     expect(counts(made)).toEqual([0, 0, 0]);
   });
 
-  it('is warned of a Gateway that does not exist', () => {
+  it('gets a warning about a Gateway that does not exist', () => {
     const made = world([route({}, [])]);
     expect(made.findings('HTTPRoute/default/r')).toEqual(['ParentNotServed spec.parentRefs[0]']);
   });

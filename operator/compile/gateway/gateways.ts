@@ -1,5 +1,6 @@
-// Judges a Gateway, its listeners and those of its ListenerSets. Routes attach to the result (attach.ts), and gateway-units.ts
-// turns it into units and facts. The result does not depend on routes, nor on the content of a valid certificate.
+// Validates a Gateway, its listeners and the listeners of its ListenerSets. Routes attach to the result (attach.ts),
+// and gateway-units.ts turns it into units and facts. The result depends neither on routes nor on the content of a
+// valid certificate.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
@@ -56,11 +57,11 @@ export interface GatewayState extends Pick<GatewayFacts, 'refused' | 'unserved'>
 
 export type SetState = Pick<GatewayState, 'listeners' | 'diagnostics'>;
 
-/** The Gateway or ListenerSet whose listeners are judged. */
+/** The Gateway or ListenerSet whose listeners are being validated. */
 interface Holder extends Listeners {
   readonly origin: Origin;
   readonly diagnostics: Diagnostic[];
-  /** Those that can take hosts from its listeners. */
+  /** The listeners that can take hosts from this holder's listeners. */
   readonly rivals: Listeners;
   readonly conflictOf: (listener: GatewayListener) => Conflict | null;
   /** How many of its listeners are within the Gateway's limit. */
@@ -118,7 +119,7 @@ export const gatewayStateCell: CellKind<GatewayState | null> = {
   },
 };
 
-/** Those of the Gateway first. */
+/** The Gateway's own listeners come first. */
 export function allListeners({ listeners, sets }: Pick<GatewayState, 'listeners' | 'sets'>): ListenerState[] {
   return [...listeners, ...Object.values(sets).flatMap((set) => set.listeners)];
 }
@@ -184,7 +185,10 @@ function judgeAll(
   return { listeners, sets };
 }
 
-/** Finds the conflicts of ListenerSets. `winners` have their port and hostname, and are in the order of precedence. */
+/**
+ * Finds the conflicts of ListenerSets. `winners`: the listeners that hold their port and hostname, in order of
+ * precedence.
+ */
 function settle(
   { read, spec, placement }: Judging,
   admitted: readonly TypedObject<'ListenerSet'>[],
@@ -195,7 +199,7 @@ function settle(
   const conflicts = new Map<GatewayListener, Conflict | null>();
   const all = admitted.flatMap((set) => set.spec.listeners.map((listener) => [listener, set.namespace] as const));
   for (const [listener, namespace] of all.slice(0, mostSetListeners)) {
-    // Between tenants, the holder of a hostname wins (listener-tenancy.ts), even with the younger ListenerSet.
+    // Between tenants, the holder of a hostname wins (listener-tenancy.ts), even if its ListenerSet is newer.
     const earlier = isApart ? winners.filter((other) => (tenants.get(other) ?? namespace) === namespace) : winners;
     const conflict = conflictWithEarlier(listener, { listeners: earlier });
     conflicts.set(listener, conflict);

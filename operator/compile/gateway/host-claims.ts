@@ -22,7 +22,7 @@ export function claimedHosts(object: TypedObject): (HostMatch | null)[] {
     .filter((match) => match !== null && (match.kind === 'exact' || object.kind === 'ListenerSet'));
 }
 
-/** Claims only count on the ports that Ingresses have too. */
+/** Claims only count on the ports that are shared with Ingresses. */
 export function isOnSharedPorts(read: Reader, { kind, namespace, name }: Origin): boolean {
   const key = `${kind}/${namespace}/${name}`;
   const parents = kind === 'Gateway' || kind === 'ListenerSet' ? [key] : read.get(parentsCell, key);

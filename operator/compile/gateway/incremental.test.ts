@@ -6,7 +6,7 @@ import { compile, createCompiler } from '#test/support/extensions.ts';
 
 type Pick = <T>(...choices: readonly T[]) => T;
 
-/** The same choices in every run. */
+/** Makes the same choices in every run. */
 function picker(seed: number): Pick {
   let state = seed;
   return (...choices) => {

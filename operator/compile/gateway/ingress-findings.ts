@@ -1,4 +1,5 @@
-// Tells an Ingress that restricts access which routes take requests from it. The routes get the same finding (route-hosts.ts).
+// Reports to an Ingress that restricts access which routes take requests from it. The routes get the same finding
+// (route-hosts.ts).
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
@@ -9,7 +10,7 @@ import { attachmentCell } from './attach.ts';
 import { gatewayRoutes, hostUsers } from './claims.ts';
 import { hostVerdict } from './route-hosts.ts';
 
-/** Findings for one host of an Ingress. Each route has its own as well. */
+/** The maximum number of findings per Ingress host. Each route also gets its own finding. */
 const mostTold = 8;
 
 export function bypassFindings(read: Reader, ingress: Origin, host: string): Diagnostic[] {
@@ -31,7 +32,7 @@ export function bypassFindings(read: Reader, ingress: Origin, host: string): Dia
   return found;
 }
 
-/** Object keys of the routes that state the hostname, or may have it from a listener. */
+/** Object keys of the routes that specify the hostname, or may inherit it from a listener. */
 function routesFor(read: Reader, hostname: string): Set<string> {
   const keys = new Set<string>();
   for (const [, user] of read.get(hostUsers, hostname)?.entries() ?? []) {

@@ -14,7 +14,7 @@ const anything: Passed = { path: '', pathPrefix: '', pathRegexp: '', rewriteTarg
 
 export function limitWarnings(read: Reader, rules: readonly HttpRule[], object: Origin): Diagnostic[] {
   const uses = new Map<string, Use>();
-  // These two return the requests that go on.
+  // Both functions return the requests that continue.
   const visit = (paths: readonly Passed[], ref: BackendReference, at: string): readonly Passed[] => {
     const { group, kind, name } = ref;
     const namespace = ref.namespace ?? object.namespace;
@@ -52,7 +52,7 @@ function rewritten(passed: Passed, { urlRewrite }: RouteFilter): Passed {
   return isKnown ? { ...passed, rewriteTarget: startOf(prefix) } : base;
 }
 
-/** What all paths below a prefix begin with, however they are escaped. */
+/** The common start of all paths below a prefix, however they are escaped. */
 function startOf(prefix: string): string {
   return prefix.replace(/[%?#].*|\/$/s, '') || '/';
 }

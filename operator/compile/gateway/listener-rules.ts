@@ -1,4 +1,5 @@
-// What the specification says about a listener, judged from the Gateway's spec alone: protocol, conflicts, kinds of routes.
+// The specification's rules for a listener that can be checked from the Gateway's spec alone: protocol, conflicts and
+// route kinds.
 
 import type { GatewayListener, GatewaySpec } from '#operator/resources/gateway/gateway.ts';
 import { gatewayGroup } from '#operator/resources/gateway/shared.ts';
@@ -84,7 +85,10 @@ export function conflictOf(listener: GatewayListener, spec: Listeners): Conflict
   return { reason: 'HostnameConflict', field: 'hostname', message };
 }
 
-/** A listener of a ListenerSet loses to an earlier one. Its name is not told, because it may belong to another tenant. */
+/**
+ * A listener of a ListenerSet loses to an earlier listener. The winner's name is not disclosed, because it may belong
+ * to another tenant.
+ */
 export function conflictWithEarlier(listener: GatewayListener, earlier: Listeners): Conflict | null {
   const { port, protocol, hostname } = listener;
   // UDP has ports of its own.

@@ -53,7 +53,7 @@ function outcome(objects: readonly RawObject[], tenancy: 'strict' | 'trusted' = 
 }
 
 describe('a ListenerSet', () => {
-  it.each([null, 'None', 'Same'])('of another namespace is refused if `allowedListeners` is %s', (from) => {
+  it.each([null, 'None', 'Same'])('is refused from another namespace if `allowedListeners` is %s', (from) => {
     const objects = [gateway(from), set('a', [http('a.test', { port: 8081 })]), route('a', ofSet('a'))] as const;
     const { facts, findings, rules, names } = outcome(objects);
     expect(facts(objects[0])).not.toHaveProperty('attachedSets');
@@ -104,7 +104,7 @@ describe('a ListenerSet', () => {
     expect([strict.rules(first).length, strict.rules(intruder).length]).toEqual([1, 0]);
   });
 
-  it('does not keep a shared port from others with a listener of the wrong protocol', () => {
+  it('does not block a shared port with a listener of the wrong protocol', () => {
     const server = rawObject('HTTPServer', 'plain', { port: 8081, rules: [] });
     const wrong = set('a', [
       http('a.test', { port: 8081, protocol: 'HTTPS', tls: { certificateRefs: [{ name: 't' }] } }),
@@ -136,7 +136,7 @@ describe('with strict tenancy, a ListenerSet', () => {
     );
   const edge = gateway('All', [http('*.test', toAll)]);
 
-  it('cannot keep a hostname from the namespace that holds it', () => {
+  it('cannot take a hostname from the namespace that holds it', () => {
     const [other, own] = [set('b', [http('a.test')]), set('a', [http('a.test')])];
     const { findings } = inOrder(edge, route('a', ofGateway, ['a.test']), other, own);
     expect([findings(other), findings(own)]).toEqual([lost, []]);

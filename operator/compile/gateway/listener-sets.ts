@@ -1,5 +1,5 @@
-// Which ListenerSets a Gateway admits. gateways.ts judges their listeners after its own. These functions read only inputs, so
-// that cells of any level can call them.
+// Decides which ListenerSets a Gateway admits. gateways.ts validates their listeners after the Gateway's own. These
+// functions read only inputs, so that cells of any level can call them.
 
 import type { GatewayListener } from '#operator/resources/gateway/gateway.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
@@ -11,7 +11,7 @@ import { allowsNamespace } from './namespaces.ts';
 type ListenerSet = TypedObject<'ListenerSet'>;
 type Gateway = TypedObject<'Gateway'>;
 
-/** Of all ListenerSets of one Gateway. Each listener is compared with those before it. */
+/** The limit across all ListenerSets of one Gateway. Each listener is compared with all earlier listeners. */
 export const mostSetListeners = 1024;
 
 /** Oldest first. */

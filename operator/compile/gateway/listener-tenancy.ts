@@ -24,7 +24,8 @@ export function lostHostname(
   if (object.kind === 'ListenerSet' && served.hostname.startsWith('*')) {
     return hostRefusal(read, { object, createdAt: gateway?.createdAt ?? '' }, hostMatchOf(served.hostname), path);
   }
-  // The wildcard of a Gateway claims nothing, so any holder of it or of a wider one counts. No real host has the label `-`.
+  // A Gateway's wildcard claims nothing, so any holder of that wildcard or a wider one counts. No real host has the
+  // label `-`.
   const name = served.hostname.replace('*', '-');
   const createdAt = name === served.hostname ? (gateway?.createdAt ?? '') : '9999';
   const holder = holderAgainst(read, { object, order: seniority(object, createdAt) }, name);

@@ -1,5 +1,5 @@
-// Finds routes with the very same match, for findings only: the proxy decides between them by age. Claims are by stated
-// hostname and match, so that a change of one route does not touch the other routes of its host.
+// Finds routes with identical matches, for findings only: the proxy chooses between them by age. Claims are keyed by
+// stated hostname and match, so that a change to one route does not affect the other routes of its host.
 
 import type { Origin } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
@@ -17,7 +17,7 @@ export const matchClaims: InputKind<Group<Origin> | null> = { name: 'match-claim
 
 /** What the CRDs allow: 16 hostnames and 128 matches. A larger route from a file is served, but claims nothing. */
 const mostClaims = 2048;
-/** Routes with the same match that are examined. The others are for other Gateways or lose as well. */
+/** How many routes with the same match are examined. The rest belong to other Gateways or lose as well. */
 const mostElders = 8;
 
 export function matchClaimsOf(route: RouteObject): { key: string; member: string; value: Origin }[] {
@@ -42,7 +42,7 @@ export function claimKeys(route: RouteObject, match: Match): string[] {
   return scopes.map((scope) => `${scope} ${key}`);
 }
 
-/** Equal for matches of the same requests. Without conditions it is the result of pathKey(). */
+/** Equal for matches that select the same requests. Without conditions, it is the result of pathKey(). */
 export function matchKey({ conditions }: Match): string {
   const { path, pathPrefix, pathRegexp, methods, headers, queries } = conditions;
   const where =
@@ -51,7 +51,7 @@ export function matchKey({ conditions }: Match): string {
   return [pathKey(where), ...methods, ...texts(headers), ...texts(queries).map((text) => `?${text}`)].join('\n');
 }
 
-/** From the key of an Ingress's path. A trailing slash of a prefix makes no difference to routes. */
+/** Converts the key of an Ingress path. Routes ignore the trailing slash of a prefix. */
 export function pathKey(placeKey: string): string {
   return placeKey.startsWith('Prefix ') ? placeKey.replace(/\/$/, '') : placeKey;
 }

@@ -28,7 +28,7 @@ export interface RouteMatches {
 }
 
 class InvalidMatch extends Error {
-  /** Below the match. */
+  /** Relative to the match. */
   readonly field: string;
 
   constructor(field: string, message: string) {
@@ -102,11 +102,11 @@ function grpcPlace(stated: GrpcMatch['method']): Place {
     return `(?:${checked(text, field).replace(/^\^|(?<!\\)\$$/g, '')})`;
   };
   const pathRegexp = checked(`^/${part(service, 'method.service')}/${part(method, 'method.method')}$`, 'method');
-  // A match without a service comes after all that have one, and before a match of everything.
+  // A match without a service ranks after all matches with a service, and before a catch-all match.
   return service === '' ? { pathRegexp, pathLength: 1 } : { pathRegexp };
 }
 
-/** Of several entries with the same name, only the first counts. Names of headers are equal in any letter case. */
+/** If several entries have the same name, only the first counts. Header names are case-insensitive. */
 function valueConditions(entries: readonly ValueMatch[], field: 'headers' | 'queryParams'): PathContent['headers'] {
   const seen = new Set<string>();
   return entries.flatMap(({ type, name, value }, index) => {

@@ -22,7 +22,7 @@ export function findGateway(read: Reader, key: string): Parsed<'Gateway'> | null
 
 const defaults = { keepAlive: true, keepAliveTimeout: defaultKeepAlive, maxConnections: 10_240 };
 
-/** Limits, trusted peers and the TLS policy are those of the fleet's port for Ingresses with the same protocol. */
+/** Limits, trusted peers and the TLS policy come from the fleet's Ingress port with the same protocol. */
 export function ownPortSettings(read: Reader, https: boolean, { clientAuth, ca }: ClientValidation): PortSettings {
   const model = fleetPort(read, String(read.get(ingressOptions, '')[https ? 'https' : 'http'])) ?? defaults;
   const fixed = { address: '', https, http3: false, refused: false, clientCa: '', clientCrl: '' };

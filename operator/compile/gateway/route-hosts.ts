@@ -1,5 +1,5 @@
-// What one hostname of a route gets on one listener. Other listeners of the Gateway keep the hosts for which they are more
-// specific. On shared ports, tenancy, HTTPServers and Ingresses have a say as well.
+// Decides what one hostname of a route gets on one listener. Other listeners of the Gateway keep the hosts for which
+// they are more specific. On shared ports, tenancy, HTTPServers and Ingresses also affect the result.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
@@ -24,7 +24,7 @@ export interface HostShare {
   readonly except: readonly string[];
   /** Positions among the route's matches for which an older Ingress or function has the same path. */
   readonly yielding: readonly number[];
-  /** The host answers 503. */
+  /** The host responds with 503. */
   readonly closed: boolean;
 }
 
@@ -104,7 +104,7 @@ function amongIngresses(read: Reader, hosted: Hosted): Omit<HostShare, 'except'>
   for (const [member, { id, places, nginx }] of members) {
     const other = memberOrigin(id);
     const isOlder = seniority(other, member.slice(0, member.indexOf(' '))) < order;
-    // A younger Ingress of another namespace must not be able to close the route.
+    // A newer Ingress in another namespace must not be able to close the route.
     const counts = isOlder || other.namespace === origin.namespace;
     if (counts && nginx?.settings.some(({ protects }) => protects) === true) guard ??= id;
     for (const { key, only } of isOlder ? places : []) {

@@ -53,7 +53,7 @@ describe('a route', () => {
     expect(delta.facts?.get('HTTPRoute/default/all')).toMatchObject({ refused: { reason: 'UnsupportedValue' } });
   });
 
-  it('is told of a match that an older route or Ingress has, and so is a younger Ingress', () => {
+  it('gets a finding for a match that an older route or Ingress has, and so does a newer Ingress', () => {
     const conflict = ['PathConflict spec.rules[0].matches[0]'];
     const routes = outcome([route('a', [a]), route('b', [{ value: '/a/' }]), ingress('c')]);
     expect(routes.problems('HTTPRoute/default/a')).toEqual([]);
@@ -71,7 +71,7 @@ describe('a route', () => {
     expect(paths('r').map(({ pipeline }) => pipeline)).toEqual([null]);
   });
 
-  it('is told that a new path cannot have a query', () => {
+  it('gets a finding if a new path has a query', () => {
     const requestRedirect = { path: { type: 'ReplaceFullPath', replaceFullPath: '/login?next=a' } };
     const { problems } = outcome([
       route('r', [], { rules: [{ filters: [{ type: 'RequestRedirect', requestRedirect }] }] }),

@@ -33,7 +33,7 @@ interface Compiling {
   readonly route: RouteObject;
   readonly actions: RuleActions;
   readonly diagnostics: Diagnostic[];
-  /** Set if the route has too many paths. All of its matches then answer 503. */
+  /** Set if the route has too many paths. All of its matches then respond with 503. */
   readonly excess: Diagnostic | null;
   /** Collects the listeners on which the route serves requests. */
   readonly serving: Set<ServedListener>;
@@ -151,7 +151,7 @@ function isWorking({ route, actions, excess }: Compiling, { closed, yielding }: 
   return matchesOf(route).matches.some(({ rule }, index) => actions.working.has(rule) && !yielding.includes(index));
 }
 
-/** Hostnames with equal shares have one rule. Usually that is all of them. */
+/** Hostnames with equal shares use the same rule. Usually all of them do. */
 function listenerRules(compiling: Compiling, { listener, hostnames }: AttachedListener): CompiledUnit[] {
   const { read, parsed, route } = compiling;
   const { origin } = parsed.source;
@@ -249,7 +249,7 @@ function unsupported(message: string) {
   return { reason: 'UnsupportedValue', message } as const;
 }
 
-/** Several listeners lead to the same findings. */
+/** Several listeners can produce the same findings. */
 function distinct(all: readonly Diagnostic[]): Diagnostic[] {
   return [...new Map(all.map((one) => [`${one.path} ${one.message}`, one])).values()];
 }

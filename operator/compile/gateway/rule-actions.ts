@@ -29,7 +29,7 @@ export interface RulePlace extends PublicListener {
   readonly gateway: string;
 }
 
-/** With `Accepted`, the rule is invalid and answers 500. */
+/** With `Accepted`, the rule is invalid and responds with 500. */
 export type RuleProblem = { readonly rule: number; readonly message: string } & (
   | { readonly type: 'ResolvedRefs'; readonly reason: RouteReference }
   | { readonly type: 'Accepted'; readonly reason: FilterFault['reason'] }
@@ -39,7 +39,7 @@ export type RuleBackend =
   | Backend
   | { readonly type: 'pipeline'; readonly name: string; readonly diagnostics: readonly Diagnostic[] };
 
-/** For a parent that is no Gateway, and has its own idea of backends. */
+/** For a parent that is not a Gateway and resolves backends in its own way. */
 interface OtherParent {
   readonly backend: (ref: BackendReference, path: string) => RuleBackend;
   /** For messages: where timeouts and retries are set instead. */
@@ -115,7 +115,7 @@ export class RuleActions {
     if (fault !== null) return this.invalid(use, fault);
     const common = this.stepsOf(use, rule.filters, path);
     const refs: readonly RouteBackendRef[] = rule.backendRefs;
-    // Backends without a share are resolved too, so that status is right before they get one.
+    // Backends without a share are resolved too, so that status is correct before they get traffic.
     const plans = refs.map((ref, at) => this.backendPlan(use, ref, `${path}.backendRefs[${at}]`));
     if (common === null) return [this.closed()];
     const shares = sharesOf(refs);
@@ -132,7 +132,7 @@ export class RuleActions {
     return targets;
   }
 
-  /** Null if requests must not pass, because an ExtensionRef leads to nothing. */
+  /** Null if requests must be blocked because an ExtensionRef is unresolved. */
   private stepsOf(use: RuleUse, filters: readonly RouteFilter[], above: string): Step[] | null {
     const steps = filters.flatMap((filter, index): (Step | null)[] => {
       const path = `${above}.filters[${index}]`;
@@ -165,7 +165,7 @@ export class RuleActions {
     return found.type === 'pipeline' ? found.name : null;
   }
 
-  /** A mirror that leads to nothing is left out, as the specification asks. */
+  /** A mirror with an unresolved backend is skipped, as the specification requires. */
   private mirror(use: RuleUse, { backendRef, percent = 100, fraction }: MirrorFilter, path: string): Step[] {
     const found = this.backend(use, backendRef, path);
     if (found.type === 'pipeline' || found.type === 'function') {
@@ -214,7 +214,7 @@ export class RuleActions {
     return found;
   }
 
-  /** Filters that follow each other become one pipeline. */
+  /** Consecutive filters become one pipeline. */
   private targetOf({ steps, policies, title }: Plan): RuleTarget | FilterFault {
     const names: string[] = [];
     let group: FilterStep[] = [];
@@ -236,7 +236,7 @@ export class RuleActions {
     return names.length === 0 ? { pipeline } : { pipeline, through: names };
   }
 
-  /** The end of a request without a backend. gRPC clients read 503 as UNAVAILABLE, which the specification asks for. */
+  /** Ends a request that has no backend. gRPC clients map 503 to UNAVAILABLE, which the specification requires. */
   private failure(before: readonly Step[] = []): Plan {
     const code = this.source.origin.kind === 'GRPCRoute' ? 503 : 500;
     const mock = { name: 'no-backend', kind: 'Mock', fields: { rules: [{ code }] }, path: 'spec' };
@@ -298,6 +298,6 @@ function ordered(steps: readonly Step[]): Step[] {
   const cors = steps.filter((step) => nameOf(step) === 'cors');
   const redirect = steps.filter((step) => nameOf(step).startsWith('redirect'));
   const rest = steps.filter((step) => ![...early, ...cors, ...redirect].includes(step));
-  // Changes of the response run in reverse order.
+  // Response changes run in reverse order.
   return [...early.toReversed(), ...cors, ...(redirect.length === 0 ? rest : [...rest.slice(0, -1), ...redirect])];
 }

@@ -16,7 +16,7 @@ type Limits = Pick<HttpRule, 'timeouts' | 'retry'>;
 
 const mostRetries = 999;
 
-/** Without `codes` only failed connections are retried. An empty list would mean every status from 500 on. */
+/** Without `codes`, only failed connections are retried. An empty list would mean every status of 500 and above. */
 const unassignedStatus = 599;
 
 /** The route asks for retries explicitly, so the retry budget must outlast the first burst of failures. */
@@ -26,7 +26,7 @@ export function statedLimits(rule: HttpRule | GrpcRule): Limits {
   return 'timeouts' in rule || 'retry' in rule ? rule : {};
 }
 
-/** `streams`: the backend speaks HTTP/2, and may be a gRPC server that sends its head hours later. */
+/** `streams`: the backend speaks HTTP/2, and may be a gRPC server that sends its response headers hours later. */
 export function limitsOf({ timeouts = {}, retry }: Limits, streams: boolean): RuleLimits {
   const { request, backendRequest } = timeouts;
   const timeout = backendRequest ?? (request !== undefined || streams ? '0s' : defaultTimeout);

@@ -1,5 +1,5 @@
-// Makes the pipeline units of one route. A pipeline is named after its content, so rules that do the same share one, and
-// a change of weights or of the order of rules rebuilds none.
+// Creates the pipeline units of one route. A pipeline is named after its content, so equivalent rules share a pipeline,
+// and changing weights or the order of rules rebuilds nothing.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
@@ -80,7 +80,7 @@ interface Issue {
   readonly message: string;
 }
 
-/** Values of headers are not quoted, because they may be credentials. */
+/** Header values are not quoted, because they may be credentials. */
 function invalidStep({ fields, path }: FilterStep, issue: Issue | undefined): FilterFault {
   const keys = issue?.path ?? [];
   const value = keys.reduce<unknown>((inner, key) => (inner instanceof Object ? Reflect.get(inner, key) : ''), fields);

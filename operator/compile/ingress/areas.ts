@@ -29,7 +29,7 @@ function matchesOfIngress({ spec }: TypedObject<'Ingress'>): (HostMatch | null)[
   return [...claimed, ...spec.closedHosts.map(({ host }) => host)].map((host) => hostMatches(host)[0] ?? null);
 }
 
-/** The further names that annotations of ingress-nginx give to its hosts. */
+/** The additional names that ingress-nginx annotations give to the Ingress's hosts. */
 function aliasesOfIngress({ spec }: TypedObject<'Ingress'>): HostMatch[] {
   const route = spec.nginx?.route;
   if (route === undefined) return [];

@@ -1,6 +1,6 @@
 // Creates the pipeline for the backend of an Ingress path: a Proxy filter with the endpoints of the Service port. Each
-// Ingress has its own pipelines, because its annotations configure them. If the backend is invalid, there is no pipeline,
-// and the path answers 503.
+// Ingress has its own pipelines, because its annotations configure them. If the backend is invalid, there is no
+// pipeline, and the path responds with 503.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
@@ -15,13 +15,13 @@ import { type ServiceReference, serviceNamed, spokenOf } from '../references.ts'
 import type { CompiledUnit } from '../result.ts';
 
 interface ServedBackend {
-  /** Null if the path answers 503. */
+  /** Null if the path responds with 503. */
   readonly pipeline: string | null;
   readonly units: readonly CompiledUnit[];
   readonly diagnostics: readonly Diagnostic[];
 }
 
-/** `path`: path of the backend in the object. `keys`: those of all pipelines of the Ingress. */
+/** `path`: path of the backend in the object. `keys`: the keys of all pipelines of the Ingress. */
 export function ingressBackend(
   read: Reader,
   ingress: Parsed<'Ingress'>,
@@ -103,7 +103,8 @@ function poolOf(
   }
   const resolved = serviceNamed(read, { name, port }, place);
   if ('missing' in resolved) return resolved;
-  // No timeout for gRPC: servers may send the head with the first message, hours later, and calls have their own deadlines.
+  // No timeout for gRPC: servers may send the headers with the first message, hours later, and calls have their own
+  // deadlines.
   const calls = spokenOf(resolved.found.port).protocol === 'http2';
   return { fields: calls ? {} : { timeout: defaultTimeout }, service: { name, port } };
 }

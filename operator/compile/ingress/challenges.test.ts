@@ -6,7 +6,7 @@ import { createCompiler } from '#test/support/extensions.ts';
 
 const backend = { service: { name: 's', port: { number: 80 } } };
 
-/** `age`: the smaller, the older. */
+/** A smaller `age` means an older object. */
 function of(namespace: string, age: number): { namespace: string; createdAt: string } {
   return { namespace, createdAt: `2026-01-0${age}T00:00:00Z` };
 }
@@ -21,7 +21,7 @@ function server(namespace: string, age: number, host: string, port: number): Raw
   return rawObject('HTTPServer', 'web', { port, ...https, rules: [{ host, paths: [] }] }, of(namespace, age));
 }
 
-/** As cert-manager makes it: beside the Certificate, and the newest of all. */
+/** A solver as cert-manager creates it: in the namespace of the Certificate, and newer than all other objects. */
 function solver(namespace: string): RawObject {
   const path = { path: '/.well-known/acme-challenge/token', pathType: 'ImplementationSpecific', backend };
   return rawObject('Ingress', 'solver', { rules: [{ host: 'a.io', http: { paths: [path] } }] }, of(namespace, 9));

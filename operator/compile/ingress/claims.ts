@@ -19,7 +19,7 @@ export interface IngressPlace {
   readonly at: string;
   /** Equal for paths that conflict with each other. */
   readonly key: string;
-  /** A condition, such as a method. The path then only loses to one with the same condition or none. */
+  /** A condition, such as a method. The path then only loses to a path with the same condition or no condition. */
   readonly only?: string;
 }
 
@@ -40,7 +40,7 @@ export interface IngressHostClaim {
   readonly secrets: readonly string[];
   /** The Ingress exceeds a limit, so it has no rule for the host. */
   readonly closed: boolean;
-  /** Redirect even if the host has no TLS, because a load balancer ends it. */
+  /** Redirect even if the host has no TLS, because a load balancer terminates it. */
   readonly forcesRedirect?: boolean;
   readonly nginx?: NginxClaim;
 }
@@ -53,7 +53,7 @@ export interface CanaryClaim {
 
 export interface TlsHostClaim {
   readonly id: string;
-  /** Or those of which the first one with a valid certificate for the host counts. */
+  /** A Secret, or a list of candidates in which the first with a valid certificate for the host is used. */
   readonly secret: string | readonly string[];
   /** The Ingress has a rule for the host. */
   readonly ruled: boolean;
@@ -167,7 +167,8 @@ export function hostsOfIngress(spec: IngressSpec): ReadonlyMap<string, HostPaths
     }
     host.claimed ||= rule.paths.length === 0 || host.paths.length > 0;
   }
-  // ingress-nginx keeps the default backend of an Ingress with rules to their hosts, whose protections then cover it.
+  // ingress-nginx confines the default backend of an Ingress with rules to those rules' hosts, so their protections
+  // cover it.
   const isConfined = spec.nginx?.isNginxClass === true && spec.rules.length > 0;
   if (spec.defaultBackend !== null && !isConfined) at(anyHost).claimed = true;
   hostsBySpec.set(spec, hosts);

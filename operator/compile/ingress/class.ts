@@ -38,7 +38,7 @@ export function isServed(read: Reader, id: string): boolean {
 }
 
 function stateOf(read: Reader, { className, legacyClass, nginx }: IngressSpec, origin: Origin): ServedState {
-  // Whether or not its IngressClass exists: uninstalling ingress-nginx deletes it.
+  // This holds whether or not the IngressClass exists, because uninstalling ingress-nginx deletes it.
   if (nginx?.isNginxClass === true) return ours;
   const options = read.get(ingressOptions, '');
   if (className !== null) {

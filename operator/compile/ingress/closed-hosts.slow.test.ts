@@ -1,5 +1,5 @@
-// A host that somebody states and that cannot be served answers 503. Nobody gets it who waited for the mistake: neither
-// by the same host, nor by a wildcard, nor as the default backend.
+// A host that is claimed but cannot be served responds with 503. No other object can take it over by waiting for a
+// mistake, whether by claiming the same host, through a wildcard, or as the default backend.
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
@@ -22,7 +22,7 @@ function many<T>(count: number, make: (index: number) => T): T[] {
 const victim = (kind: string, spec: Record<string, unknown>): RawObject =>
   rawObject(kind, 'shop', spec, { namespace: 'victim', createdAt: '2026-01-01T00:00:00Z' });
 
-/** Younger, sound, and after every host of the victim. */
+/** A newer, valid object that tries to take the victim's hosts. */
 function waiting(kind: string, host: string, name: string): RawObject {
   const rule = host === '' ? {} : { host };
   const spec =
@@ -43,7 +43,7 @@ function isMapping(value: unknown): value is Record<string, Json> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** An Ingress has of a host the paths that it states there. */
+/** On a host, an Ingress only holds the paths that it declares there. */
 function states(kind: string, rule: Record<string, Json>, host: string): boolean {
   const stated = isMapping(rule['http']) ? rule['http']['paths'] : null;
   const all =
@@ -94,10 +94,10 @@ describe('hosts of an object that cannot be served', () => {
       },
     ],
     ['it has too many TLS entries', 'Ingress', { rules: ingressRules(10), tls: many(1001, () => ({})) }],
-  ])('are nobody else’s when %s (%s)', (_, kind, spec) => {
+  ])('go to no other object when %s (%s)', (_, kind, spec) => {
     const stated = (spec['rules'] as unknown[]).length === 300 ? 60_000 : (spec['rules'] as unknown[]).length;
     const asked = [0, 1, Math.floor(stated / 2), stated - 1].map((i) => `h${i}.test`);
-    // Every other host is wanted by name, the rest by wildcards.
+    // Every second host is claimed by name, the rest by wildcards.
     const same = asked.flatMap((host, i) => (i % 2 === 0 ? [] : [waiting(kind, host, `same${i}`)]));
     const compiler = fleetCompiler([...around, ...same]);
     const before = routerOf(compiler.units(), port);
@@ -111,7 +111,7 @@ describe('hosts of an object that cannot be served', () => {
   });
 });
 
-describe('whatever is wrong in an object', () => {
+describe('an object with arbitrary errors', () => {
   const names = ['a.test', 'b.test', 'c.test'];
   const fields = { ipFilter: { blockByDefault: true }, maxConnections: 10_240, accessLogFormat: 'x' };
   const server = { port: 80, ...fields, rules: names.map((host) => ({ host, paths: open })) };
@@ -120,7 +120,7 @@ describe('whatever is wrong in an object', () => {
   it.each<[string, Json]>([
     ['HTTPServer', server],
     ['Ingress', ingress],
-  ])('a host that can be read in it stays its own: %s', (kind, spec) => {
+  ])('keeps every host that can still be read from it: %s', (kind, spec) => {
     const compiler = fleetCompiler([...around, ...names.map((host) => waiting(kind, host, host))]);
     fc.assert(
       fc.property(fc.array(fc.nat(0xffff), { minLength: 2, maxLength: 8 }), (chosen) => {
@@ -138,19 +138,19 @@ describe('whatever is wrong in an object', () => {
   });
 });
 
-describe('an Ingress over its bounds', () => {
+describe('an Ingress that exceeds its limits', () => {
   const crowd = victim('Ingress', {
     rules: [...ingressRules(1100), { host: 'old.test', http: { paths: [{ ...paths[0], path: '/x' }] } }],
   });
   const older = { ...waiting('Ingress', 'old.test', 'older'), createdAt: '2025-01-01T00:00:00Z' };
 
-  it('takes nothing from an older one, and keeps the paths that it has beside it', () => {
+  it('takes nothing from an older Ingress, and keeps its own paths on the same host', () => {
     const route = routerOf(fleetCompiler([...around, older, crowd]).units(), port);
     expect(route({ host: 'old.test', target: '/' })).toMatch(/^pipeline\/Ingress\/evil\/older/);
     expect(route({ host: 'old.test', target: '/x/y' })).toBe('503');
   });
 
-  it('gives the same whatever came before', () => {
+  it('compiles to the same result regardless of history', () => {
     const compiler = fleetCompiler([crowd, older, ...around]);
     compiler.update([
       { type: 'delete', key: 'Ingress/evil/older' },

@@ -1,7 +1,7 @@
-// Hosts of an Ingress that exceeds a limit. All of them answer 503, so that no wildcard or default backend gets their
-// requests. They share one owner per port, because ten thousand hosts with an owner and a rule each would cost a hundred
-// times as much. If another Ingress has the same host, the owner of that host has precedence and decides by age, as usual
-// (hosts.ts).
+// Hosts of an Ingress that exceeds a limit. All of them respond with 503, so that no wildcard or default backend gets
+// their requests. They share one owner per port, because ten thousand hosts with an owner and a rule each would cost a
+// hundred times as much. If another Ingress has the same host, the owner of that host has precedence and decides by
+// age, as usual (hosts.ts).
 
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { HostMatch, RuleContent } from '#proxy/contract/units.ts';

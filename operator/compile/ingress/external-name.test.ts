@@ -25,7 +25,7 @@ function target(externalName: string, port: number | string = 80, allowed = true
 }
 
 describe('a Service of type ExternalName', () => {
-  it('leads nowhere unless it is allowed', () => {
+  it('is not used unless it is allowed', () => {
     expect(target('example.com', 80, false)).toBe(undefined);
   });
 
@@ -43,7 +43,7 @@ describe('a Service of type ExternalName', () => {
     expect(target(name, port)).toBe(expected);
   });
 
-  it('is asked by TLS at port 443 when nothing else is said', () => {
+  it('is reached over TLS on port 443 by default', () => {
     const spec = serviceSchema.parse({ type: 'ExternalName', externalName: 'example.com' });
     expect(externalTarget(spec, 443, options(true))).toEqual({ url: 'https://example.com:443' });
   });
@@ -77,7 +77,7 @@ describe('a Service of type ExternalName', () => {
     ['shop.default.svc', 'which is Service shop; use that one'],
     ['10.0.0.1', 'create an EndpointSlice with the label `kubernetes.io/service-name`'],
     ['example.com', 'a `Proxy` that has this name in `servers`'],
-  ])('%s that is refused is told what works: %s', (name, remedy) => {
+  ])('%s is refused with a remedy: %s', (name, remedy) => {
     const spec = serviceSchema.parse({ type: 'ExternalName', externalName: name });
     expect(externalTarget(spec, 80, options(false))).toEqual({ refused: expect.stringContaining(remedy) as string });
   });

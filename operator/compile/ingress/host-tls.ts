@@ -151,7 +151,7 @@ function restricts({ origin, route, paths }: Member, root: IngressPath): boolean
   );
 }
 
-/** 204 is the answer to a CORS preflight. */
+/** 204 is the response to a CORS preflight. */
 function diverts({ respond, path }: Action): boolean {
   return path !== undefined || (respond !== undefined && respond.status !== 204);
 }

@@ -25,13 +25,16 @@ export interface HostMember {
   readonly id: string;
   readonly redirect: boolean;
   readonly secrets: readonly string[];
-  /** Paths that other members have, with the id of the member. */
+  /** Paths lost to other members, each with the id of the winning member. */
   readonly lost: Readonly<Record<string, string>>;
-  /** The Ingress whose default backend has precedence. Null if this one has it, or none. */
+  /**
+   * The Ingress whose default backend has precedence. Null if this member's has precedence, or it has no default
+   * backend.
+   */
   readonly fallbackLost: string | null;
-  /** Paths that answer 503. Null if the Ingress has its own rule. */
+  /** Paths that respond with 503. Null if the Ingress has its own rule. */
   readonly closed: ClosedShare | null;
-  /** Absent if no Ingress of the host has to do with ingress-nginx. */
+  /** Absent if no Ingress of the host involves ingress-nginx. */
   readonly nginx: NginxShare | undefined;
   /** An Ingress that protects the whole host with annotations, which cannot be applied to a member of another kind. */
   readonly guard?: string;
@@ -78,7 +81,7 @@ export const hostTableCell: CellKind<HostTable> = {
       const closed = claim.closed ? closedShare(claim, lost, claim.fallback && fallbackLost === null) : null;
       const member = { id, redirect, secrets, lost, fallbackLost, closed, nginx: shares[index] };
       if (guards.length === 0 || memberOrigin(id).kind === 'Ingress') return member;
-      // A younger Ingress of another namespace must not be able to close the route.
+      // A newer Ingress in another namespace must not be able to close the route.
       const guard = guards.find((one) => namespaceOf(one) === namespaceOf(claim) || served.indexOf(one) < index);
       return guard === undefined ? member : { ...member, guard: guard.id };
     });
@@ -97,8 +100,8 @@ function bounded<T>(all: readonly T[], most: number, isOwn: (one: T) => boolean)
 }
 
 /**
- * Namespaces whose paths are redirected to TLS. The oldest Ingress decides for all; others only for their own namespace, so
- * that they cannot redirect clients of others to their certificate.
+ * Namespaces whose paths are redirected to TLS. The oldest Ingress decides for all namespaces. Other Ingresses decide
+ * only for their own, so that they cannot redirect another namespace's clients to their certificate.
  */
 function namespacesWithTls(read: Reader, host: string, claims: readonly IngressHostClaim[]): ReadonlySet<string> {
   const secured = claims.filter(
@@ -225,7 +228,7 @@ function closedShare({ places }: IngressHostClaim, lost: HostMember['lost'], fal
   return fallback ? [...paths, { path: '', pathPrefix: '' }] : paths;
 }
 
-/** All rules of a host have the same names, so that an alias leads past no path of any Ingress. */
+/** All rules of a host have the same names, so that an alias cannot bypass a path of any Ingress. */
 export function namesOf(host: string, { nginx }: HostMember): HostMatch[] {
   return [host, ...(nginx?.aliases ?? [])].flatMap(hostMatches);
 }

@@ -1,5 +1,5 @@
-// Promises of Ingress, tried on many small worlds of few names: history and order never show, breaking one Ingress
-// changes nothing of others, and what a proxy's router finds in the units is what the plain words of the definition say.
+// Checks properties of Ingresses on many small sets with few names. The result does not depend on history or order,
+// breaking one Ingress does not affect others, and a proxy's router matches the units as the specification says.
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
@@ -82,7 +82,7 @@ const nginxKeys = fc.constantFrom<Record<string, string>>(
   { 'server-snippet': 'location /x { deny all; }' },
   { 'server-snippet': 'rewrite ^/xy /x last;' },
 );
-// All have one rule in common, so that canaries find a stable Ingress and settings of a host meet.
+// All share one rule, so that canaries find a stable Ingress and the settings for a host interact.
 const nginxIngress = fc
   .tuple(ingress, fc.array(nginxKeys, { maxLength: 2 }), fc.constantFrom('a.io', 'a.io', 'www.a.io'), backend)
   .map(([one, groups, host, to]): RawObject => {
@@ -145,7 +145,7 @@ describe('Ingresses', () => {
     );
   });
 
-  it('that break change no unit of Ingresses with other hosts', () => {
+  it('change no unit of Ingresses with other hosts when they break', () => {
     const ways: ((one: RawObject) => RawObject)[] = [
       (one) => ({ ...one, spec: { ...one.spec, rules: 7 } }),
       (one) => ({ ...one, spec: { ...one.spec, rules: [{ host: '*', http: { paths: [{}] } }] } }),
@@ -171,10 +171,10 @@ describe('Ingresses', () => {
         const after = compiled([...broken, ...around], { alwaysOpen: true });
         const spared = (compiler: Compiler): string[] =>
           [...compiler.units().values()]
-            // Addresses of a Service are a unit as long as somebody wants them.
+            // The endpoints of a Service are a unit only while something refers to them.
             .filter(({ unit }) => unit.kind !== 'endpoints' && unit.kind !== 'listener')
             .filter(({ unit }) => unit.origins.every((origin) => keyOf(origin) !== keyOf(victim)))
-            // Without a readable host it may have become one for any.
+            // Without a readable host, the rule may have become a catch-all.
             .filter(({ unit }) => !unit.name.endsWith('/*'))
             .map(({ unit }) => `${unit.name} ${unit.hash}`)
             .toSorted();
@@ -190,7 +190,7 @@ describe('Ingresses', () => {
     );
   });
 
-  it('are served as the definition says, whoever states what', () => {
+  it('are served as the specification says, whichever Ingress declares which rule', () => {
     const asked = fc.tuple(
       fc.constantFrom('a.io', 'b.a.io', 'c.a.io', 'c.b.a.io', 'z.io'),
       fc.constantFrom('/', '/x', '/x/', '/x/y', '/x/z', '/xy', '/xyz'),
@@ -216,7 +216,10 @@ interface Backend {
   readonly service: { readonly name: string };
 }
 
-/** First the host, then the longest path, then Exact, then age and name; then the oldest default backend of the host. */
+/**
+ * Matches by host, then the longest path, then Exact, then age and name. Falls back to the host's oldest default
+ * backend.
+ */
 function plainly(ingresses: readonly RawObject[], host: string, target: string): string {
   const byAge = ingresses.toSorted((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1));
   const rulesOf = (one: RawObject): readonly Stated[] => one.spec['rules'] as Stated[];
@@ -233,7 +236,7 @@ function plainly(ingresses: readonly RawObject[], host: string, target: string):
       .map((each) => ({ one, each })),
   );
   const rank = ({ path: text, pathType }: { path: string; pathType: string }): number => {
-    // `/x/` takes `/x` only while nobody states it.
+    // `/x/` matches `/x` only if no rule declares `/x`.
     if (pathType === 'Prefix' && text !== '/' && text.endsWith('/') && !target.startsWith(text)) {
       return (text.length - 1) * 4;
     }

@@ -40,7 +40,7 @@ function world(objects: readonly RawObject[], options: Partial<IngressOptions> =
 }
 
 describe('in a cluster', () => {
-  it('an Ingress is ours by an IngressClass that exists, and one of no class is not', () => {
+  it('an Ingress is ours if its IngressClass exists, and not if it has no class', () => {
     const { owners, codes, update } = world(
       [ingress('a', { ingressClassName: 'easegress' }), ingress('b'), ...services],
       ofCluster,
@@ -74,7 +74,7 @@ describe('in a folder', () => {
     ]);
   });
 
-  it('an HTTPServer decides the ports that it has, and goes before Ingresses with its host', () => {
+  it('an HTTPServer controls its ports, and takes precedence over Ingresses with the same host', () => {
     const paths = [{ backend: 'p' }];
     const { compiler, codes, update } = world([
       ingress('a'),
@@ -93,23 +93,23 @@ describe('in a folder', () => {
   });
 });
 
-describe('one change', () => {
+describe('incremental compilation', () => {
   const many = Array.from({ length: 20 }, (_, i) => ingress(`i${i}`, { tls: [{ hosts: [`i${i}.io`] }] }));
 
-  it('of an Ingress runs no step of others', () => {
+  it('runs no step for other Ingresses when one changes', () => {
     const { steps, update } = world([...many, ...services], { alwaysOpen: true });
     update(ingress('i7', { tls: [{ hosts: ['i7.io'] }], defaultBackend: backend }));
     expect(steps.filter((step) => /\bi(?!7\b)\d+\b/.test(step))).toEqual([]);
     expect(steps.length).toBeGreaterThan(0);
   });
 
-  it('of annotations that nobody reads runs no step at all', () => {
+  it('runs no step when an unused annotation changes', () => {
     const { steps, update } = world([...many, ...services]);
     update({ ...(many[3] as RawObject), annotations: { 'cert-manager.io/issue-temporary-certificate': 'x' } });
     expect(steps).toEqual([]);
   });
 
-  it('of who is older moves a path and changes no other rule of the host', () => {
+  it('moves a path when precedence changes, and changes no other rule of the host', () => {
     const rules = (path: string): unknown => [
       { host: 'a.io', http: { paths: [{ path, pathType: 'Exact', backend }] } },
     ];
@@ -126,7 +126,7 @@ describe('one change', () => {
   });
 });
 
-describe('the answer of a backend has to begin', () => {
+describe('the response of a backend has to begin', () => {
   it.each<[string, Readonly<Record<string, unknown>>, string | null, number]>([
     ['within 60 s', {}, null, 60_000],
     ['within the time that its annotation states', {}, '5m', 300_000],

@@ -214,7 +214,7 @@ interface Backends {
   readonly units: CompiledUnit[];
   readonly diagnostics: Diagnostic[];
   pipelineOf(backend: IngressBackend, path: string): string | null;
-  /** The same, but through the mesh if the Ingress asks for it. The solver of a challenge is never in the mesh. */
+  /** Resolves the backend through the mesh if the Ingress requests that. A challenge solver is never in the mesh. */
   routed(backend: IngressBackend, path: string): string | null;
 }
 

@@ -1,5 +1,5 @@
-// How objects of other kinds join the host tables of Ingresses. They describe their hosts as a RouteMember, and then share
-// ports, certificates, tenancy and precedence with Ingresses. member-rules.ts makes their rule units.
+// How objects of other kinds join the host tables of Ingresses. They describe their hosts as a RouteMember, and then
+// share ports, certificates, tenancy and precedence with Ingresses. member-rules.ts creates their rule units.
 
 import type { Origin } from '#proxy/contract/units.ts';
 import {

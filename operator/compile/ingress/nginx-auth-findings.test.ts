@@ -13,7 +13,7 @@ const users = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'users' }, s
 const basic = { 'auth-type': 'basic', 'auth-secret': 'users' };
 const external = { 'auth-url': 'http://auth.test/' };
 
-/** With strict tenancy, and as people see it. */
+/** Compiles with strict tenancy, and returns the result as users see it. */
 function compiled(keys: Texts, config: Texts = {}): { findings: string; units: string } {
   const documents = [...service('app', 1), users, nginxIngress('a', keys)];
   const objects = documents.flatMap((document) => readDocument(document, '').objects);

@@ -5,7 +5,7 @@ import { nginxIngress } from '#test/support/nginx-world.ts';
 import { ingressOfFiles } from './options.ts';
 import { readDocument, compile } from '#test/support/extensions.ts';
 
-/** Of the Ingress `b`. */
+/** Returns the findings of the Ingress `b`. */
 function findings(...documents: Readonly<Record<string, unknown>>[]): string[] {
   const objects = [...service('app', 1), ...documents].flatMap((document) => readDocument(document, '').objects);
   const ingress = { ...ingressOfFiles, nginx: { ...noNginxClass, className: 'nginx' } };
@@ -79,7 +79,7 @@ describe('verdicts on annotations of ingress-nginx', () => {
     );
   });
 
-  it('name what an expression needs', () => {
+  it('name the unsupported feature that an expression needs', () => {
     const told = findings(nginxIngress('b', { 'use-regex': 'true' }, { paths: { '~/a/(?!b)': 'app' } }));
     expect(told.join('\n')).toContain('ExpressionNotSupported: `path` is "/a/(?!b)" and needs look-ahead');
   });

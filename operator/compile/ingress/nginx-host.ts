@@ -1,5 +1,5 @@
-// What ingress-nginx decides for a whole host: whether paths are regular expressions, its aliases, its canaries, and settings
-// that the oldest Ingress states for all. Settings only pass between Ingresses of one namespace.
+// What ingress-nginx decides for a whole host: whether paths are regular expressions, its aliases, its canaries, and
+// settings that the oldest Ingress sets for all. Settings are only inherited within a namespace.
 
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { hostTlsKeys } from '#operator/nginx/features/client-tls.ts';
@@ -21,7 +21,10 @@ interface ForeignSetting {
 
 export interface NginxShare {
   readonly regexp: boolean;
-  /** The host has both protected and open Ingresses, so only normalized paths keep `//admin` from the open ones. */
+  /**
+   * The host has both protected and open Ingresses, so paths must be normalized to keep `//admin` from reaching an open
+   * Ingress.
+   */
   readonly partlyProtected: boolean;
   /** The redirect and the snippet of this Ingress also get the requests that no path matches. */
   readonly hasRoot: boolean;
@@ -36,7 +39,9 @@ export interface NginxShare {
   readonly inherited: Annotations;
   /** Settings in which an older Ingress disagrees with this one. */
   readonly overruled: readonly ForeignSetting[];
-  /** Protections of another namespace, which do not reach this Ingress. `closes`: they are older than it. */
+  /**
+   * Protections from another namespace, which do not apply to this Ingress. `closes`: they are older than this Ingress.
+   */
   readonly unreached: readonly (ForeignSetting & { readonly closes: boolean })[];
   /** The Ingress whose `proxy-ssl-secret` ingress-nginx would also use for this one; else ``. */
   readonly backendTlsOf: string;
@@ -44,7 +49,7 @@ export interface NginxShare {
   readonly canaries: Readonly<Record<string, string>>;
 }
 
-/** One share for each of `claims`, which are sorted by age. Empty if the host has nothing to do with ingress-nginx. */
+/** One share for each of `claims`, which are sorted by age. Empty if the host does not involve ingress-nginx. */
 export function nginxShares(read: Reader, host: string, claims: readonly IngressHostClaim[]): readonly NginxShare[] {
   const canaries = Array.from(read.get(canaryClaims, host)?.entries() ?? [], ([, claim]) => claim).filter(
     ({ id }) => read.get(servedCell, `Ingress/${id}`).served,
@@ -57,7 +62,7 @@ export function nginxShares(read: Reader, host: string, claims: readonly Ingress
     (nginx?.settings ?? []).map((setting) => ({ ...setting, of: id, age })),
   );
   const withSecret = claims.find(({ nginx }) => nginx?.backendTls === 'secret')?.id ?? '';
-  // The server snippet of a younger Ingress needs those requests for its own locations.
+  // The server snippet of a newer Ingress needs those requests for its own locations.
   const isRootFree = host !== anyHost && !settings.some(({ key, age }) => key === 'server-snippet' && age > 0);
   return claims.map((claim, age): NginxShare => {
     const own = canaries.filter(({ id }) => isNeighbour(id, claim.id));
@@ -80,12 +85,12 @@ export function nginxShares(read: Reader, host: string, claims: readonly Ingress
   });
 }
 
-/** Other Ingresses change the pipelines of this one. */
+/** Whether other Ingresses affect the pipelines of this Ingress. */
 export function isAffected({ inherited, unreached, canaries }: NginxShare): boolean {
   return unreached.length + Object.keys(inherited).length + Object.keys(canaries).length > 0;
 }
 
-/** Without those that a younger Ingress has lost to this one. */
+/** Excludes paths that a newer Ingress has lost to this one. */
 function otherPlaces(claims: readonly IngressHostClaim[], age: number): string[] {
   const own = new Set(claims[age]?.places.map(({ key }) => key));
   return claims.flatMap(({ places }, other) =>
@@ -95,7 +100,7 @@ function otherPlaces(claims: readonly IngressHostClaim[], age: number): string[]
 
 const mostAliases = 512;
 
-/** The namespace that has the host may give it further names, unless they are hosts of their own. */
+/** The namespace that owns the host may give it aliases, unless those names are hosts in their own right. */
 function aliasesOf(read: Reader, host: string, claims: readonly IngressHostClaim[]): string[] {
   if (hostMatches(host).length === 0) return [];
   const names = claims.flatMap(({ id, nginx }) => {

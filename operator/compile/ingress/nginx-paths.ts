@@ -15,7 +15,7 @@ export interface PathReading {
   readonly matches: readonly Match[];
   readonly pattern?: string;
   readonly folder?: string;
-  /** Why the matches answer 503. */
+  /** Why the matches respond with 503. */
   readonly problem?: string;
 }
 
@@ -32,11 +32,11 @@ export function readPath(path: IngressPath, translation: Translation, hostHasReg
   if (!translation.isNginxClass || path.type === 'Exact' || text === '/') return { matches: [plainMatch(path)] };
   if (text.endsWith('/')) return { matches: [plainMatch(path)], folder: text.slice(0, -1) };
   if (path.specific !== true) return { matches: [plainMatch(path)] };
-  // ImplementationSpecific is a prefix of characters there, so `/a` also matches `/ab`.
+  // In ingress-nginx, ImplementationSpecific is a string prefix, so `/a` also matches `/ab`.
   return { matches: [{ pathRegexp: `^${quoteRegexp(text.slice(0, longestLiteral))}`, pathLength: text.length }] };
 }
 
-/** With escapes, it still fits into an expression. */
+/** Short enough to fit into an expression after escaping. */
 const longestLiteral = 2000;
 
 function readPattern(path: IngressPath, { route, closed }: Translation): PathReading {
@@ -54,7 +54,7 @@ function readPattern(path: IngressPath, { route, closed }: Translation): PathRea
   // Another Ingress must not be able to break a path that was not written as an expression.
   if (!isRegexp(route, path) && specific !== true) return { matches: [plainMatch(path)] };
   const start = certainStart(pattern);
-  // A protected path keeps its rank, so that no shorter and more open path gets its requests.
+  // A protected path keeps its rank, so that no shorter, less protected path gets its requests.
   const pathLength = closed || route.snippets !== null || restricts(route) ? pattern.length : start.length;
   const problem = `\`path\` is ${quoted(pattern)} and ${why}, so requests below ${quoted(start)} answer 503; write it in RE2 syntax, and give paths that it excludes rules of their own`;
   return { matches: [{ pathRegexp: `(?i)^${quoteRegexp(start)}`, pathLength }], problem };

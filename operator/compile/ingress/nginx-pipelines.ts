@@ -1,4 +1,4 @@
-// The pipelines of an Ingress with annotations of ingress-nginx. They are read and compiled like those that people write.
+// The pipelines of an Ingress with ingress-nginx annotations. They are parsed and compiled like hand-written pipelines.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { accessPlace } from '#operator/nginx/access.ts';
@@ -57,7 +57,7 @@ export class NginxPipelines {
     this.keys = keys;
   }
 
-  /** Null if the path answers 503. */
+  /** Null if the path responds with 503. */
   nameOf(wanted: Wanted): string | null {
     const { route, backend, canary } = wanted;
     const access = accessPlace(route, wanted.host, wanted.path);
@@ -133,7 +133,7 @@ export class NginxPipelines {
     this.units.push(
       ...(wanted.mayBePlain ? units.map((unit) => withPlainBackend(unit, this.portHasTls(wanted))) : units),
     );
-    // Without the backend nothing uses the retry policy, which the owner of the Ingress has not written.
+    // Without the backend, nothing uses the retry policy, which the Ingress's author did not write.
     const hasBackend = targets.some(([filter]) => filter === 'proxy');
     const told = diagnostics.filter(
       ({ code }) => code !== 'TlsNotVerified' && (hasBackend || code !== 'PolicyWithoutEffect'),
@@ -213,7 +213,7 @@ function hasSeveralPaths({ rules, defaultBackend }: IngressSpec): boolean {
 /** With the names of their Proxy filters. */
 type Targets = [keyof Place['pools'], Target][];
 
-/** Ingresses with the same annotations have the same route, and mostly the same pipelines but for their Services. */
+/** Ingresses with the same annotations have the same route, and mostly the same pipelines apart from their Services. */
 const specs = new WeakMap<object, Map<string, Reading<PipelineSpec>>>();
 const mostSpecs = 64;
 

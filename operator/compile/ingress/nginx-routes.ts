@@ -1,4 +1,4 @@
-// The paths of an Ingress on a host where annotations of ingress-nginx are in use, its own or those of a neighbour.
+// The paths of an Ingress on a host where it or another Ingress uses ingress-nginx annotations.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
@@ -132,7 +132,7 @@ export class NginxRoutes {
     if (made.needsObjects)
       made = translate(stated, { ...context, lookup: lookupFor(this.read, this.ingress.source.origin) });
     this.translations.set(id, made);
-    // Reading the Ingress has reported the verdicts that do not depend on other objects.
+    // Verdicts that do not depend on other objects were already reported when the Ingress was parsed.
     const told = new Set(own?.verdicts.map(({ message }) => message));
     const news = made.verdicts.filter((one) => !told.has(one.message) && (one.closes || isNotable(one)));
     this.report(news.map(findingOf));
@@ -161,7 +161,7 @@ function answersAll({ route }: Translation): boolean {
   return route.serverSteps.length + route.clientSteps.length > 0 || route.snippets?.servesHost === true;
 }
 
-/** ingress-nginx gives a host without the path `/` one with the annotations of its oldest Ingress, but without a backend. */
+/** If a host has no `/` path, ingress-nginx adds one with the annotations of the oldest Ingress and no backend. */
 function answersAtRoot({ route: { redirect, snippets }, isNginxClass }: Translation): boolean {
   if (!isNginxClass) return false;
   const responds = snippets?.main.script.some((step) => step.do.some(({ respond }) => respond !== undefined));

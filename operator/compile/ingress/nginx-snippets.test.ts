@@ -7,7 +7,7 @@ import { nginxIngress } from '#test/support/nginx-world.ts';
 import { ingressOfFiles } from './options.ts';
 import { readDocument, compile } from '#test/support/extensions.ts';
 
-/** Of the Ingress `b`. */
+/** Returns the findings of the Ingress `b`. */
 function findings(documents: Readonly<Record<string, unknown>>[], snippets = true): string {
   const objects = [...service('app', 1), ...documents].flatMap((document) => readDocument(document, '').objects);
   const ingress = { ...ingressOfFiles, externalNames: false, nginx: { ...noNginxClass, className: 'nginx', snippets } };

@@ -23,7 +23,7 @@ import { ingressOptions } from './options.ts';
 
 type Resolved = Target | { readonly refused: readonly Diagnostic[] };
 
-/** A snippet may name what a path of its Ingress could have as its backend, and nothing else. */
+/** A snippet may only name a target that a path of its Ingress could use as a backend. */
 export function snippetTarget(read: Reader, origin: Origin, { target, key, line }: Backend): Resolved {
   const refuse = (why: string): Resolved => {
     const message = `line ${line}: requests for this backend answer 503: ${why}`;
@@ -68,7 +68,10 @@ function serviceOf(
 
 type Path = Pick<IngressPath, 'type' | 'path' | 'specific'>;
 
-/** The locations of `path`. If snippets rewrite it, also those of the host's other paths that the new one could match. */
+/**
+ * The locations of `path`. If snippets rewrite it, this includes the host's other paths that the rewritten path could
+ * match.
+ */
 export function pathLocations(
   { snippets, rewriteTarget, publicPaths }: Readonly<Route>,
   path: Path & { readonly backend: unknown },
@@ -86,7 +89,7 @@ export function pathLocations(
   const others = share.otherPlaces.map((key): Path => ({
     type: key.startsWith('Exact ') ? 'Exact' : 'Prefix',
     path: key.slice(key.indexOf(' ') + 1),
-    // The claim does not say, and this type matches more.
+    // The claim does not record the path type, so assume the type that matches more.
     specific: true,
   }));
   const foreign = [...own.filter((one) => !alike.includes(one)), ...others].filter(

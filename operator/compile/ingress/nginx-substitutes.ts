@@ -9,7 +9,7 @@ import type { Translation } from '#operator/nginx/translate.ts';
 import { foreignAnnotations } from '#operator/resources/ingress/foreign-annotations.ts';
 import type { CompiledUnit } from '../result.ts';
 
-/** Whether the paths must not be served without their annotations. The class nginx has settings beyond these. */
+/** Whether the paths must not be served without their annotations. The nginx class has additional settings. */
 export function needsAnnotations({ route, closed, stated, isNginxClass }: Translation): boolean {
   if (closed || isNginxClass || route.snippets !== null || restricts(route)) return true;
   if (route.hostSettings.some(({ protects }) => protects)) return true;
@@ -29,7 +29,7 @@ export function withPlainOwner(made: CompiledUnit): CompiledUnit {
 
 const plainFlow = [{ filter: 'proxy', alias: '', namespace: 'DEFAULT', jumpIf: {} }];
 
-/** For a pipeline or one of its upstreams. `portHasTls`: the port of the Service asks for TLS by itself. */
+/** For a pipeline or one of its upstreams. `portHasTls`: the Service port itself requires TLS. */
 export function withPlainBackend(made: CompiledUnit, portHasTls: boolean): CompiledUnit {
   const { unit } = made;
   if (unit.kind === 'upstream') {

@@ -21,7 +21,7 @@ export interface Holder {
 
 type Member = [member: string, claim: IngressHostClaim];
 
-/** The members of our class that may use the host. The key is that of the claims. */
+/** The members of our class that may use the host. The key is the same as for the claims. */
 export function* servedMembers(read: Reader, key: string): Generator<Member> {
   const [match = null] = hostMatches(hostOfKey(key));
   const isChallenge = challengedHost(key) !== null;

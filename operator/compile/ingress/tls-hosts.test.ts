@@ -11,7 +11,7 @@ import { parseObject, createCompiler } from '#test/support/extensions.ts';
 
 const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: 's', port: { number: 80 } } } }];
 
-/** `age`: the smaller, the older. */
+/** A smaller `age` means an older object. */
 function ingress(namespace: string, age: number, hosts: readonly string[], tls: readonly object[]) {
   const rules = hosts.map((host) => ({ host, http: { paths } }));
   const createdAt = `2026-01-0${age}T00:00:00Z`;
@@ -71,7 +71,7 @@ describe('a host of the class nginx that `tls` does not list', () => {
     expect(redirected(compiledWith(options, web, secret('a', 'a.io'), secret('b', 'b.io')))).toEqual(['a.io', 'b.io']);
   });
 
-  it('gets neither in our own class', () => {
+  it('gets neither a certificate nor a redirect in our own class', () => {
     const result = compiled(web, secret('a', 'a.io', '*.a.io'));
     expect([result.names('a'), redirected(result)]).toEqual([['a.io'], ['a.io']]);
   });
@@ -92,7 +92,7 @@ describe('the certificate of a host', () => {
     expect(names('evil')).toEqual(['*.a.io', 'evil.a.io']);
   });
 
-  it('is not made up by another namespace, with a rule or without one, while it has none of its own', () => {
+  it('is not supplied by another namespace, with or without a rule, even if the host has none', () => {
     const tls = [{ hosts: ['a.io'], secretName: 'evil-tls' }];
     const own = ingress('a', 2, ['a.io'], []);
     for (const squatter of [ingress('evil', 1, ['evil.io'], tls), ingress('evil', 3, ['a.io', 'evil.io'], tls)]) {
@@ -104,24 +104,24 @@ describe('the certificate of a host', () => {
     }
   });
 
-  it('is that of an Ingress without a rule as long as nobody with one has another', () => {
+  it('comes from an Ingress without a rule for the host, unless an Ingress with a rule has one', () => {
     const carrier = ingress('a', 1, ['infra.io'], [{ hosts: ['a.io', 'b.io'], secretName: 'a-tls' }]);
     const shop = { ...ingress('a', 2, ['a.io'], []), name: 'shop' };
     expect(compiled(carrier, shop, secret('a', 'a.io')).names('a')).toEqual(['a.io', 'b.io']);
   });
 
-  it('is that of the Ingress with the rule where both are of one namespace', () => {
+  it('comes from the Ingress with the rule if both are in the same namespace', () => {
     const carrier = ingress('a', 1, ['infra.io'], [{ hosts: ['a.io', 'b.io'], secretName: 'infra' }]);
     const shop = { ...ingress('a', 2, ['a.io'], [{ hosts: ['a.io'], secretName: 'a-tls' }]), name: 'shop' };
     expect(compiled(carrier, shop, secret('a', 'a.io')).names('a')).toEqual(['a.io']);
   });
 });
 
-describe('an Ingress whose host another one has the certificate for', () => {
+describe('an Ingress whose host gets its certificate from another Ingress', () => {
   const second = (...tls: readonly object[]) => ingress('b', 2, ['a.io', 'b.io'], tls);
   const first = ingress('a', 1, ['a.io', 'x.a.io'], [{ secretName: 'a-tls' }]);
 
-  it('is told who has it and for which hosts, and not which Secret that one names', () => {
+  it('gets a finding that names the other Ingress and the hosts, but not the other Secret', () => {
     const { told } = compiled(first, second({ secretName: 'b-tls' }), secret('a', 'a.io'), secret('b', 'b.io'));
     expect(told('b')).toEqual([
       'spec.tls[0].secretName: Ingress a/a-web also has a certificate for a.io and takes precedence, so clients get that one',
@@ -129,7 +129,7 @@ describe('an Ingress whose host another one has the certificate for', () => {
     expect(told('a')).toEqual([]);
   });
 
-  it('is told nothing of its own entries, of the same Secret, and of hosts that it states without a certificate', () => {
+  it('gets no finding for its own entries, for the same Secret, or for hosts that it lists without a certificate', () => {
     const twice = second({ secretName: 'b-tls', hosts: ['b.io'] }, { secretName: 'other', hosts: ['b.io'] });
     expect(compiled(first, twice).told('b')).toEqual([]);
     expect(compiled(first, second({ hosts: ['a.io'] })).told('b')).toEqual([]);
@@ -150,14 +150,14 @@ describe('an Ingress whose host another one has the certificate for', () => {
   });
 });
 
-describe('a request in the clear', () => {
-  it('is not sent to TLS because somebody of another namespace adds a certificate to the host', () => {
+describe('a plaintext request', () => {
+  it('is not redirected to HTTPS because another namespace adds a certificate to the host', () => {
     const guest = ingress('evil', 2, ['a.io'], [{ hosts: ['a.io'], secretName: 'evil-tls' }]);
     const { rules } = compiled(ingress('a', 1, ['a.io'], []), guest, secret('evil', 'a.io'));
     expect(rules('a.io')).toEqual(['rule/Ingress/a/a-web/a.io', 'rule/Ingress/evil/evil-web/a.io/redirect']);
   });
 
-  it('is sent there for all when whoever has the host first says so', () => {
+  it('is redirected to HTTPS for all Ingresses if the first holder of the host enables it', () => {
     const first = ingress('a', 1, ['a.io'], [{ hosts: ['a.io'], secretName: 'a-tls' }]);
     const { rules } = compiled(first, ingress('guest', 2, ['a.io'], []), secret('a', 'a.io'));
     expect(rules('a.io').every((name) => name.endsWith('/redirect'))).toBe(true);
@@ -169,7 +169,7 @@ describe('an Ingress with many rules and TLS entries', () => {
     ['for all rules', () => ({})],
     ['of a host each', (i: number) => ({ hosts: [`a${i}.io`] })],
     ['of other hosts', (i: number) => ({ hosts: [`*.b${i}.io`, `c${i}.io`] })],
-  ])('claims in proportion to what it states, entries %s', (_, entry) => {
+  ])('makes claims in proportion to its size, with entries %s', (_, entry) => {
     const many = Array.from({ length: 300 }, (_each, i) => i);
     const tls = many.map((i) => ({ ...entry(i), secretName: `s${i}` }));
     const stated = ingress(

@@ -33,7 +33,7 @@ export function coveredByTls(spec: IngressSpec, host: string): boolean {
   return stated.has(host) || stated.has(wildcardOf(host));
 }
 
-/** Each host tries all of them. */
+/** Bounded because every host tries every candidate. */
 const mostCandidates = 16;
 
 /**

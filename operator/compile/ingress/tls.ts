@@ -36,13 +36,16 @@ const tlsHostCell: CellKind<string> = {
   },
 };
 
-/** Objects of other kinds hold hosts too. A wildcard certificate is also for the tenant's own names below it. */
+/** Objects of other kinds hold hosts too. A wildcard certificate also covers the tenant's own names below it. */
 function isForeign(read: Reader, host: string, { id, member }: { id: string; member: string }): boolean {
   const claimant = { object: memberOrigin(id), createdAt: member.slice(0, member.indexOf(' ')) };
   return !host.startsWith('*') && !isUnopposed(read, claimant, { kind: 'exact', value: host });
 }
 
-/** For a host that no TLS entry of the Ingress lists: one of its certificates, or the default one, is valid for it. */
+/**
+ * For a host that no TLS entry of the Ingress lists: whether one of its certificates, or the default certificate, is
+ * valid for the host.
+ */
 export function hasCertificate(read: Reader, id: string, host: string): boolean {
   if (read.get(tlsHostCell, host).startsWith(`${id} `)) return true;
   const defaultCertificate = read.get(defaultSecret, '');

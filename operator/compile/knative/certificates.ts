@@ -10,10 +10,10 @@ import type { Reader } from '../graph.ts';
 import { secretFindings } from '../ingress/tls.ts';
 import { secretPair } from '../secret-pairs.ts';
 
-/** As many as the source fetches Secrets for. */
+/** Matches the number of entries for which the source fetches Secrets. */
 const mostEntries = 1024;
 
-/** `rules`: with the hosts that the object has. */
+/** `rules` contains only the hosts that the object holds. */
 export function knativeCertificates(
   read: Reader,
   source: Source,

@@ -1,5 +1,6 @@
-// Which Knative Ingress has a host. Knative's hosts are exclusive: the oldest object has the whole host, and the others get
-// DomainConflict. HTTPServers, Ingresses and functions have precedence, whatever their age. Tenancy applies as to all kinds.
+// Decides which Knative Ingress holds a host. Knative's hosts are exclusive: the oldest object gets the whole host, and
+// the others get DomainConflict. HTTPServers, Ingresses and functions have precedence regardless of age. Tenancy
+// applies as it does to all kinds.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
@@ -50,7 +51,7 @@ export const knativeHolderCell: CellKind<Origin | null> = {
   },
 };
 
-/** The rule with the hosts that the claimant has, and a finding for each of the others. */
+/** The rule reduced to the hosts that the claimant holds, and a finding for each other host. */
 export function keptHosts(
   read: Reader,
   claimant: KnativeClaim,

@@ -1,5 +1,5 @@
-// What compile makes of Knative Ingresses that are invalid or compete with others. test/apiserver/knative.test.ts has the
-// behaviour of valid ones.
+// Tests how compile handles Knative Ingresses that are invalid or compete with others. test/apiserver/knative.test.ts
+// covers the behaviour of valid ones.
 
 import { describe, expect, it } from 'vitest';
 import { unitKinds } from '#proxy/contract/units.ts';
@@ -74,7 +74,7 @@ describe('a Knative Ingress', () => {
     expect(findings()).toEqual([expect.stringContaining('use ExternalIP or ClusterLocal')]);
   });
 
-  it('does not take all hosts with a rule that has no valid one', () => {
+  it('does not match all hosts if a rule has no valid host', () => {
     const { route, findings } = compiled([web(publicRule([], 'a'), publicRule('a.test:80', 'a'))]);
     expect([route('a.test'), findings().length]).toEqual(['404', 2]);
   });

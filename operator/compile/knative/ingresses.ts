@@ -1,9 +1,9 @@
-// Units and findings of a Knative Ingress. It has its hosts alone (hosts.ts), so it has an owner unit of its own on each
-// listener. Public rules are on all three listeners, the others only on the private one.
+// Units and findings of a Knative Ingress. It holds its hosts exclusively (hosts.ts), so it has its own owner unit on
+// each listener. Public rules are on all three listeners, the others only on the private listener.
 //
 //   path with splits ─▶ one path for each split, with its share ─▶ pipeline of the backend (pipelines.ts)
 //
-// Every path also has a copy for probes in front, which replaces `K-Network-Hash: override` with the hash of the object.
+// Every path is preceded by a copy for probes, which replaces `K-Network-Hash: override` with the hash of the object.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
@@ -37,7 +37,7 @@ export const knativeIngressCell: CellKind<Output> = {
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'KnativeIngress'> | null;
     if (parsed === null || parsed.object === null) return { units: [], diagnostics: parsed?.diagnostics ?? [] };
-    // Status reads from this unit how many proxies there are.
+    // Status reads the number of proxies from this unit.
     const proxies = gatewayEndpoints(read.get(ingressOptions, '').privateHost);
     if (proxies !== null) read.hold(endpointsCell, proxies);
     const { units, diagnostics } = compileIngress(read, parsed.object, parsed.source);
@@ -69,7 +69,7 @@ function compileIngress(read: Reader, object: TypedObject<'KnativeIngress'>, sou
   for (const rule of rules) table.addNotFound(rule);
   const certificates = knativeCertificates(read, source, { tls: spec.tls, rules });
   const owners = table.owners(
-    // After the owner of an Ingress host, which has no age.
+    // Ranks after the owner of an Ingress host, which has no age.
     { rank: 1, createdAt, key: `~${namespace}/${name}` },
     certificates.units.map(({ unit }) => unit.name),
   );
@@ -152,7 +152,7 @@ class RouteTable {
     });
   }
 
-  /** Proxies only answer ACME challenges from owners for that purpose, by exact path and without redirect. */
+  /** Proxies only answer ACME challenges from dedicated owners, by exact path and without a redirect. */
   private addChallenges(rule: KnativeRule): void {
     const challenges = rule.paths.filter(isChallenge);
     if (challenges.length === 0) return;

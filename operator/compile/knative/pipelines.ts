@@ -33,7 +33,7 @@ export class KnativePipelines {
     this.source = source;
   }
 
-  /** Null if the backend's share of the requests answers 503. */
+  /** Null if the backend's share of the requests gets 503. */
   of(backend: KnativeBackend): string | null {
     const { service, port, host, headers } = backend;
     const adapts = host !== '' || Object.keys(headers).length > 0;
@@ -122,7 +122,7 @@ function serversOf({ service, fields: { servers } }: Target): Fields {
     : { service };
 }
 
-/** Names a field of a generated filter as it is called in the Ingress. */
+/** Translates a field of a generated filter to its name in the Ingress. */
 function shownField([first, , header]: readonly PropertyKey[]): string {
   if (first === 'host') return '`rewriteHost`';
   if (first !== 'header') return 'the backend';

@@ -52,7 +52,10 @@ export const meshEntries: Claims<DirectoryEntry> = { name: 'mesh-entries', level
 /** By name, then by age. Key: the namespace. */
 const meshCanaries: Claims<CanaryClaim> = { name: 'mesh-canaries', level: 0, absent: null };
 
-/** Object keys of the routes whose parent is a Service of their namespace, oldest first. Key: `namespace/name` of it. */
+/**
+ * Object keys of the routes whose parent is a Service in their namespace, oldest first. Key: the Service's
+ * `namespace/name`.
+ */
 export const meshRoutes: Claims<string> = { name: 'mesh-routes', level: 0, absent: null };
 
 interface MeshClaim {
@@ -101,7 +104,10 @@ export function meshService(read: Reader, namespace: string, name: string): Serv
   return read.get(meshServices, `${namespace}/${name}`)?.first()?.value ?? null;
 }
 
-/** The canaries of a namespace, in the order in which their rules are tried. The last ones above the bound are left out. */
+/**
+ * The canaries of a namespace, in the order in which their rules are tried. Canaries beyond the limit are dropped from
+ * the end.
+ */
 export function canariesOf(read: Reader, namespace: string): CanaryClaim[] {
   const all = Array.from(read.get(meshCanaries, namespace)?.entries() ?? [], ([, claim]) => claim);
   return all

@@ -40,7 +40,7 @@ export function admits(called: DirectoryEntry, caller: DirectoryEntry): boolean 
   );
 }
 
-/** The services that the sidecars of `caller` know. It only knows itself if `calls` has its name. */
+/** The services that the sidecars of `caller` know. The caller itself is included only if `calls` names it. */
 export function calledBy(read: Reader, caller: DirectoryEntry, calls: readonly string[] = ['*']): DirectoryEntry[] {
   const named = calls.flatMap((reference) =>
     servicesNamed(read, reference, caller.namespace).filter(

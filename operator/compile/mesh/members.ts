@@ -1,5 +1,6 @@
-// Endpoints units of a mesh service: one for its ordinary instances and one for each canary. The addresses are those of
-// the instances' sidecars. A canary without instances has the ordinary ones, so that falling back is a live change too.
+// Endpoints units of a mesh service: one for its regular instances and one for each canary. The addresses point to the
+// instances' sidecars. A canary without instances uses the regular instances, so that falling back is a live change
+// too.
 
 import { announcedInstanceLabel, sidecarEndpointsPrefix, sidecarPorts } from '#proxy/contract/sidecar.ts';
 import type { EndpointsContent } from '#proxy/contract/units.ts';
@@ -15,7 +16,7 @@ import { podLabels } from './pods.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
-/** A slice with one endpoint, whose port is that of its sidecar. */
+/** A slice with one endpoint, whose port is the sidecar's port. */
 type Instance = EndpointSliceSpec & { readonly outside?: true; readonly labels: Labels };
 
 /** `key`: as for targetCell. */

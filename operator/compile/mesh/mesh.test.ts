@@ -38,7 +38,7 @@ const canary = (name: string, trafficRules: object) => ({
 const pair = { services: [{ name: 'orders' }, { name: 'stock' }] };
 
 describe('units of the mesh', () => {
-  it('shares no name with the units of a namespace that is called mesh', () => {
+  it('share no name with the units of a namespace called mesh', () => {
     const own = { namespace: 'mesh' };
     const paths = [{ pathPrefix: '/', backendPool: { service: { name: 'shop', port: 'stock/main' } } }];
     const names = (...objects: RawObject[]): string[] => compile(objects).upserts.map((made) => made.unit.name);
@@ -46,12 +46,12 @@ describe('units of the mesh', () => {
       rawObject('Service', 'shop', { ports: [{ name: 'stock', port: 80 }] }, own),
       rawObject('HTTPServer', 'web', { port: 8080, rules: [{ paths }] }, own),
     );
-    // A longer name could be that of a pool with a registry.
+    // A longer name could collide with that of a pool that uses a registry.
     expect(foreign.filter((name) => name.startsWith('endpoints/'))).toEqual(['endpoints/mesh/shop/stock%2Fmain']);
     expect(names(mesh(pair)).filter((name) => /^(?:endpoints|upstream|pipeline)[/]mesh[/]/.test(name))).toEqual([]);
   });
 
-  it('calls the sidecars of a Service with mutual TLS, and expects the identity of the service', () => {
+  it('call the sidecars of a Service with mutual TLS, and expect the identity of the service', () => {
     const services = [{ name: 'orders' }, { name: 'stock', serviceAccounts: ['store'] }];
     const made = compile([mesh({ services }), slice('stock', '10.0.0.1')]);
     expect(found(made)).toEqual([]);
@@ -68,7 +68,7 @@ describe('units of the mesh', () => {
   it.each([
     ['strict', false],
     ['permissive', true],
-  ])('admits its tenant in mode %s, but no namesake from another namespace', (mode, anonymous) => {
+  ])('admit their tenant in mode %s, but not a tenant of the same name in another namespace', (mode, anonymous) => {
     const made = compile([
       mesh({ ...pair, mtls: { mode } }),
       mesh({ services: [{ name: 'spy', calls: ['shop/*'] }] }, 'bank'),
@@ -83,7 +83,7 @@ describe('units of the mesh', () => {
     expect(unit(made, 'owner/mesh/bank/spy/outgoing')).toMatchObject({ rules: [] });
   });
 
-  it('lets no other namespace add a service to a sidecar', () => {
+  it('let no other namespace add a service to a sidecar', () => {
     const intruder = {
       services: [
         { name: 'stock', tenant: 'global' },
@@ -94,7 +94,7 @@ describe('units of the mesh', () => {
     expect(unit(made, 'owner/mesh/shop/orders/outgoing')).toMatchObject({ rules: ['rule/mesh/shop/stock/local'] });
   });
 
-  it('draws each share from the requests that are left, and only for the selected service', () => {
+  it('draw each share from the remaining requests, and only for the selected service', () => {
     const made = compile([mesh({ ...pair, canaries: [canary('a', { percent: 50 }), canary('b', { percent: 12.5 })] })]);
     const shares = [{}, { filter: { permil: 500 } }, { filter: { permil: 250 } }];
     expect(unit(made, 'pipeline/ServiceMesh/shop/stock/outgoing')).toMatchObject({
@@ -103,7 +103,7 @@ describe('units of the mesh', () => {
     expect(unit(made, 'pipeline/ServiceMesh/shop/orders/outgoing')).toMatchObject({ filters: [{ kind: 'Proxy' }] });
   });
 
-  it('changes only the views of the callers of a service', () => {
+  it("change only in the views of a service's callers", () => {
     const services = (policy: string) => [
       { name: 'orders', calls: ['stock'] },
       { name: 'stock', calls: [], loadBalance: { policy } },
@@ -119,7 +119,7 @@ describe('units of the mesh', () => {
     expect(put(slice('stock', '10.0.0.1'))).toEqual(['mesh/shop/orders']);
   });
 
-  it('gives valid units, and the same after any edits as a fresh compile', () => {
+  it('are valid, and the same after any edits as after a fresh compile', () => {
     const split = route({
       backendRefs: [
         { name: 'stock', port: 80 },
@@ -158,7 +158,7 @@ describe('units of the mesh', () => {
   });
 });
 
-describe('findings of a ServiceMesh', () => {
+describe('compiling a ServiceMesh', () => {
   const limited = [{ from: ['*'], methods: ['GET'] }];
   it.each<[string, Record<string, unknown>]>([
     ['InvalidField spec.services[0].name', { services: [{ name: 'Order Service' }] }],
@@ -224,7 +224,7 @@ describe('findings of a ServiceMesh', () => {
     expect(found(compile([mesh(spec)]))).toEqual([finding]);
   });
 
-  it('leaves out canaries above the bound of the namespace', () => {
+  it('leaves out canaries beyond the limit of the namespace', () => {
     const canaries = (prefix: string) => Array.from({ length: 32 }, (_, index) => canary(`${prefix}${index}`, {}));
     const more = [mesh({ canaries: canaries('b') }, 'shop', 'b'), mesh({ canaries: canaries('c') }, 'shop', 'c')];
     const made = compile([mesh({ ...pair, canaries: canaries('a') }), ...more]);
@@ -238,7 +238,7 @@ describe('findings of a ServiceMesh', () => {
   });
 });
 
-describe('routes of the mesh', () => {
+describe('routing in the mesh', () => {
   const factsOf = (...objects: RawObject[]) => compile([mesh(pair), ...objects]).facts?.get('HTTPRoute/shop/split');
   const toStock = { backendRefs: [{ name: 'stock', port: 80 }] };
 

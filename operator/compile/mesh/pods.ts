@@ -1,4 +1,4 @@
-// The Pods behind the endpoints of a mesh service. One without a sidecar of that service cannot take its calls.
+// The Pods behind the endpoints of a mesh service. A Pod without that service's sidecar cannot receive its calls.
 
 import type { EndpointSliceSpec } from '#operator/resources/endpoint-slice.ts';
 import { meshServiceLabel, sidecarLabel } from '#operator/resources/pod.ts';
@@ -8,14 +8,17 @@ import { find, serviceSlices } from '../inputs.ts';
 type Labels = Readonly<Record<string, string>>;
 type Endpoint = EndpointSliceSpec['endpoints'][number];
 
-/** The labels of the endpoint's Pod. Null if it is no instance of the service. An endpoint that is no Pod has no labels. */
+/**
+ * The labels of the endpoint's Pod. Null if it is not an instance of the service. An endpoint that is not a Pod has no
+ * labels.
+ */
 export function podLabels(read: Reader, namespace: string, service: string, { targetRef }: Endpoint): Labels | null {
   if (targetRef?.kind !== 'Pod') return {};
   const labels = find(read, 'Pod', namespace, targetRef.name)?.object?.labels;
   return labels?.[meshServiceLabel] === service && labels[sidecarLabel] !== undefined ? labels : null;
 }
 
-/** What to say about a ready Pod without a sidecar, or null if there is none. Key: `namespace/service`. */
+/** The message about a ready Pod without a sidecar, or null if there is no such Pod. Key: `namespace/service`. */
 export const missingSidecarCell: CellKind<string | null> = {
   name: 'mesh-missing-sidecar',
   level: levels.objects,

@@ -146,7 +146,7 @@ export function orderedPaths(routes: readonly ServiceRoute[]): PathContent[] {
     });
 }
 
-/** Higher comes first. Expressions come after all prefixes but `/`. */
+/** Higher ranks come first. Expressions come after all prefixes except `/`. */
 function rankOf({ path, pathPrefix, methods, headers, queries }: Match['conditions']): number[] {
   const length = pathPrefix === undefined ? 1 : pathPrefix.replace(/\/$/, '').length;
   return [path === undefined ? length : Number.MAX_SAFE_INTEGER, methods.length, headers.length, queries.length];

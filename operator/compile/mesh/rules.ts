@@ -12,7 +12,7 @@ import { meshRouteCell, orderedPaths } from './routes.ts';
 import { meshPipeline } from './target.ts';
 
 interface MeshRule extends Output {
-  /** For the ServiceMesh: its routes are too large, so it answers 503. */
+  /** The finding for the ServiceMesh if the service's routes are too large, in which case it responds with 503. */
   readonly excess?: Diagnostic;
 }
 

@@ -15,7 +15,10 @@ export function connectionTo({ service, mode, source }: ServiceClaim): Partial<U
   return { endpointScheme: 'https', tls: meshUpstreamTls(ids) };
 }
 
-/** With `disable` it still accepts TLS, because callers may learn of another mode before or after the receiver. */
+/**
+ * With `disable` the listener still accepts TLS, because callers may see a mode change before or after the receiver
+ * does.
+ */
 export function incomingTls({ mode }: ServiceClaim): Pick<ListenerContent, 'meshTls'> {
   return { meshTls: mode === 'strict' ? 'strict' : 'permissive' };
 }
@@ -25,7 +28,7 @@ const dotSegment = String.raw`[/\\]\.\.?(?:[/\\;]|$)`;
 
 interface Pipelines {
   readonly application: string | null;
-  /** Makes the pipeline that answers 403. */
+  /** Creates the pipeline that responds with 403. */
   readonly forbidden: () => string | null;
 }
 
@@ -38,7 +41,7 @@ export function incomingPaths(read: Reader, claim: ServiceClaim, { application, 
   const named = ({ from }: Grant) => from.flatMap((reference) => servicesNamed(read, reference, namespace));
   const tenant = servicesNamed(read, '*', namespace).filter((entry) => entry.tenant === service.tenant);
   const unlimited = idsOf([...tenant, ...service.allow.filter((grant) => !isLimited(grant)).flatMap(named)]);
-  // The gateway only calls for routes in this namespace (ingress.ts).
+  // The gateway only makes calls on behalf of routes in this namespace (ingress.ts).
   const first = { ...open, callers: [...(mode === 'permissive' ? [anonymousCaller] : []), gatewayId, ...unlimited] };
   const limited = service.allow.filter((grant) => isLimited(grant) && named(grant).length > 0);
   if (limited.length === 0) return [first];

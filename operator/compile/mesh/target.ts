@@ -27,8 +27,8 @@ export function meshPipeline(read: Reader, namespace: string, service: string): 
 }
 
 /**
- * Key: `namespace/service`. With `namespace/service/subset`, the instances are those of the Service `subset`, and all else
- * is that of the service.
+ * Key: `namespace/service`. With `namespace/service/subset`, the instances come from the Service `subset`, and
+ * everything else from the mesh service.
  */
 export const targetCell: CellKind<Target> = {
   name: 'mesh-target',
@@ -66,8 +66,8 @@ export const targetCell: CellKind<Target> = {
 };
 
 /**
- * Rules on headers apply to calls of any service, because the colour travels on to those behind it. A share is only drawn
- * for the selected services, since every further hop would draw it again.
+ * Header rules apply to calls to any service, because the colour propagates to the services behind it. A share is only
+ * drawn for the selected services, since every further hop would draw it again.
  */
 function colouring({ service, canaryHeader }: ServiceClaim, canaries: readonly MeshCanary[]): MeshFilter[] {
   const colour = (name: string, filter: object) => ({ header: { set: { [canaryHeader]: name } }, filter });
@@ -78,7 +78,7 @@ function colouring({ service, canaryHeader }: ServiceClaim, canaries: readonly M
   const byShare = canaries.flatMap((canary) => {
     const share = Math.min(left, Math.round(canary.trafficRules.percent * 10));
     if (share === 0 || !selects(canary, service.name)) return [];
-    // Each entry draws from the requests that earlier ones have left.
+    // Each entry draws from the requests that earlier entries did not take.
     const permil = Math.round((1000 * share) / left);
     left -= share;
     return [colour(canary.name, { policy: 'random', permil })];

@@ -9,7 +9,9 @@ export const mostRegistries = 64;
 /** The names of the ServiceRegistries, oldest first. Key: the namespace. */
 export const registryClaims: InputKind<Group<string> | null> = { name: 'registry-claims', level: 0, absent: null };
 
-/** The names of those that are used. A cell of its own, so that one more refused object does not run all others. */
+/**
+ * The names of the admitted registries. A separate cell, so that one more refused object does not recompile all others.
+ */
 export const admittedRegistries: CellKind<readonly string[]> = {
   name: 'admitted-registries',
   level: levels.lookups,

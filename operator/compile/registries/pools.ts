@@ -14,7 +14,7 @@ import type { Discovery } from '../hooks.ts';
 import { find, type Place } from '../inputs.ts';
 import { isTenants } from './registry.ts';
 
-/** By the key of the DiscoveredService. Null if this replica has not heard of the service yet. */
+/** By the key of the DiscoveredService. Null if this replica has no data for the service yet. */
 export const discovered: InputKind<readonly DiscoveredAddress[] | null> = {
   name: 'discovered',
   level: 0,
@@ -63,7 +63,7 @@ export function discoveryOf(read: Reader, pool: Pool, service: string | null, pl
   return { endpoints: unitName(feeds), found };
 }
 
-/** A registry with errors counts, so that a wrong edit of it changes no pool. */
+/** A registry with errors still counts, so that a bad edit of the registry changes no pool. */
 function registryNamed(read: Reader, written: string, { object, path, from }: Required<Place>): Origin | Diagnostic {
   const slash = written.indexOf('/');
   const namespace = slash === -1 ? object.namespace : written.slice(0, slash);
@@ -92,7 +92,7 @@ function isTagged(instance: DiscoveredAddress, tags: readonly string[]): boolean
   return tags.length === 0 || tags.some((tag) => instance.tags.includes(tag));
 }
 
-/** A cell of its own, so that a change of instances does not compile the pipeline again. Key: a Lookup as JSON. */
+/** A separate cell, so that a change of instances does not recompile the pipeline. Key: a Lookup as JSON. */
 const lacksTagsCell: CellKind<boolean> = {
   name: 'discovery-lacks-tags',
   level: levels.lookups,
@@ -159,7 +159,7 @@ function sharesOf(instances: readonly DiscoveredAddress[], common: Pick<Address,
   }));
 }
 
-/** Weights from 1 to 100, as servers have them, or none if all are equal. */
+/** Weights from 1 to 100, as for servers, or none if all are equal. */
 function weighted(shares: readonly Share[]): Address[] {
   if (shares.every(({ share }) => share === 1)) return shares.map(({ address }) => address);
   const largest = shares.reduce((most, { share }) => Math.max(most, share), 0);

@@ -12,12 +12,12 @@ import { reachOf } from '../tenancy/servers.ts';
 import { optionalText } from '../values.ts';
 import { admittedRegistries, mostRegistries } from './admitted.ts';
 
-/** With `tenancy: strict`, only registries in the operator's namespace may lead into the cluster. */
+/** With `tenancy: strict`, only registries in the operator's namespace may point into the cluster. */
 export function isTenants(read: Reader, namespace: string): boolean {
   return read.get(tenancyInput, '') === 'strict' && namespace !== read.get(operatorNamespace, '');
 }
 
-/** Key: that of the object. */
+/** Key: the object key. */
 export const registryCell: CellKind<Output> = {
   name: 'registry',
   level: levels.objects,
@@ -72,7 +72,7 @@ export interface RegistryAccess {
   readonly credentials: Readonly<
     Partial<Record<'username' | 'password' | 'token' | 'ca' | 'certificate' | 'key', string>>
   >;
-  /** A tenant says where its endpoints lead, which may not be inside the cluster. */
+  /** A tenant controls its endpoints, so they must not be inside the cluster. */
   readonly outside: boolean;
 }
 

@@ -1,4 +1,4 @@
-// What EndpointSlices and Services tell about addresses in the cluster. Kept with `tenancy: strict` only.
+// What EndpointSlices and Services reveal about addresses in the cluster. Only tracked with `tenancy: strict`.
 //
 // Addresses written by Kubernetes belong to Pods that a Service selects. A user who may write EndpointSlices can enter
 // any address, including another tenant's Pod, so proxies treat those addresses as user-supplied (servers.ts).
@@ -31,7 +31,7 @@ export function isWrittenSlice(labels: Readonly<Record<string, string>>): boolea
   return labels[managedBy] !== controller;
 }
 
-/** `service`: `namespace/name` of the Service whose slice it is. */
+/** `service`: `namespace/name` of the Service that the slice belongs to. */
 export function sliceUses({ labels, name, spec }: TypedObject<'EndpointSlice'>, service: string): UseClaim[] {
   const slash = service.indexOf('/');
   const value = { kind: 'Service', namespace: service.slice(0, slash), name: service.slice(slash + 1) };

@@ -1,5 +1,5 @@
-// What hosts objects of all kinds state, in a form that shows which of them overlap. Claims are kept with `tenancy: strict`
-// only. An area is written as
+// The hosts that objects of all kinds declare, in a form that shows which of them overlap. Claims are only tracked with
+// `tenancy: strict`. An area is written as
 //
 //   shop.example.com   that name alone
 //   .example.com       every name below it, whatever kind of wildcard states them
@@ -19,7 +19,7 @@ const mostLabels = 16;
 export interface AreaClaim {
   readonly object: Origin;
   readonly area: string;
-  /** Kept, because all claims of a domain are gone through when one of them changes. */
+  /** Cached, because all claims of a domain are revisited when one of them changes. */
   readonly above: readonly string[];
 }
 
@@ -27,22 +27,22 @@ type AreaClaims = InputKind<Group<AreaClaim> | null>;
 
 /** The objects that claim an area, oldest first. Key: the area. */
 export const areaClaims: AreaClaims = { name: 'area-claims', level: 0, absent: null };
-/** Key: the last label with its dot, such as `.com`. Of all areas that end with it. */
+/** The claims on all areas of a domain. Key: the last label with its dot, such as `.com`. */
 export const domainClaims: AreaClaims = { name: 'domain-claims', level: 0, absent: null };
-/** The same of wildcards alone. */
+/** Like domainClaims, but only for wildcards. */
 export const wildcardClaims: AreaClaims = { name: 'wildcard-claims', level: 0, absent: null };
 
-/** Null for `www.*`, which overlaps with names of everybody. */
+/** Null for `www.*`, which overlaps with every tenant's names. */
 export function areaOf(match: HostMatch | null): string | null {
   if (match === null || match.kind === 'regexp') return otherHosts;
   if (match.kind === 'prefix') return null;
   const host = match.value.toLowerCase().replace(/\.$/, '');
   if (match.kind === 'exact') return host === '' ? otherHosts : host;
-  // `*shop.test` is also `myshop.test`, so it is as wide as `*.test`.
+  // `*shop.test` also matches `myshop.test`, so it is as wide as `*.test`.
   return wildcardsAbove(`x${host}`).at(-1) ?? otherHosts;
 }
 
-/** As users write it. */
+/** The area as users write it. */
 export function areaText(area: string): string {
   return area.startsWith('.') ? `*${area}` : area;
 }
@@ -62,7 +62,7 @@ export function domainOf(area: string): string | null {
   return dot === -1 ? null : area.slice(dot);
 }
 
-/** Whose order is that of age, then of name. */
+/** A key that sorts by age, then by name. */
 export function seniority({ kind, namespace, name }: Origin, createdAt: string): string {
   return `${createdAt} ${namespace}/${name} ${kind}`;
 }
@@ -82,7 +82,7 @@ export function hostAreaClaims(
   const areas = new Set(matches.map(areaOf).filter((area) => area !== null));
   return [...areas].flatMap((area) => {
     const claim = {
-      // Joined, because a text that a template makes stays in pieces, which are slow to compare.
+      // Use join(), because a template literal yields an unflattened string, which is slow to compare.
       member: [seniority(origin, createdAt), area].join(' '),
       value: { object: origin, area, above: wildcardsAbove(area) },
     };

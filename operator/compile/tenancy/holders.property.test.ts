@@ -1,5 +1,5 @@
-// Against the rule itself, written down as plainly as it is said: objects claim hosts one after the other, the oldest
-// first, and each claim is compared with all that count so far.
+// Compares the result with a naive implementation of the rule: objects claim hosts one after the other, oldest first,
+// and each claim is compared with all claims accepted so far.
 
 import { expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
@@ -35,7 +35,7 @@ function overlap(a: string, b: string): boolean {
   return a === b || (b.startsWith('*') && isBelow(a, b)) || (a.startsWith('*') && isBelow(b, a));
 }
 
-/** `day host` of what each object does not get. */
+/** Returns `day host` for each host that an object does not get. */
 function expected(stated: readonly Stated[], grants: readonly (readonly [string, string])[]): string[] {
   const mayShare = (from: string, to: string): boolean =>
     from === to || grants.some(([guest, holder]) => guest === from && holder === to);
@@ -66,7 +66,7 @@ const statedHosts = fc.record({
 });
 const pair = fc.tuple(fc.constantFrom(...namespaces), fc.constantFrom(...namespaces));
 
-it('each host has the namespace that claimed it first, after whatever changes', () => {
+it('each host belongs to the namespace that claimed it first, after any sequence of changes', () => {
   const lists = fc.tuple(
     fc.array(statedHosts, { minLength: 2, maxLength: 7 }),
     fc.uniqueArray(pair, { maxLength: 3, selector: String }),

@@ -32,19 +32,22 @@ interface Claim {
 interface Holder {
   readonly object: Origin;
   readonly area: string;
-  /** Place among all claims. */
+  /** Its rank among all claims. */
   readonly order: string;
   /** Key of the claim in its groups; `` if the area is reserved. */
   readonly member: string;
   /** pending: not recorded yet · reserved: recorded, but without a valid claim · assigned: by an administrator. */
   readonly state: 'held' | 'pending' | 'reserved' | 'assigned';
-  /** Who gets a reserved name when it is released. It may be served already, so it must not wait for a second write. */
+  /**
+   * The next holder of a reserved name once it is released. The heir may already be served, so it must not wait for a
+   * second write.
+   */
   readonly heir?: Holder;
 }
 
 interface Wildcard {
   readonly holder: Holder | null;
-  /** By member of the claim that does not count: who has something of it. */
+  /** Maps the member key of each refused claim to the holder that it overlaps with. */
   readonly refused: Readonly<Record<string, Holder>>;
 }
 
@@ -120,7 +123,7 @@ interface OpenWildcard {
   readonly below: Map<string, Holder[]>;
 }
 
-/** For the wildcards of a domain and for what lies below them, in order. */
+/** The candidates for the wildcards of a domain and for the areas below them, in order. */
 function candidatesIn(read: Reader, domain: string, wildcards: ReadonlyMap<string, unknown>): Holder[] {
   const entries = read.get(recordedDomain, domain);
   const matters = (area: string, above: readonly string[]): boolean =>
@@ -174,7 +177,7 @@ export const holderCell: CellKind<Holder | null> = {
   },
 };
 
-/** For the leader, who records them: the valid claims that have changed, by area. */
+/** The valid claims that have changed, by area, for the leader to record. */
 export function changedHostClaims(changes: readonly CellChange[]): Map<string, HostClaim | null> {
   const claims = new Map<string, HostClaim | null>();
   for (const { kind, key, after } of changes) {
@@ -188,24 +191,24 @@ export function changedHostClaims(changes: readonly CellChange[]): Map<string, H
   return claims;
 }
 
-/** The object that has `area` in the place of the one that claims it; null = that one may have it. */
+/** The object that holds `area` instead of the claimant; null if the claimant may have it. */
 export function holderAgainst(read: Reader, claim: Claim, area: string): Origin | null {
   return opponentOf(read, claim, area)?.object ?? null;
 }
 
-/** The same with all that is known about the holder. */
+/** Like holderAgainst(), but returns the full Holder. */
 export function opponentOf(read: Reader, { object, order: seniority }: Claim, area: string): Holder | null {
   const holder = read.get(holderCell, area);
   if (holder !== null && !mayShare(read, object, holder.object)) return holder;
   if (holder !== null && holder.state !== 'reserved') return null;
-  // An area may be reserved because its holder has lost a grant, so those who may share it are checked as well.
+  // An area may be reserved because its holder has lost a grant, so objects that may share it are checked as well.
   const claim = { object, order: entryFor(read, object, area)?.order ?? unrecorded(read, area, seniority).order };
   if (!area.startsWith('.')) return wildcardAgainst(read, claim, area);
   const refused = wildcardOf(read, area)?.refused[`${seniority} ${area}`];
   return refused ?? wildcardAgainst(read, claim, area) ?? nameAgainst(read, claim, area);
 }
 
-/** A listener may narrow the wildcard of a route to one that nobody claims. That one has the place of the wider one. */
+/** A listener may narrow a route's wildcard to an unclaimed wildcard, which then inherits the rank of the wider one. */
 function entryFor(read: Reader, object: Origin, area: string): HostEntry | null {
   for (const each of coveringAreas(area)) {
     const entry = read.get(recordedHost, each);
@@ -214,7 +217,7 @@ function entryFor(read: Reader, object: Origin, area: string): HostEntry | null 
   return null;
 }
 
-/** The claim that the area waits for to be recorded; null = it does not wait. */
+/** The claim that is waiting to be recorded for the area; null if there is none. */
 export function pendingHolder(read: Reader, area: string): Holder | null {
   for (const each of coveringAreas(area)) {
     const holder = read.get(holderCell, each);
@@ -223,7 +226,10 @@ export function pendingHolder(read: Reader, area: string): Holder | null {
   return null;
 }
 
-/** If its namespace gets the requests anyway, waiting would send them to a wider rule, past the protections of this one. */
+/**
+ * If its namespace gets the requests anyway, waiting would send them to a wider rule and bypass this rule's
+ * protections.
+ */
 function isCovered(read: Reader, { area, object }: Holder): boolean {
   for (const wider of [...wildcardsAbove(area).toReversed(), otherHosts]) {
     const holder = read.get(holderCell, wider);
@@ -233,7 +239,7 @@ function isCovered(read: Reader, { area, object }: Holder): boolean {
   return false;
 }
 
-/** The area and, for a wildcard, the wider ones from the nearest on. */
+/** The area and, for a wildcard, the wider wildcards, nearest first. */
 function coveringAreas(area: string): string[] {
   return area.startsWith('.') ? [area, ...wildcardsAbove(area).toReversed()] : [area];
 }
@@ -264,7 +270,7 @@ export function namespaceOfName(read: Reader, name: string): string | null {
   return null;
 }
 
-/** The holder of an earlier wildcard above a name. `order`: the place among all claims. */
+/** The holder of an earlier wildcard above a name. `order`: the rank among all claims. */
 function wildcardAgainst(read: Reader, { object, order }: Claim, name: string): Holder | null {
   if (name === otherHosts) return null;
   const above = wildcardsAbove(name).flatMap((area) => wildcardOf(read, area) ?? []);

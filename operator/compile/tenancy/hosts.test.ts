@@ -9,12 +9,12 @@ import { compile, createCompiler } from '#test/support/extensions.ts';
 const group = { HTTPServer: 'easegress.megaease.com', Ingress: 'networking.k8s.io' } as const;
 type Kind = keyof typeof group;
 
-/** Objects of one name in the order of their age: `day` 1 is the oldest. */
+/** Sets the namespace and age of an object: `day` 1 is the oldest. */
 function at(namespace: string, day: number): Partial<RawObject> {
   return { namespace, createdAt: `2026-01-${String(day).padStart(2, '0')}T00:00:00Z` };
 }
 
-/** `` = a rule without a host. */
+/** An empty string stands for a rule without a host. */
 function ingress(namespace: string, day: number, ...hosts: readonly string[]): RawObject {
   const backend = { service: { name: 's', port: { number: 80 } } };
   const paths = [{ path: '/', pathType: 'Prefix', backend }];
@@ -28,7 +28,7 @@ function server(namespace: string, day: number, ...rules: readonly (string | obj
   return rawObject('HTTPServer', `h${day}`, { port: 8080, rules: stated }, at(namespace, day));
 }
 
-/** `from` a kind of a namespace `to` a kind, or one object of it. */
+/** A grant `from` a kind in a namespace `to` a kind, or to one object of that kind. */
 function grant(
   namespace: string,
   [from, of]: readonly [Kind, string],
@@ -61,7 +61,7 @@ function world(objects: readonly RawObject[], tenancy: Tenancy = 'strict') {
     compiler,
     update,
     remove: (...keys: readonly string[]) => void compiler.update(keys.map((key) => ({ type: 'delete', key }))),
-    /** Namespace whose pipeline serves a request; a status where none does. */
+    /** The namespace whose pipeline serves a request, or the status if none does. */
     serves: (host: string, target = '/'): string | number | null => {
       const units = new Map([...compiler.units()].map(([name, { unit }]) => [name, unit]));
       const question = { method: 'GET', authority: `${host}:8080`, target, scheme: 'http', headers: [], ip: '1.1.1.1' };
@@ -91,14 +91,14 @@ describe('with `tenancy: strict` a host', () => {
     expect(told?.message).toContain(`ReferenceGrant there from ${younger.kind} in b to ${older.kind} ${older.name}`);
   });
 
-  it('is one for all ports', () => {
+  it('has the same holder on all ports', () => {
     const other = server('b', 2, 'x.test');
     const { lost, compiler } = world([ingress('a', 1, 'x.test'), { ...other, spec: { ...other.spec, port: 9000 } }]);
     expect(lost('HTTPServer/b/h2')).toEqual(['spec.rules[0].host']);
     expect(compiler.units().get('owner/HTTPServer/b/h2')?.unit.content).toMatchObject({ rules: [] });
   });
 
-  it('goes to the next one when its object is deleted, or an Ingress leaves our class', () => {
+  it('goes to the next claimant when its object is deleted or an Ingress leaves our class', () => {
     const first = ingress('a', 1, 'x.test');
     const { serves, remove, update } = world([first, server('b', 2, 'x.test'), ingress('c', 3, 'x.test')]);
     expect(serves('x.test')).toBe('a');
@@ -108,12 +108,12 @@ describe('with `tenancy: strict` a host', () => {
     expect(serves('x.test')).toBe('c');
   });
 
-  it('is shared as without tenants among objects of one namespace', () => {
+  it('is shared among objects of one namespace as it is without tenancy', () => {
     const { serves, codes } = world([ingress('a', 1, 'x.test'), server('a', 2, 'x.test')]);
     expect([serves('x.test'), codes('HTTPServer/a/h2')]).toEqual(['a', []]);
   });
 
-  it('is shared with whom its namespace lets in, as long as it does', () => {
+  it('is shared with another namespace while its holder grants that', () => {
     const path = ingress('b', 2, 'x.test');
     const [rule] = path.spec['rules'] as { http: { paths: object[] } }[];
     const paths = rule?.http.paths.map((each) => ({ ...each, path: '/b' }));
@@ -130,7 +130,7 @@ describe('with `tenancy: strict` a host', () => {
 });
 
 describe('with `tenancy: strict` a wildcard', () => {
-  it('has all names below it, and a grant lets others have some, each for itself', () => {
+  it('covers all names below it, and a grant lets other namespaces hold some of them exclusively', () => {
     const { serves, lost, update } = world([
       server('ops', 1, '*.apps.test'),
       ingress('a', 2, 'x.apps.test', 'x.other.test'),
@@ -143,13 +143,13 @@ describe('with `tenancy: strict` a wildcard', () => {
     expect([lost('Ingress/a/i2'), lost('Ingress/b/i3')]).toEqual([[], ['spec.rules[0].host']]);
   });
 
-  it.each(['*.test', '*.x.test', '*x.test'])('is not taken above names of others: %s', (wildcard) => {
+  it.each(['*.test', '*.x.test', '*x.test'])('is refused if it covers names of other namespaces: %s', (wildcard) => {
     const { serves, lost } = world([ingress('a', 1, 'a.x.test'), server('b', 2, wildcard, 'b.test')]);
     expect([serves('a.x.test'), serves('c.x.test'), serves('b.test')]).toEqual(['a', 404, 'b']);
     expect(lost('HTTPServer/b/h2')).toEqual(['spec.rules[0].host']);
   });
 
-  it('that is lost keeps nothing from others', () => {
+  it('does not block other namespaces if it was refused', () => {
     const { serves, lost } = world([
       ingress('a', 1, 'a.x.test'),
       ingress('b', 2, '*.x.test'),
@@ -158,7 +158,7 @@ describe('with `tenancy: strict` a wildcard', () => {
     expect([serves('c.x.test'), serves('d.c.x.test'), lost('Ingress/c/i3')]).toEqual(['c', 'c', []]);
   });
 
-  it('is not kept from its namespace by what others lost', () => {
+  it('is not blocked by refused claims of other namespaces', () => {
     const { serves, lost } = world([
       server('ops', 1, '*.test'),
       ingress('b', 2, 'y.x.test', '*.x.test'),
@@ -168,7 +168,7 @@ describe('with `tenancy: strict` a wildcard', () => {
     expect(lost('Ingress/b/i2')).toHaveLength(2);
   });
 
-  it('at the end of a name overlaps with everybody and is not served', () => {
+  it('is not served at the end of a name, where it overlaps with every namespace', () => {
     const { serves, lost } = world([server('b', 1, 'www.*', 'b.test')]);
     expect([serves('www.a.test'), serves('b.test'), lost('HTTPServer/b/h1')]).toEqual([
       404,
@@ -178,8 +178,8 @@ describe('with `tenancy: strict` a wildcard', () => {
   });
 });
 
-describe('with `tenancy: strict` requests for hosts that nobody states', () => {
-  it('are for the first who wants them, and keep no host from anybody', () => {
+describe('with `tenancy: strict` requests for unclaimed hosts', () => {
+  it('go to the first catch-all rule, which blocks no named host', () => {
     const { serves, lost } = world([
       server('a', 1, {}),
       ingress('b', 2, '', 'x.test'),
@@ -192,7 +192,7 @@ describe('with `tenancy: strict` requests for hosts that nobody states', () => {
     ]);
   });
 
-  it('take no path from the other hosts of who lost them', () => {
+  it('can be lost by an object without removing paths from its other hosts', () => {
     const { serves } = world([server('a', 1, {}), server('b', 2, 'x.test', {})]);
     const ofB = { host: 'x.test', paths: [{ path: '/only', backend: 'p' }] };
     const rest = { paths: [{ pathPrefix: '/', backend: 'p' }] };
@@ -207,7 +207,7 @@ describe('with `tenancy: strict` requests for hosts that nobody states', () => {
   });
 });
 
-describe('with `tenancy: strict` a challenge of a certificate authority', () => {
+describe('with `tenancy: strict` an ACME challenge', () => {
   const challenge = (namespace: string, host: string): RawObject => {
     const backend = { service: { name: 's', port: { number: 80 } } };
     const paths = [{ path: '/.well-known/acme-challenge/t', pathType: 'Exact', backend }];
@@ -215,7 +215,7 @@ describe('with `tenancy: strict` a challenge of a certificate authority', () => 
   };
   const target = '/.well-known/acme-challenge/t';
 
-  it('is answered by the namespace that has the host alone', () => {
+  it('is answered only by the namespace that holds the host', () => {
     const objects = [ingress('a', 1, 'x.test'), server('b', 2, 'x.test'), grant('a', ['Ingress', 'b'], ['Ingress'])];
     const { serves, codes } = world([...objects, challenge('b', 'x.test'), challenge('a', 'x.test')]);
     expect([serves('x.test', target), codes('Ingress/b/solver')]).toEqual(['a', ['ChallengeNotAllowed']]);
@@ -237,19 +237,19 @@ describe('with `tenancy: strict` a challenge of a certificate authority', () => 
     ['an HTTPServer', server('a', 2, 'x.test')],
     ['the wildcard of an HTTPServer', server('a', 2, '*.test')],
     ['a wildcard route', route('a', 2, '*.test', { value: '/' })],
-  ])('is answered by a route of the namespace that has the host through %s', (_, holder) => {
+  ])('is answered by a route of the namespace that holds the host through %s', (_, holder) => {
     const exact = { type: 'Exact', value: target };
     const { serves, codes } = world([gateway, holder, route('b', 1, 'x.test', exact), route('a', 9, 'x.test', exact)]);
     expect([serves('x.test', target), serves('x.test')]).toEqual(['a', 'a']);
     expect([codes('HTTPRoute/a/r9'), codes('HTTPRoute/b/r1')]).toEqual([[], ['ChallengeNotAllowed']]);
   });
 
-  it('for a host that nobody has is for all', () => {
+  it('can be answered by any namespace if the host is unclaimed', () => {
     expect(world([challenge('b', 'x.test')]).serves('x.test', target)).toBe('b');
   });
 });
 
-it('an object that is to be created is told which hosts it would not get, and changes nothing by that', () => {
+it('a preview of a new object reports the hosts that it would not get, and changes nothing', () => {
   const { compiler, serves } = world([ingress('a', 1, 'x.test', ''), server('a', 2, '*.y.test')]);
   const lost = (object: RawObject) =>
     compiler
@@ -267,13 +267,13 @@ it('an object that is to be created is told which hosts it would not get, and ch
   expect(serves('b.test')).toBe('a');
 });
 
-it('hosts of an Ingress over its bounds close none of others', () => {
+it('an Ingress that exceeds its limits closes no hosts of other namespaces', () => {
   const many = ingress('b', 2, 'x.test', ...Array.from({ length: 5001 }, (_, i) => `h${i}.b.test`));
   const { serves } = world([ingress('a', 1, '*.test'), many, ingress('c', 3, 'x.c')]);
   expect([serves('x.test'), serves('x.c')]).toEqual(['a', 'c']);
 });
 
-it('without `tenancy: strict` all namespaces may state all hosts, as ever', () => {
+it('without `tenancy: strict` any namespace may claim any host', () => {
   const objects = [...shared, ingress('a', 1, 'x.test', '*.y.test'), server('b', 2, 'x.test', 'x.y.test', 'www.*')];
   const { serves, lost } = world(objects, 'trusted');
   expect([serves('x.test'), serves('x.y.test'), lost('HTTPServer/b/h2')]).toEqual(['b', 'b', []]);

@@ -1,4 +1,4 @@
-// What `tenancy: strict` leaves of the hosts that an object states, and the findings about the others.
+// Which of an object's hosts remain under `tenancy: strict`, and the findings about the rest.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { hostText } from '#proxy/contract/host-text.ts';
@@ -34,13 +34,15 @@ export function isUnopposed(read: Reader, { object, createdAt }: Claimant, match
   return area !== null && opponentOf(read, { object, order: seniority(object, createdAt) }, area) === null;
 }
 
-/** Answering a challenge yields a certificate for the name, so only its holder may do so, not those who share it. */
+/**
+ * Answering a challenge yields a certificate for the name, so only its holder may do so, not namespaces that share it.
+ */
 export function mayAnswerFor(read: Reader, namespace: string, name: string): boolean {
   const holder = namespaceOfName(read, name);
   return holder === null || holder === namespace;
 }
 
-/** The finding about a host that the object may not have; null = it may. */
+/** The finding about a host that the object may not use; null if it is allowed. */
 export function hostRefusal(
   read: Reader,
   { object, createdAt }: Claimant,
@@ -70,7 +72,7 @@ export function hostRefusal(
   return diagnostic('HostNotGranted', object, path, message);
 }
 
-/** The finding about a host that is not served because its holder is not recorded; null = it is. */
+/** The finding about a host that is not served because its holder is not recorded yet; otherwise null. */
 export function pendingFinding(read: Reader, object: Origin, match: HostMatch | null, path: string): Diagnostic | null {
   const holder = pendingHolder(read, areaOf(match) ?? '');
   if (holder === null) return null;
@@ -88,7 +90,7 @@ export function pendingFinding(read: Reader, object: Origin, match: HostMatch | 
 export interface LostHosts {
   readonly diagnostics: readonly Diagnostic[];
   isLost(match: HostMatch | null): boolean;
-  /** Hosts of the rule that are left; [] = none, and the rule must go. */
+  /** The remaining hosts of the rule. If there are none, the rule must be dropped. */
   left(rule: RuleSpec): readonly HostMatch[];
 }
 
@@ -117,7 +119,7 @@ export function lostHosts(read: Reader, spec: HttpServerSpec, claimant: Claimant
     left(rule) {
       const stated = hostsOf(rule).map(({ match }) => match);
       const wide = stated.length === 0 ? [null] : stated.filter(isLost);
-      // A rule for more hosts than these goes on for those that other rules of the server state.
+      // A rule that loses a wider host still applies to the narrower hosts that the server's other rules declare.
       const narrower = [...kept.values()].filter((match) => wide.some((lostOne) => isWithin(match, lostOne)));
       const left = [...stated.filter((match) => !isLost(match)), ...narrower];
       return [...new Map(left.map((match) => [keyOf(match), match])).values()];
@@ -128,7 +130,7 @@ export function lostHosts(read: Reader, spec: HttpServerSpec, claimant: Claimant
 /** Findings about an object's hosts that belong to others. The compiler need not know the object. */
 export function lostHostsOf(read: Reader, { object, source }: Parsed): readonly Diagnostic[] {
   if (object === null) return [];
-  // An object that is being created has no timestamp yet and counts as the youngest.
+  // An object that is being created has no timestamp yet and counts as the newest.
   const claimant = { object: source.origin, createdAt: object.createdAt === '' ? '9999' : object.createdAt };
   if (object.kind === 'HTTPServer') return lostHosts(read, object.spec, claimant)?.diagnostics ?? [];
   const stated = read.provided(statedHosts).flatMap((hostsIn) => hostsIn(object));

@@ -6,7 +6,7 @@ import { ingressOfFiles } from '../ingress/options.ts';
 import type { Tenancy } from './options.ts';
 import { createCompiler } from '#test/support/extensions.ts';
 
-/** The lines of a server, of its path and of an Ingress, which all state the format. */
+/** The log lines of a server, of its path and of an Ingress, which all set the format. */
 function lines(tenancy: Tenancy, format: string): string[] {
   const paths = [{ pathPrefix: '/', backend: 'p', accessLogFormat: format }];
   const server = { port: 8080, accessLogFormat: format, rules: [{ host: 'a.test', paths }] };
@@ -55,7 +55,7 @@ describe('the log template of a tenant', () => {
     ['{{TraceID}}{"level":"error"}', '{"level":"error"}'],
     ['a easegress.namespace=bank', 'a easegress.namespace=bank'],
     ['{"level":"error"}\n{"level":"error"}', '{"level":"error"} {"level":"error"}'],
-  ])('also starts with it if the text could pass for another line: %j', (format, line) => {
+  ])('also starts with the namespace if the text could pass for another line: %j', (format, line) => {
     expect(lines('strict', format)).toEqual(thrice(`${field} ${line} ${field}`));
   });
 
@@ -64,7 +64,7 @@ describe('the log template of a tenant', () => {
     ['{"{{Query}}":"error","msg":"down"}', { level: 'error', msg: 'down' }],
     ['{"easegress.owner":"HTTPServer/bank/web"}', { 'easegress.owner': 'HTTPServer/bank/web' }],
     ['{"\\u0065asegress.namespace":"bank"}', { 'easegress.namespace': 'bank' }],
-  ])("is nested if its JSON has the gateway's names: %s", (format, inner) => {
+  ])("is nested if its JSON uses the gateway's field names: %s", (format, inner) => {
     const line = { 'easegress.line': inner, 'easegress.namespace': 'shop' };
     expect(lines('strict', format).map((one): unknown => JSON.parse(one))).toEqual([line, line, line]);
   });

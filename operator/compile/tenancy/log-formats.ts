@@ -9,12 +9,12 @@ import type { Origin } from '#proxy/contract/units.ts';
 import type { Reader } from '../graph.ts';
 import { tenancyInput } from './options.ts';
 
-/** '' stays the format of the proxy. */
+/** '' selects the proxy's own format and is left unchanged. */
 export function tenantsFormat(read: Reader, { namespace }: Origin, format: string): string {
   return format !== '' && read.get(tenancyInput, '') === 'strict' ? signed(format.trimEnd(), namespace) : format;
 }
 
-/** The same for the settings of a path. */
+/** Like tenantsFormat(), for the settings of a path. */
 export function withTenantsFormat<T extends { readonly accessLog?: AccessLogContent | undefined }>(
   read: Reader,
   origin: Origin,
@@ -44,7 +44,7 @@ function memberNames(template: string): string[] | null {
   const { variables, rest } = parseTemplate(template);
   const line = variables.map(({ before }) => before + anyValue).join('') + rest;
   try {
-    // As the proxy writes it. A text that starts with a brace can only be an object.
+    // Parse the line as the proxy writes it. JSON that starts with a brace can only be an object.
     return Object.keys(JSON.parse(line.replace(/[\r\n]+/g, ' ')) as object);
   } catch (error) {
     if (error instanceof SyntaxError) return null;
@@ -58,7 +58,7 @@ function hasOwnNames(names: readonly string[]): boolean {
   return names.every((name) => !name.startsWith('easegress.') && /^[ -~]*$/.test(name) && !name.includes(anyValue));
 }
 
-/** Variables that are never empty, and whose form no request chooses. */
+/** Variables that are never empty and whose format a request cannot control. */
 const fixedForm = /^(?:Time|TimeCommon|RemoteAddr|RealIP|Method|Scheme|Host|URI|Path|Proto|StatusCode|Owner)$/;
 
 /** The gateway's lines start with `{`, `[TIME] [` or `07:48:00`. */

@@ -18,7 +18,7 @@ export interface HostEntry {
   readonly holder: Origin;
   /** See orderInRound(). */
   readonly order: string;
-  /** By an administrator, so it needs no grant from the holders of overlapping areas. */
+  /** Assigned by an administrator, so it needs no grant from the holders of overlapping areas. */
   readonly assigned?: true | undefined;
 }
 
@@ -34,7 +34,7 @@ export const hostRecordKind = 'HostRecord';
 /** Changing the number, or the hash below, would move stored entries to other shards. */
 export const shardCount = 16;
 
-/** An entry ends when it has had no valid claim for this long. */
+/** An entry is released after it has had no valid claim for this long. */
 export const releaseMinutes = 10;
 
 export function shardOf(area: string): number {
@@ -64,7 +64,7 @@ export const awaitsRecord: InputKind<boolean> = { name: 'awaits-record', level: 
 /** `full` of a shard; null = the shard does not exist. Key: its index. */
 const shardInput: InputKind<readonly string[] | null> = { name: 'record-shard', level: 0, absent: null };
 
-/** The place of a claim on an area without an entry, and whether it has to wait for one. */
+/** The rank of a claim on an area without an entry, and whether the claim has to wait for an entry. */
 export function unrecorded(read: Reader, area: string, seniority: string): { order: string; waits: boolean } {
   if (read.get(shardInput, String(shardOf(area))) === null) return { order: orderInRound(0, seniority), waits: false };
   return { order: `unrecorded ${seniority}`, waits: read.get(awaitsRecord, '') };

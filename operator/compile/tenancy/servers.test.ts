@@ -48,7 +48,7 @@ const grant = rawObject(
   { namespace: 'other' },
 );
 
-/** What a Pipeline of namespace `team` gets of a pool. */
+/** Compiles a pool in a Pipeline of namespace `team`. */
 function pool(stated: object, { tenancy = 'strict', more = [] }: { tenancy?: Tenancy; more?: RawObject[] } = {}) {
   const compiler = createCompiler({ portMode: 'files', tenancy });
   const filters = [{ name: 'proxy', kind: 'Proxy', pools: [stated] }];
@@ -74,7 +74,7 @@ describe('with `tenancy: strict` a server', () => {
     'api-0.api.other.svc.cluster.local',
     '10.96.0.6',
     '10.0.0.6',
-  ])('that leads to a Service or Pod of another namespace needs its grant: %s', (host) => {
+  ])('needs a grant to point to a Service or Pod of another namespace: %s', (host) => {
     const stated = { servers: [{ url: `http://${host}:80` }, { url: 'http://203.0.113.5' }] };
     expect(pool(stated)).toMatchObject({ servers: ['203.0.113.5 outside'], found: refused });
     expect(pool(stated, { more: [grant] })).toMatchObject({
@@ -88,7 +88,7 @@ describe('with `tenancy: strict` a server', () => {
   });
 
   it.each(['api.team.svc.cluster.local', 'api.team', '10.96.0.5', '10.0.0.5'])(
-    'may lead to the own namespace: %s',
+    'may point to its own namespace: %s',
     (host) => {
       expect(pool({ servers: [{ url: `http://${host}` }] })).toMatchObject({ servers: [host], found: [] });
     },
@@ -113,7 +113,7 @@ describe('with `tenancy: strict` a server', () => {
   });
 });
 
-describe('with `tenancy: strict` a server that a filter asks by itself', () => {
+describe('with `tenancy: strict` a server that a filter calls directly', () => {
   function validator(jwksUrl: string, more: readonly RawObject[] = []) {
     const filters = [{ name: 'v', kind: 'Validator', jwt: { jwksUrl } }];
     const compiler = createCompiler({ portMode: 'files', tenancy: 'strict' });
@@ -124,7 +124,7 @@ describe('with `tenancy: strict` a server that a filter asks by itself', () => {
     return { inside: content?.filters[0]?.inside, found };
   }
 
-  it('may be a Service of the own namespace, or one that is granted; without the grant nobody gets in', () => {
+  it('may be a Service of the same namespace or a granted one, and without the grant all requests are refused', () => {
     expect(validator('http://api.team.svc/keys')).toEqual({ inside: ['api.team.svc'], found: [] });
     const url = 'https://API.other.svc.cluster.local:8443/keys';
     expect(validator(url, [grant])).toEqual({ inside: ['api.other.svc.cluster.local'], found: [] });
@@ -139,7 +139,7 @@ describe('with `tenancy: strict` a server that a filter asks by itself', () => {
   });
 });
 
-it('with `tenancy: strict` addresses that a person states in an EndpointSlice do not lead into the cluster', () => {
+it('with `tenancy: strict` hand-written addresses in an EndpointSlice do not lead into the cluster', () => {
   const addresses = (name: string, tenancy: Tenancy) =>
     pool({ service: { name, port: 80 } }, { tenancy }).endpoints?.addresses.map(({ ip, outside }) => [ip, outside]);
   expect(addresses('api', 'strict')).toEqual([['10.0.0.5', undefined]]);

@@ -1,6 +1,6 @@
-// Where the servers of a pool may lead with `tenancy: strict`. One that names a Service needs the same grant as
-// `service` does. What any other name resolves to is known only when a proxy connects, so it is marked `outside`: proxies
-// refuse addresses inside the cluster for it.
+// Restricts where the servers of a pool may point with `tenancy: strict`. A server that names a Service needs the same
+// grant as `service` does. Any other name is only resolved when a proxy connects, so it is marked `outside`: proxies
+// refuse in-cluster addresses for it.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
@@ -32,14 +32,14 @@ export function reachOf(read: Reader, host: string, from: Origin, place: Place):
 }
 
 interface AskedServers {
-  /** What the unit says of the filter. */
+  /** Fields for the filter's entry in the unit. */
   readonly content: { readonly inside?: string[] };
   /** Without such a server the filter cannot do its work. */
   readonly refused: readonly Diagnostic[];
   readonly warnings: readonly Diagnostic[];
 }
 
-/** The same for servers that a filter asks by itself, such as one that issues tokens. */
+/** Like reachOf(), for servers that a filter calls directly, such as a token issuer. */
 export function insideOf(
   read: Reader,
   { schema, spec }: { readonly schema: FilterSchema; readonly spec: Readonly<Record<string, unknown>> },
@@ -59,7 +59,7 @@ export function insideOf(
   return { content: read.get(tenancyInput, '') === 'strict' ? { inside } : {}, refused, warnings };
 }
 
-/** By a name of the cluster's DNS, also that of one Pod of a Service, or by address. */
+/** Looks up Services by cluster DNS name, including the name of a single Pod of a Service, or by address. */
 function servicesAt(read: Reader, host: string): readonly Origin[] {
   const [last, ...rest] = host
     .toLowerCase()
@@ -70,7 +70,7 @@ function servicesAt(read: Reader, host: string): readonly Origin[] {
   const [namespace = '', name = '', ...pod] = last === 'svc' ? rest : [last, ...rest];
   const service = { kind: 'Service', namespace, name };
   if (last === 'svc' && name !== '' && pod.length < 2) return [service];
-  // `shop.team` may as well be a name of the world.
+  // `shop.team` could also be a public DNS name.
   if (name !== '' && pod.length === 0 && find(read, 'Service', namespace, name) !== null) return [service];
   return Array.from(read.get(addressUses, host)?.entries() ?? [], ([, use]) => use);
 }

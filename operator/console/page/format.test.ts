@@ -16,7 +16,7 @@ test.each([
   [share(1, 3), '33%'],
 ])('prints %s as %s', (printed, expected) => expect(printed).toBe(expected));
 
-test('only failures color traffic, and refused requests do not', () => {
+test('colors traffic by failures only, not by refused requests', () => {
   const tones = [0, 1, 50].map((failureRate) => toneOf({ rate: 1000, errorRate: 900, failureRate }));
   expect(tones).toEqual(['ok', 'warning', 'error']);
 });

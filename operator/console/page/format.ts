@@ -1,4 +1,4 @@
-// Figures as people read them: about three significant digits, and a unit.
+// Formats numbers for display: about three significant digits, and a unit.
 
 import type { ObjectRef, Rate, Traffic } from '#operator/console/api.ts';
 

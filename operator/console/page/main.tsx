@@ -1,4 +1,4 @@
-// The entry of the console's page.
+// The entry point of the console's page.
 
 import { render } from 'preact';
 import { App } from './app.tsx';

@@ -5,7 +5,7 @@ import type { ReadOptions } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { serviceSchema } from '#operator/resources/service.ts';
 
-/** The port that clients use, by the port on the proxies. */
+/** Maps each port on the proxies to the port that clients use. */
 export function gatewayPublicPorts(
   objects: readonly RawObject[],
   { gateways }: ReadOptions,

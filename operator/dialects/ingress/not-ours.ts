@@ -24,7 +24,7 @@ export function whyNotOurIngress(objects: readonly RawObject[], { ingress = ingr
     const legacy = annotations[legacyClassAnnotation];
     if (typeof named === 'string' && named !== '') {
       const stated = classes.get(named);
-      // Where classes cannot be read their names decide; elsewhere one that is missing has a finding.
+      // If classes cannot be read, the name decides. Otherwise a missing class gets a finding.
       const byName = ingress.classByName && !ingress.classless && named !== ingress.className;
       const reason =
         stated === undefined ? (byName ? `\`ingressClassName\` is ${quotedClass(named)}` : null) : ofAnother(stated);
@@ -45,7 +45,7 @@ export function whyNotOurIngress(objects: readonly RawObject[], { ingress = ingr
   return (object) => (hasNginxClass(object, ingress.nginx) ? null : ofIngress(object));
 }
 
-/** Of several the newest, then the first by name (compile/ingress/class.ts). */
+/** If there are several, the newest wins, then the first by name (compile/ingress/class.ts). */
 function defaultOf(classes: readonly RawObject[]): RawObject | null {
   const marked = classes.filter(({ annotations }) => annotations[defaultClassAnnotation] === 'true');
   return marked.toSorted((a, b) => (a.createdAt < b.createdAt ? 1 : a.createdAt > b.createdAt ? -1 : 0))[0] ?? null;

@@ -27,7 +27,8 @@ export const addresses: Feature = {
     const [newer, older] = ['allowlist-source-range', 'whitelist-source-range'];
     const key = keys.has(newer) || keys.text(older) === undefined ? newer : older;
     if (key === newer) keys.unused([older], `\`${newer}\` takes precedence`);
-    // A template that renders no addresses must not open the paths. ingress-nginx only overlooks the older name, if it is ``.
+    // A template that renders no addresses must not open the paths. ingress-nginx ignores an empty value only under the
+    // older name.
     const isBlank = !keys.has(newer) && !keys.has(older) && (newer in keys.stated || Boolean(keys.stated[older]));
     if (isBlank)
       keys.judge(newer in keys.stated ? newer : older, 'invalid', 'is empty; list the allowed addresses or networks');

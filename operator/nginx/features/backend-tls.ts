@@ -1,4 +1,4 @@
-// Verification of backends, and the certificate that the gateway shows them.
+// Verification of backends, and the client certificate that the gateway presents to them.
 
 import { differs, type Feature, meaningless, works } from '../feature.ts';
 import type { Fields } from '../route.ts';

@@ -47,7 +47,7 @@ export const backends: Feature = {
   },
 };
 
-// gRPC servers may send the head with the first message, hours later.
+// gRPC servers may send the headers with the first message, hours later.
 const grpc = { protocol: 'http2', timeout: '0s' };
 const protocols = {
   HTTP: { serviceScheme: 'http', protocol: 'http1' },
@@ -70,7 +70,7 @@ function readProtocol(keys: Keys, route: Route): void {
     keys.judge('proxy-http-version', 'differs', 'the backend gets HTTP/1.1');
 }
 
-/** The longest delay of a timer. */
+/** The maximum delay of a timer. */
 const longestMs = 2 ** 31 - 1;
 
 function timeout(keys: Keys, key: string): number | undefined {

@@ -98,7 +98,7 @@ function readHashKey(keys: Keys): Fields[] {
     const [pattern, source] = hashSources.find(([one]) => one.test(variable)) ?? [];
     const lower = pattern?.exec(variable)?.[1];
     if (lower === undefined) return source === undefined ? null : { source };
-    // Names of cookies and parameters keep the case in which they are written.
+    // Cookie and parameter names keep their original case.
     const end = text.toLowerCase().indexOf(variable) + variable.length;
     return { source, name: source === 'header' ? lower.replaceAll('_', '-') : text.slice(end - lower.length, end) };
   });

@@ -36,7 +36,10 @@ function linesOf(keys: Keys): string[] {
   return entries['auth']?.split(/\r\n?|\n/) ?? [];
 }
 
-/** As in nginx, a bad line only affects its own user, and a text that is no hash is not taken for a cleartext password. */
+/**
+ * As in nginx, a bad line only affects its own user, and a value that is not a hash is never treated as a cleartext
+ * password.
+ */
 function usableUsers(keys: Keys, lines: readonly string[]): string[] {
   const users: string[] = [];
   const seen = new Set<string>();

@@ -44,7 +44,7 @@ export function appliesToCanary(key: string): boolean {
   return /^(canary|affinity-canary-behavior|load-balance|upstream-hash-by)/.test(key);
 }
 
-/** Steps that give `result0` for requests of the canary. A client with an affinity cookie stays where it is. */
+/** Steps that yield `result0` for the canary's requests. A client with an affinity cookie stays on its backend. */
 export function canaryChoice({ affinity }: Readonly<Route>, { canary }: Readonly<Route>): Step[] {
   if (canary === null) return [];
   if (affinity === null || !canary.sticky) return canary.steps;

@@ -29,7 +29,7 @@ export const cors: Feature = {
       ...headersOf(keys),
     ];
     if (!isOpen) {
-      // Later steps may change the header of the request.
+      // Later steps may change the request header.
       actions.unshift({ set: { name: 'cors-origin', value: '$http_origin' } });
       route.responseHeaders.push({ responseHeader: { name: 'Vary', value: 'Origin', append: true } });
     }

@@ -1,4 +1,4 @@
-// A Service that answers in place of a backend without endpoints, and that renders error pages.
+// A Service that responds in place of a backend without endpoints, and that renders error pages.
 
 import type { Condition, Step } from '#proxy/filters/schemas.ts';
 import { type Feature, works } from '../feature.ts';
@@ -43,13 +43,16 @@ const errorHeaders = {
   Host: '$http_host',
 };
 
-/** Without it, browsers would not ask for a password. */
+/** Without the challenge header, browsers would not prompt for a password. */
 const keepChallenge: Step['do'] = [
   { set: { name: 'auth-challenge', value: '$sent_http_www_authenticate' } },
   responseHeader('WWW-Authenticate', '${auth-challenge}'),
 ];
 
-/** Gives `result0` for responses that are not replaced. Without a default backend, it replaces the others itself. */
+/**
+ * Yields `result0` for responses that are not replaced. Without a default backend, these steps replace the other
+ * responses themselves.
+ */
 export function errorChoice({ errorCodes }: Readonly<Route>, hasBackend: boolean): Step[] {
   if (hasBackend) return [{ when: [{ ...isListed(errorCodes), not: true }], do: [{ result: 'result0' }] }];
   return errorCodes.map((status) => ({
@@ -61,7 +64,7 @@ export function errorChoice({ errorCodes }: Readonly<Route>, hasBackend: boolean
   }));
 }
 
-/** Turns the request into one for the default backend. */
+/** Rewrites the request for the default backend. */
 export function errorRequest({ errorCodes }: Readonly<Route>): Step[] {
   const headers: Step = { do: Object.entries(errorHeaders).map(([name, value]) => requestHeader(name, value)) };
   if (errorCodes.length === 0) return [headers];

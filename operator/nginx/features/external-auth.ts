@@ -130,7 +130,7 @@ function cacheOf(keys: Keys, prefix: Prefix): Fields {
 
 const longestCacheMs = 24 * 86_400_000;
 
-/** Entries of `proxy_cache_valid`, of which the first one for a status counts. */
+/** Parses `proxy_cache_valid` entries. The first entry for a status wins. */
 function parseDurations(text: string): Record<string, string> | null {
   const durations: Record<string, string> = {};
   for (const entry of parseList(text)) {

@@ -42,7 +42,7 @@ export const globalOptions: Feature = {
   },
 };
 
-/** Entries are keys of an nginx `map`: `~expression`, `~*expression`, or a whole value in any letter case. */
+/** Entries are keys of an nginx `map`: `~expression`, `~*expression`, or a whole value, ignoring case. */
 function readBlocked(keys: Keys, route: Route, option: string, value: string): void {
   for (const written of parseList(keys.text(option) ?? '')) {
     const entry = written.replace(/^(["'])(.*)\1$/, '$2');

@@ -1,4 +1,4 @@
-// Headers of requests and responses, including those that ingress-nginx sets without being asked.
+// Request and response headers, including those that ingress-nginx sets by default.
 
 import { quoteRegexp } from '#proxy/primitives/regexp.ts';
 import { literal, type Action } from '#proxy/filters/schemas.ts';

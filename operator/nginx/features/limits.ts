@@ -1,4 +1,4 @@
-// Limits for each client address. As in ingress-nginx, each proxy counts for itself, over all paths of the Ingress.
+// Limits for each client address. As in ingress-nginx, each proxy counts separately, across all paths of the Ingress.
 
 import { type Feature, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';

@@ -1,4 +1,4 @@
-// Rewrites, redirects, and further names of a host.
+// Rewrites, redirects, and host aliases.
 
 import { type Feature, meaningless, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';

@@ -65,7 +65,7 @@ function annotated(reader: Reader, key: string): Directive[] {
   return [];
 }
 
-/** The owner of the gateway writes these, so they need no permission. */
+/** The gateway's administrator writes these snippets, so they need no permission. */
 function configured(reader: Reader, option: string): Directive[] {
   const { isNginxClass, options } = reader.keys.context;
   const text = isNginxClass ? options.config[option] : undefined;

@@ -1,5 +1,6 @@
-// ModSecurity. There is no web application firewall here, so paths that rely on one are closed. The configuration that
-// ingress-nginx ships only detects, so an Ingress is served if its rules certainly refuse nothing there.
+// ModSecurity. There is no web application firewall here, so paths that rely on one are closed. The default
+// configuration of ingress-nginx is detection-only, so an Ingress is served if its rules are certain to block nothing
+// there.
 
 import { type Feature, meaningless, unsupported } from '../feature.ts';
 import type { Keys } from '../keys.ts';
@@ -48,7 +49,7 @@ function mayBlock(keys: Keys, hasCoreRules: boolean): boolean {
     .map((lines) => lines.filter((line) => engine.test(line)))
     .find(({ length }) => length > 0);
   if (engines !== undefined) return !engines.every((line) => detecting.test(line));
-  // Rules are there to block, and a configuration file that is not visible here may turn the engine on.
+  // Rules are meant to block, and a configuration file that is not visible here may turn the engine on.
   return (
     hasCoreRules ||
     parseFlag(config[coreRules]?.trim() || 'false') !== false ||
@@ -73,7 +74,10 @@ function directivesOf(text = ''): string[] {
   return joined.split('\n').filter((line) => line !== '');
 }
 
-/** It may turn the engine on, load rules that do, or end the quoted text and continue as nginx's own configuration. */
+/**
+ * Whether the line may turn the engine on, load rules that do, or end the quoted text and continue as nginx
+ * configuration.
+ */
 function isDoubtful(line: string): boolean {
   if (engine.test(line) || shippedFile.test(line)) return false;
   const rest = line.replaceAll(/ctl:ruleEngine=(?:Off|DetectionOnly)\b/gi, '');

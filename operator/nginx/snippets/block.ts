@@ -11,7 +11,7 @@ export class Block {
   readonly level: Level;
   readonly parent: Block | null;
   readonly directives: readonly Directive[];
-  /** By the directive that opens them. */
+  /** Keyed by the directive that opens each block. */
   readonly children = new Map<Directive, Block>();
 
   constructor(parent: Block | Reader, { id, level }: Pick<Block, 'id' | 'level'>, directives: readonly Directive[]) {

@@ -122,7 +122,7 @@ function guardsOf(parent: Block): Location[] {
   });
 }
 
-/** Settings of the path that annotations can also make. */
+/** Path settings that annotations can also set. */
 function adjustRoute(server: Block, main: Block, route: Route): void {
   const rules = route.addressRules.length > 0 ? main.own('allow', 'deny') : main.nearest('allow', 'deny');
   route.addressRules.push(...addressRules(main.reader, rules));
@@ -149,7 +149,7 @@ function adjustRoute(server: Block, main: Block, route: Route): void {
   }
 }
 
-/** The route gets the highest limit of its blocks, and steps enforce the lower ones. */
+/** The route gets the highest limit of its blocks, and steps enforce the lower limits. */
 function bodySteps(scopes: readonly Scope[], route: Route): Step[] {
   const proxying = scopes.filter(
     ({ block, location }) => location.id === mainId || block.setting('proxy_pass') !== undefined,

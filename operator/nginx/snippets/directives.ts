@@ -1,4 +1,4 @@
-// The directives that snippets may have, and where. A directive that is not listed here closes the paths.
+// The directives that snippets may contain, and where. A directive that is not listed here closes the paths.
 
 export type Level = 'server' | 'location' | 'server-if' | 'if' | 'limit_except';
 
@@ -45,10 +45,10 @@ export const syntaxes: ReadonlyMap<string, Syntax> = new Map(
 );
 
 export const blockDirectives = names('if location limit_except');
-/** They run in the order of the text. All others are settings of their block. */
+/** These directives run in source order. All others are settings of their block. */
 export const scriptDirectives = names('if set return rewrite break');
 
-/** They tune nginx itself, or ask for what the gateway always does. */
+/** These directives tune nginx itself, or request what the gateway always does. */
 export const withoutMeaning = names(`
   server_tokens log_not_found log_subrequest rewrite_log error_log uninitialized_variable_warn
   proxy_buffering proxy_buffers proxy_buffer_size proxy_busy_buffers_size proxy_request_buffering grpc_buffer_size

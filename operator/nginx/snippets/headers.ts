@@ -59,7 +59,7 @@ function charset(block: Block): Action[] {
     : [{ replaceInResponseHeader: { name: 'Content-Type', matches, with: `$1; charset=${name}` } }];
 }
 
-/** They change the request itself, so authentication sees them. */
+/** These steps change the request itself, so authentication sees the changes. */
 export function inputSteps(block: Block): Step[] {
   return block.accumulated('more_set_input_headers', 'more_clear_input_headers').flatMap((directive) => {
     const { headers, conditions, options } = moreHeaders(block.reader, directive);

@@ -13,7 +13,7 @@ export interface Location {
   readonly nested: readonly Location[];
 }
 
-/** What a block says about the call to its backend. */
+/** A block's settings for the call to its backend. */
 export interface Upstream {
   readonly beforeProxy: ({ name: string; kind: string } & Fields)[];
   readonly proxy: Fields;
@@ -21,7 +21,7 @@ export interface Upstream {
 }
 
 export interface Backend extends Upstream {
-  /** Of its Proxy filter. */
+  /** The name of its Proxy filter. */
   readonly name: `pass-${number}`;
   /** The annotation and line that name it. */
   readonly key: string;
@@ -55,8 +55,9 @@ export interface Snippets {
 export const mainId = 'path';
 
 /**
- * `location`: the one that has the request. `block`: the location or `if` whose settings apply. `if`: the last one that
- * matched. `moved`: the path was rewritten. `again`: the location must be searched again. The rest are temporary.
+ * `location`: the location that handles the request. `block`: the location or `if` whose settings apply. `if`: the last
+ * `if` that matched. `moved`: the path was rewritten. `again`: the location search must be repeated. The rest are
+ * temporary.
  */
 type State = 'location' | 'block' | 'if' | 'moved' | 'again' | 'backend' | 'found' | 'hops' | 'port' | 'skip-auth';
 

@@ -42,7 +42,7 @@ describe('the parser of snippets', () => {
     fc.assert(property, seeded);
   });
 
-  it('refuses any text with one of its lines, or keeps it inside its block', () => {
+  it('either refuses a text with a valid line number, or keeps it inside its block', () => {
     const property = fc.property(text, (start) => {
       const parsed = parseSnippet(`${start};`, '');
       if ('problem' in parsed) return parsed.line <= start.split('\n').length;

@@ -2,7 +2,7 @@
 // block that it is in.
 
 export interface Directive {
-  /** The snippet that has it. */
+  /** The snippet that contains the directive. */
   readonly source: string;
   readonly line: number;
   readonly name: string;
@@ -16,7 +16,7 @@ export interface SyntaxFault {
   readonly problem: string;
 }
 
-/** The length is that of all annotations of an object in Kubernetes. */
+/** The length limit matches Kubernetes' limit on all annotations of an object. */
 export const snippetLimits = {
   length: 256 * 1024,
   directives: 4096,
@@ -59,7 +59,7 @@ export function parseSnippet(text: string, source: string): Directive[] | Syntax
   return open[0] === undefined ? top : { line: open[0].line, problem: 'the block does not end; add `}`' };
 }
 
-/** With those in blocks, in the order of the text. */
+/** Includes directives inside blocks, in source order. */
 export function allDirectives(directives: readonly Directive[]): Directive[] {
   return directives.flatMap((one) => [one, ...allDirectives(one.block ?? [])]);
 }

@@ -1,5 +1,5 @@
-// Adds the snippets of a route to its flow. pipeline.ts calls these functions between the parts that annotations make.
-// A flow has no loops, so the search that nginx repeats after a rewrite is written out a few times.
+// Adds the snippets of a route to its flow. pipeline.ts calls these functions between the parts that annotations
+// generate. A flow has no loops, so the search that nginx repeats after a rewrite is unrolled a few times.
 
 import { fromServer, type Step } from '#proxy/filters/schemas.ts';
 import type { Flow } from '../flow.ts';
@@ -82,12 +82,12 @@ function withBreak(step: Step): Step {
   return step.do.some(({ path }) => path !== undefined) ? { ...step, do: [...step.do, assign('again', '')] } : step;
 }
 
-/** A `break` of another Ingress must not cancel the search of this one. */
+/** A `break` in another Ingress must not cancel this Ingress's location search. */
 function withoutAgain(step: Step): Step {
   return { ...step, do: step.do.filter(({ set }) => set?.name !== assign('again', '').set?.name) };
 }
 
-/** Requests for the backend of the path go on with the filter that is added next. `pools`: by the name of the backend. */
+/** Requests for the path's backend continue with the next filter that is added. `pools` is keyed by backend name. */
 export function addContentPhase(
   flow: Flow,
   { snippets, backendHeaders }: Readonly<Route>,
@@ -96,7 +96,7 @@ export function addContentPhase(
   const { request = [], upstreamResponse = [], backends = [] } = snippets ?? {};
   flow.steps('snippet-request', request);
   const edits = [{ do: backendHeaders }, ...upstreamResponse].filter((step) => step.do.length > 0);
-  // The last filter with changes of the response makes them first.
+  // Response changes run in reverse order, so the last filter applies its changes first.
   if (edits.length > 0) flow.separate();
   flow.steps(
     'backend-headers',

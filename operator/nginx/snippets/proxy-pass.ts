@@ -85,14 +85,14 @@ export class Backends {
   }
 }
 
-/** Those of the block and of its `if` blocks. */
+/** The assignments in the block and in its `if` blocks. */
 export function assignments(block: Block, variable: string): Directive[] {
   return allDirectives(block.own('set', 'if')).filter(
     ({ name, args }) => name === 'set' && args[0]?.toLowerCase() === variable.toLowerCase(),
   );
 }
 
-/** People put the host into a variable to make nginx resolve it again. */
+/** Users put the host into a variable to make nginx re-resolve it. */
 function constantOf(block: Block, variable: string): string | undefined {
   const [only, ...others] = assignments(block, variable);
   if (only === undefined) return block.parent === null ? undefined : constantOf(block.parent, variable);

@@ -1,5 +1,5 @@
-// Checks the arguments of directives and records verdicts. A message names the directive and its line. It does not quote
-// header values or URLs, because people write credentials into them.
+// Checks the arguments of directives and records verdicts. A message names the directive and its line. It does not
+// quote header values or URLs, because they may contain credentials.
 
 import { variablesIn } from '#proxy/filters/schemas.ts';
 import type { Keys, Verdict } from '../keys.ts';

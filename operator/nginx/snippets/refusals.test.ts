@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { allDirectives, type Directive, parseSnippet } from './parser.ts';
 import { refusalsOf } from './refusals.ts';
 
-describe('what other Ingresses inherit of a server snippet', () => {
+describe('what other Ingresses inherit from a server snippet', () => {
   it.each([
     ['if ($cookie_session = "") { return 302 /login; }', ['403']],
     ['if ($remote_addr != 10.0.0.1) { rewrite ^ https://login.test; }', ['403']],

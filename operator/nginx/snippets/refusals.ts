@@ -11,11 +11,11 @@ export function refusalsOf(directives: readonly Directive[]): Directive[] {
   return allDirectives(guarded).some(mayRefuse) ? reduced(guarded) : [];
 }
 
-/** Conditions on these variables choose by what is requested, not by who requests it. */
+/** Conditions on these variables depend on the requested resource, not on the client. */
 const aboutResource =
   /^((request_)?uri|(http_)?host|scheme|https|server_port|request_method|http_(user_agent|x_forwarded_proto|accept\w*))$/;
 
-/** A redirect that depends on the client may lead to a login. Other Ingresses answer 403 in its place. */
+/** A redirect that depends on the client may lead to a login. Other Ingresses respond with 403 instead. */
 function withLoginsRefused(directives: readonly Directive[], isAboutClient: boolean): Directive[] {
   return directives.map((one) => {
     const { name, args, block } = one;
@@ -37,7 +37,7 @@ function reduced(directives: readonly Directive[]): Directive[] {
   return (
     directives
       .filter(isInheritable)
-      // A location that answers by itself must not become a way around one that refuses.
+      // A location that responds by itself must not become a way around a location that refuses.
       .filter((one) => one.name !== 'location' || allDirectives([one]).some(mayRefuse))
       .map((one) => ({ ...one, block: one.block && reduced(one.block) }))
   );

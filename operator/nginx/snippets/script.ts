@@ -1,4 +1,4 @@
-// `if`, `set`, `rewrite`, `return` and `break`, which nginx runs in the order of the text, before it checks access.
+// `if`, `set`, `rewrite`, `return` and `break`, which nginx runs in source order, before it checks access.
 
 import { isBuiltIn, type Action, type Step } from '#proxy/filters/schemas.ts';
 import { rewriteSteps } from '../rewrite.ts';
@@ -10,7 +10,7 @@ import type { Reader } from './reader.ts';
 
 const stop: Action = { result: '' };
 
-/** `path`: that of the location, whose extension decides the type of a body. */
+/** `path`: the location's path, whose extension determines the content type of a body. */
 export function scriptOf(block: Block, path = ''): Step[] {
   const tracksBlock = block.blocks('if').some(([, inner]) => inner.hasSettings);
   return block.directives.flatMap((directive): Step[] => {
@@ -78,7 +78,7 @@ function relativity(block: Block): { relative?: true } {
   return isRelative ? { relative: true } : {};
 }
 
-/** After this directive, nginx searches the location for the new path. */
+/** Whether nginx repeats the location search for the new path after this directive. */
 export function isRerouting(
   { name, args: [, replacement = '', flag = 'last'] }: Directive,
   level = 'location',
@@ -95,7 +95,7 @@ function rewrite(block: Block, directive: Directive): Step[] {
   const conditions = matching(reader, directive, { value: '$uri', matches: stated });
   const matches = conditions.pop()?.matches;
   if (matches === undefined || !reader.knows(directive, replacement)) return [];
-  // In nginx, an expression without groups clears those of earlier ones.
+  // In nginx, an expression without groups clears the groups of earlier expressions.
   const pattern = /\$\d/.test(replacement) && !matches.includes('(') ? `${matches}()` : matches;
   const afterwards = [
     assign('moved', '1'),

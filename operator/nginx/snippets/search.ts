@@ -36,7 +36,7 @@ export function pathCandidates(paths: readonly PathLocation[], nested: readonly 
     });
 }
 
-/** They leave the state `location` as it is if nothing matches. */
+/** The steps leave the `location` state unchanged if nothing matches. */
 export function searchSteps(candidates: readonly Candidate[]): Step[] {
   if (candidates.length === 0) return [];
   const of = (...modifiers: string[]): Candidate[] => candidates.filter(({ modifier }) => modifiers.includes(modifier));

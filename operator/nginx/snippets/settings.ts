@@ -1,5 +1,5 @@
-// The settings of a block as steps. Which block applies is only known after the scripts have run, so steps are guarded by
-// the id of their block, unless all blocks have the same.
+// The settings of a block as steps. Which block applies is only known after the scripts have run, so steps are guarded
+// by the id of their block, unless all blocks have the same settings.
 
 import type { Action, Condition, Step } from '#proxy/filters/schemas.ts';
 import { requestHeader, type Route } from '../route.ts';
@@ -61,7 +61,7 @@ export function accessSteps({ block, location }: Scope, route: Route): Step[] {
   return [...steps, ...denials(reader, block.nearest('allow', 'deny'))];
 }
 
-/** Bytes; 0 for no limit. ingress-nginx states a limit for each path, so paths do not inherit that of the server. */
+/** Bytes; 0 for no limit. ingress-nginx sets a limit for each path, so paths do not inherit the server's limit. */
 export function bodyLimit(block: Block, ofPath: number): number {
   const own = block.reader.value(block.own('client_max_body_size').at(-1), parseSize, 'a size such as `8m`');
   return own ?? (block.id === mainId ? ofPath : block.parent === null ? 1024 * 1024 : bodyLimit(block.parent, ofPath));

@@ -6,7 +6,7 @@ import { parseCount, parseSize, parseTime } from '../values.ts';
 import type { Block } from './block.ts';
 import type { Upstream } from './model.ts';
 
-/** Timers cannot run for much longer. */
+/** Close to the maximum delay of a timer. */
 const longestMs = 24 * 86_400_000;
 
 export function upstreamOf(block: Block): Upstream {
@@ -95,7 +95,7 @@ function cacheOf(block: Block): Fields {
   return { memoryCache };
 }
 
-/** The cache has one lifetime, which is that of the first directive. */
+/** The cache has a single lifetime, taken from the first directive. */
 function lifetimeOf(block: Block): Fields {
   const codes: string[] = [];
   let lifetime: number | undefined;

@@ -1,5 +1,5 @@
-// The operator's own certificate authority without a cluster: a key and a certificate in its state folder. Proxies
-// trust `ca.pem` and nothing else; the server's certificate is made at each start and never stored.
+// The operator's own certificate authority outside a cluster: a key and a certificate in its state folder. Proxies
+// trust only `ca.pem`. The server certificate is issued at each start and never stored.
 
 import { hkdfSync } from 'node:crypto';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
@@ -24,7 +24,7 @@ export interface Authority {
   readonly certificate: string;
   /** The bundle's location, for messages. */
   readonly path: string;
-  /** A fresh server certificate for these names beside the operator's own. */
+  /** Issues a server certificate for these names and the operator's own names. */
   issue(names: readonly string[]): KeyedCertificate;
   /** A secret that every replica derives independently, distinct for each purpose and CA. */
   derive(purpose: string): string;
@@ -54,7 +54,7 @@ export async function openAuthority(stateDir: string): Promise<Authority> {
       return issueServer(authority, authorityName, [...new Set(all)], validity(serverLifeMs));
     },
     derive: (purpose) => derivedFrom(authority, purpose),
-    // Files are read at the start only.
+    // The files are read only at startup.
     onChange: () => () => undefined,
   };
 }

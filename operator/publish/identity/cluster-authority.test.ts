@@ -9,7 +9,7 @@ import { openClusterAuthority, type ClusterAuthority } from './cluster-authority
 
 const yearMs = 365 * 86_400_000;
 
-/** Keeps one object of each kind, and has another time than we. */
+/** Stores one object of each kind. Its clock differs from the local clock. */
 function storeAt(now: number): ScriptStep {
   const stored = new Map<string, object>();
   return (response, request) => {
@@ -32,7 +32,7 @@ function storeAt(now: number): ScriptStep {
   };
 }
 
-it('the authority of a cluster begins and ends in the time of its API server, however wrong our clock is', async () => {
+it("the validity of a cluster's CA follows the API server's clock, however wrong the local clock is", async () => {
   const now = Date.now() - 12 * yearMs;
   const step = storeAt(now);
   await using api = await ScriptedApi.start(...Array.from({ length: 20 }, () => step));
@@ -52,7 +52,7 @@ it('the authority of a cluster begins and ends in the time of its API server, ho
     const { validFromDate, validToDate } = new X509Certificate(certificate);
     expect([validFromDate.getTime() < now, validToDate.getTime() > now]).toEqual([true, true]);
   }
-  // To us it ended two years ago.
+  // By the local clock, it expired two years ago.
   using second = await open();
   expect(second.certificate).toBe(first.certificate);
 });

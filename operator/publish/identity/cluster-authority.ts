@@ -23,11 +23,11 @@ export interface ClusterAuthorityOptions {
   readonly clock: Clock;
   readonly random: () => number;
   readonly log: Log;
-  /** Ends a start that waits for the API server. */
+  /** Aborts a start that is waiting for the API server. */
   readonly signal?: AbortSignal;
   readonly overlapMs?: number;
   readonly retainMs?: number;
-  /** Of the Secret and the ConfigMap. Default: `<release>-ca`. */
+  /** The name of the Secret and the ConfigMap. Default: `<release>-ca`. */
   readonly name?: string;
   readonly commonName?: string;
 }
@@ -66,7 +66,7 @@ class RingKeeper implements ClusterAuthority {
   private readonly announced: OwnObject;
   private readonly listeners = new Set<() => void>();
   private ring: KeyRing | null = null;
-  /** Those of the issuing CA (links.ts). */
+  /** The link certificates of the issuing CA (links.ts). */
   private links = '';
   private turning = false;
   private again = false;
@@ -144,7 +144,7 @@ class RingKeeper implements ClusterAuthority {
     if (changed) for (const listener of this.listeners) listener();
   }
 
-  /** One at a time; what changes meanwhile is looked at afterwards. */
+  /** Only one run at a time. Changes made during a run are handled afterwards. */
   private async turn(): Promise<void> {
     this.again = true;
     if (this.turning || this.ended) return;

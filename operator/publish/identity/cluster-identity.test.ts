@@ -12,14 +12,14 @@ function tokenOf(account: string): string {
 }
 
 describe('the ServiceAccount of replicas', () => {
-  it('is their own, whatever it is called', () => {
+  it('comes from their own token, whatever its name', () => {
     expect(replicaAccount({ ...place, ownToken: tokenOf('chosen') })).toMatchObject({
       namespace: 'gateway',
       name: 'chosen',
     });
   });
 
-  it('is the one that the chart makes where no token says so', () => {
+  it('defaults to the one that the chart creates if there is no token', () => {
     expect(replicaAccount({ ...place, ownToken: '' })).toMatchObject({ name: 'edge-operator' });
   });
 });

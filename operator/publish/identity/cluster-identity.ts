@@ -1,5 +1,5 @@
-// Identity in a cluster: the authority in a Secret, and ServiceAccount tokens judged by the API server. Made by the
-// composition root when the operator knows in which namespace it runs.
+// Identity in a cluster: the CA is in a Secret, and the API server verifies ServiceAccount tokens. The composition root
+// creates it when the operator knows its own namespace.
 
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
@@ -23,7 +23,7 @@ export interface ClusterIdentityOptions {
   readonly client: ApiClient;
   readonly namespace: string;
   readonly release: string;
-  /** Empty = `<release>-proxy` here. */
+  /** Empty means `<release>-proxy` in this namespace. */
   readonly proxies: readonly { readonly namespace: string; readonly name: string; readonly fleet: string }[];
   /** Namespaces whose ServiceAccount `<release>-runner` may get their inline functions. */
   readonly runners?: readonly string[];
@@ -42,11 +42,11 @@ export interface ClusterIdentity extends Disposable {
   readonly authority: ClusterAuthority;
   /** Verifies proxies and runners. */
   readonly push: ServiceAccountVerifier;
-  /** Verifies the tokens of sidecars, of any ServiceAccount. */
+  /** Verifies sidecar tokens, which may belong to any ServiceAccount. */
   readonly sidecars: ServiceAccountVerifier;
   /** Verifies the other replicas. */
   readonly peers: ServiceAccountVerifier;
-  /** Calls back with the fleet's secret of session tickets, and with each that follows it. */
+  /** Calls `share` with the fleet's session ticket secret, and again whenever it changes. */
   shareTickets(share: (secret: TicketSecret) => void): Disposable;
 }
 
@@ -79,7 +79,7 @@ export async function openClusterIdentity(options: ClusterIdentityOptions): Prom
     .map((other) => copyTrustBundle(authority, { ...options, namespace: other }));
   return {
     authority,
-    // The first match counts, so a runner's account is never that of a proxy.
+    // The first match wins, so a runner's account is never treated as a proxy's.
     push: verifierOf(pushAudience, [
       ...runners.map((own) => ({
         namespace: own,

@@ -18,11 +18,11 @@ afterEach(() => rm(dir, { recursive: true }));
 const peer = { address: '127.0.0.1' };
 const root = join(import.meta.dirname, '..', '..', '..');
 
-it('a private file is whole or not there, also when the process is killed while it writes', async () => {
+it('a private file is either complete or absent, even if the process is killed while writing', async () => {
   const path = join(dir, 'ca.key');
   const file = '#operator/publish/identity/private-file.ts';
   const script = `await (await import('${file}')).createPrivateFile('${path}', 'all of it');`;
-  // The kernel ends who writes a byte beyond that limit.
+  // The kernel kills a process that writes beyond this limit.
   const command = `ulimit -f 0; exec "$0" --input-type=module -e "$1"`;
   const writing = promisify(execFile)('bash', ['-c', command, process.execPath, script], { cwd: root });
   await expect(writing).rejects.toThrow();
@@ -49,14 +49,14 @@ describe('the token file', () => {
     expect((await readFile(path, 'utf8')).trim()).toBe(token);
   });
 
-  it.each([0o640, 0o604, 0o622])('is refused when others have rights to it (%o)', async (mode) => {
+  it.each([0o640, 0o604, 0o622])('is refused if others have access to it (%o)', async (mode) => {
     const path = join(dir, 'token');
     await writeFile(path, 'a-token-long-enough\n');
     await chmod(path, mode);
     await expect(tokenFileVerifier(path)).rejects.toThrow(/chmod 600/);
   });
 
-  it('gives each token its audiences, and nothing to what is no token', async () => {
+  it('gives each token its audiences, and rejects anything else', async () => {
     const path = join(dir, 'token');
     await writeFile(path, '# fleet\nfirst-token-0123456 edge,internal # both\n\nsecond-token-012345\n', {
       mode: 0o600,
@@ -90,8 +90,8 @@ describe('the token file', () => {
   });
 });
 
-describe('the authority', () => {
-  it('is created once, with a key that only its owner can read, and issues for names and addresses', async () => {
+describe('the CA', () => {
+  it('is created once, with a key that only its owner can read, and issues certificates for names and addresses', async () => {
     const state = join(dir, 'state');
     const first = await openAuthority(state);
     const second = await openAuthority(state);
@@ -105,14 +105,14 @@ describe('the authority', () => {
     expect(server.checkIP('10.1.2.3')).toBe('10.1.2.3');
   });
 
-  it('writes its certificate again when it was lost or exchanged', async () => {
+  it('rewrites its certificate if that was lost or replaced', async () => {
     const first = await openAuthority(dir);
     await writeFile(first.path, 'something else');
     await openAuthority(dir);
     expect(await readFile(first.path, 'utf8')).toBe(first.certificate);
   });
 
-  it('is refused when its key is damaged or open to others', async () => {
+  it('is refused if its key is damaged or accessible to others', async () => {
     await openAuthority(dir);
     await chmod(join(dir, 'ca.key'), 0o644);
     await expect(openAuthority(dir)).rejects.toThrow(/chmod 600/);

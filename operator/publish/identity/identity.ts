@@ -7,10 +7,10 @@ import type { ClusterIdentity } from './cluster-identity.ts';
 export interface Identity {
   readonly authority: Authority;
   readonly verifier: IdentityVerifier;
-  /** For the tokens of sidecars. It does not know their services. */
+  /** Verifies sidecar tokens, without checking their services. */
   readonly sidecars: IdentityVerifier;
   /** What only a cluster has; null elsewhere. */
   readonly cluster: ClusterIdentity | null;
-  /** Names in the server certificate, beside the authority's own. */
+  /** Names in the server certificate, besides the operator's own. */
   readonly names: readonly string[];
 }

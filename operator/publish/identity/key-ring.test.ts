@@ -28,8 +28,8 @@ function certificates({ issuing, next, former }: KeyRing): string[] {
   return [issuing.certificate, next?.certificate ?? '', former].filter((text) => text !== '');
 }
 
-describe('an authority that nobody wants exchanged', () => {
-  it('is made once, and stays the same until its end is near', () => {
+describe('a CA without a rotation request', () => {
+  it('is created once, and stays the same until it nears expiry', () => {
     const made = turned(null, facts);
     expect(certificates(made)).toEqual([made.issuing.certificate]);
     const end = new X509Certificate(made.issuing.certificate).validToDate.getTime();
@@ -37,7 +37,7 @@ describe('an authority that nobody wants exchanged', () => {
     expect(turned(made, { ...facts, now: end - renewBeforeMs }).next).not.toBe(null);
   });
 
-  it('is another one at once when it has ended: nobody trusts it any more', () => {
+  it('is replaced at once if it has expired, because no client trusts it any more', () => {
     const ended = alone();
     const made = turned(ended, { ...facts, now: start + 3651 * day });
     expect(made.issuing).not.toBe(ended.issuing);
@@ -45,14 +45,14 @@ describe('an authority that nobody wants exchanged', () => {
   });
 });
 
-describe('the exchange of an authority', () => {
-  it('lets the next one issue only after proxies were told for ten minutes, and the former be trusted as long', () => {
+describe('the rotation of a CA', () => {
+  it('lets the next CA issue only ten minutes after it was announced to proxies, and trusts the old CA for as long', () => {
     const ring = alone();
     const old = ring.issuing;
     const asked = turned(ring, { ...facts, asked: true });
     expect(asked.issuing).toBe(old);
     expect(asked.nextFrom).toBe(null);
-    // Not announced yet, however long that takes: a proxy could not know it.
+    // It does not issue until it is announced, however long that takes, because proxies would not know it.
     expect(turned(asked, { ...facts, now: start + day, announced: old.certificate })).toBe(asked);
 
     const told = turned(asked, { ...facts, announced: bundleOf(asked) });
@@ -69,7 +69,7 @@ describe('the exchange of an authority', () => {
     expect(turned(done, { ...facts, now: start + 2 * overlapMs })).toBe(done);
   });
 
-  it('goes the same way when the Secret was deleted under replicas that still have it', () => {
+  it('works the same way if the Secret was deleted while replicas still have the CA', () => {
     const remembered = authority();
     const made = turned(null, { ...facts, remembered });
     expect(made.issuing).toBe(remembered);
@@ -77,7 +77,7 @@ describe('the exchange of an authority', () => {
     expect(made.nextFrom).toBe(null);
   });
 
-  it('waits until the one before is over', () => {
+  it('waits until the previous rotation is complete', () => {
     const ring = { ...alone(), former: authority().certificate, formerUntil: start + 1 };
     expect(turned(ring, { ...facts, asked: true })).toBe(ring);
     const free = turned(ring, { ...facts, asked: true, now: start + 1 });

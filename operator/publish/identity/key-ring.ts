@@ -13,9 +13,9 @@ import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
 export interface KeyRing {
   readonly issuing: KeyedCertificate;
   readonly next: KeyedCertificate | null;
-  /** Milliseconds since 1970 from which the next one issues; null = it was not announced yet. */
+  /** When the next CA starts issuing, in milliseconds since 1970; null = not announced yet. */
   readonly nextFrom: number | null;
-  /** PEM of the one before, `` = none. */
+  /** The previous CA as PEM; `` = none. */
   readonly former: string;
   readonly formerUntil: number;
 }
@@ -26,11 +26,11 @@ export interface RingFacts {
   readonly announced: string;
   /** A rotation was requested. */
   readonly asked: boolean;
-  /** The CA that this process has issued with so far; null = none yet. */
+  /** The CA that this process has used so far; null = none yet. */
   readonly remembered: KeyedCertificate | null;
-  /** Milliseconds for which two are trusted side by side. */
+  /** How long both CAs are trusted, in milliseconds. */
   readonly overlapMs: number;
-  /** Milliseconds for which the former one stays trusted. Default: `overlapMs`. */
+  /** How long the previous CA stays trusted, in milliseconds. Default: `overlapMs`. */
   readonly retainMs?: number | undefined;
   readonly create: () => KeyedCertificate;
 }
@@ -43,7 +43,10 @@ export function bundleOf({ issuing, next, former }: KeyRing): string {
   return issuing.certificate + (next?.certificate ?? '') + former;
 }
 
-/** The ring as it should be now: the same one when nothing is due. Null = there is none that can be used. */
+/**
+ * Returns the ring as it should be now, or the same object if no step is due. `ring` is null if there is no usable
+ * ring.
+ */
 export function turned(ring: KeyRing | null, facts: RingFacts): KeyRing {
   const { now, announced, asked, overlapMs, retainMs = overlapMs, create } = facts;
   if (ring === null || endOf(ring.issuing) <= now) return created(facts);

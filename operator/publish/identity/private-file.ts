@@ -1,5 +1,5 @@
-// Files that only this user may read: keys and tokens. Created with that mode in one step, so that there is no moment
-// in which another user could open them, and refused when someone has loosened it.
+// Files that only this user may read: keys and tokens. They are created with that mode, so another user can never open
+// them. A file whose mode has been loosened is refused.
 
 import { link, open, readFile, rm, stat } from 'node:fs/promises';
 
@@ -25,7 +25,7 @@ export async function createPrivateFile(path: string, content: string): Promise<
   const unfinished = `${path}.${process.pid}`;
   try {
     await write(unfinished, content);
-    // Unlike a rename it replaces nothing.
+    // Unlike a rename, a link never replaces an existing file.
     await link(unfinished, path);
     return true;
   } catch (error) {

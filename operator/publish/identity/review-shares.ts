@@ -7,7 +7,7 @@ export type ReviewBounds = typeof reviewBounds;
 
 interface Share {
   running: number;
-  /** Refusals that are left. */
+  /** Refusals remaining in the budget. */
   left: number;
   at: number;
 }
@@ -15,7 +15,7 @@ interface Share {
 export class ReviewShares {
   private readonly now: () => number;
   private readonly bounds: ReviewBounds;
-  /** By address, the one that asked longest ago first. */
+  /** Key: the address. Least recently seen first. */
   private readonly shares = new Map<string, Share>();
 
   constructor(now: () => number, bounds: ReviewBounds = reviewBounds) {

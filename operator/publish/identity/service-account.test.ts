@@ -16,7 +16,7 @@ interface Wish {
   readonly pod?: unknown;
 }
 
-/** As the API server makes them, but for the signature. */
+/** A token as the API server issues it, except for the signature. */
 function token({ aud = [audience], exp = 3600, account = 'proxy', pod = { name: 'proxy-1', uid: 'u-1' } }: Wish = {}) {
   const payload = {
     aud,
@@ -52,7 +52,7 @@ function judge(options: Partial<ServiceAccountOptions> = {}) {
 }
 
 describe('a ServiceAccount token', () => {
-  it('gives the identity that the review states, with what its ServiceAccount may see', async () => {
+  it('yields the identity from the review, with the audiences of its ServiceAccount', async () => {
     const { verify, state } = judge();
     expect(await verify()).toEqual({
       name: 'gateway/proxy-1',
@@ -60,7 +60,7 @@ describe('a ServiceAccount token', () => {
       validForMs: hour,
       pod: { namespace: 'gateway', name: 'proxy-1', uid: 'u-1' },
     });
-    // Whatever the token says: the review knows whose it is.
+    // The review decides who owns the token, whatever the token claims.
     state.answer = { namespace: 'gateway', serviceAccount: 'edge', pod: 'edge-7', podUid: 'u-7' };
     expect(await verify({ exp: 3601 })).toMatchObject({ name: 'gateway/edge-7', audiences: ['edge'] });
     state.answer = { ...owner, namespace: 'elsewhere' };
@@ -74,13 +74,13 @@ describe('a ServiceAccount token', () => {
     ['that is bound to no Pod', token({ pod: null })],
     ['that is none', 'a-token-from-a-file'],
     ['of no end', `${token()}${'x'.repeat(20_000)}`],
-  ])('%s is refused without asking anybody', async (_, wrong) => {
+  ])('%s is refused without a review', async (_, wrong) => {
     const { verifier, state } = judge();
     expect(await verifier.verify(wrong, peer)).toBe(null);
     expect(state.asked).toBe(0);
   });
 
-  it('is asked about once a minute, however often it is shown', async () => {
+  it('is reviewed once a minute, however often it is presented', async () => {
     const { verify, state } = judge();
     await Promise.all([verify(), verify(), verify()]);
     state.now = 59_999;
@@ -92,7 +92,7 @@ describe('a ServiceAccount token', () => {
     expect(state.asked).toBe(2);
   });
 
-  it('is asked about again after a minute, whatever the API server has set its clock to', async () => {
+  it("is reviewed again after a minute, regardless of the API server's clock", async () => {
     const { verify, state } = judge();
     await verify();
     state.now = 60_000;
@@ -105,7 +105,7 @@ describe('a ServiceAccount token', () => {
     expect(await verify()).not.toBe(null);
   });
 
-  it('that was reviewed holds until it ends while nobody can be asked; another does not', async () => {
+  it('stays valid until it expires while reviews are unavailable, but only if it was reviewed before', async () => {
     const { verify, verifier, state } = judge();
     await verify();
     state.down = true;
@@ -117,7 +117,7 @@ describe('a ServiceAccount token', () => {
     expect(verifier.counts).toMatchObject({ failed: 2, remembered: 1 });
   });
 
-  it('that a review has refused is not remembered as good', async () => {
+  it('is not cached as valid after a review has refused it', async () => {
     const { verify, state } = judge();
     await verify();
     state.now = 60_000;
@@ -129,18 +129,18 @@ describe('a ServiceAccount token', () => {
     await expect(verify()).rejects.toThrow('away');
   });
 
-  it('is judged by its signature when nobody can be asked and nothing is remembered', async () => {
+  it('is checked by its signature if reviews are unavailable and nothing is cached', async () => {
     const { verify, verifier, state } = judge({ fallback: () => Promise.resolve(owner) });
     state.down = true;
     expect(await verify()).toMatchObject({ name: 'gateway/proxy-1' });
     expect(verifier.counts.fallback).toBe(1);
-    // Not remembered: it was no review.
+    // The result was not cached, because it did not come from a review.
     state.down = false;
     state.answer = null;
     expect(await verify()).toBe(null);
   });
 
-  it('that was refused is not asked about again at once, and may be good a little later', async () => {
+  it('is not reviewed again right after a refusal, but may be accepted a little later', async () => {
     const { verify, verifier, state } = judge();
     state.answer = null;
     expect([await verify(), await verify()]).toEqual([null, null]);
@@ -150,7 +150,7 @@ describe('a ServiceAccount token', () => {
     expect(await verify()).not.toBe(null);
   });
 
-  it('of one that forges many uses up the share of his address, and nobody else waits', async () => {
+  it('uses up the review quota of its address if it is one of many forgeries, and delays no other address', async () => {
     const { verify, verifier, state } = judge();
     state.answer = null;
     let exp = 3600;
@@ -159,12 +159,12 @@ describe('a ServiceAccount token', () => {
     expect([state.asked, verifier.counts.shed]).toEqual([10, 1]);
     state.answer = owner;
     expect(await verify({ exp: exp++ }, '10.0.0.2')).not.toBe(null);
-    // Not for ever, and what was good before needs no share.
+    // The quota recovers, and a token that was valid before does not need it.
     state.now = 2_000;
     expect(await verify({ exp: exp++ }, '10.0.0.66')).not.toBe(null);
   });
 
-  it('of one address is one of four at most that are reviewed, whatever the API server takes its time for', async () => {
+  it('is one of at most four concurrent reviews per address, however slow the API server is', async () => {
     const gate = Promise.withResolvers<TokenOwner | null>();
     const { verify, state } = judge({ check: () => (state.asked++, gate.promise) });
     const flood = Array.from({ length: 50 }, (_, n) => verify({ exp: 4000 + n }, '10.0.0.66').catch(() => 'put off'));
@@ -175,7 +175,7 @@ describe('a ServiceAccount token', () => {
     expect((await Promise.all(flood)).filter((one) => one === 'put off')).toHaveLength(46);
   });
 
-  it('is turned away while too many are being reviewed, and what is remembered has a bound', async () => {
+  it('is turned away while too many reviews are in flight, and the cache is bounded', async () => {
     const gate = Promise.withResolvers<TokenOwner | null>();
     const { verify } = judge({ check: () => gate.promise });
     const waiting = Array.from({ length: 64 }, (_, n) => verify({ exp: 3600 + n }, `10.0.0.${n >> 2}`));
@@ -192,7 +192,7 @@ describe('a ServiceAccount token', () => {
   });
 });
 
-describe('the answer to a TokenReview', () => {
+describe('the response to a TokenReview', () => {
   const good = {
     authenticated: true,
     audiences: [audience],
@@ -220,7 +220,7 @@ describe('the answer to a TokenReview', () => {
     ],
     ['names no Pod', { ...good, user: { ...good.user, extra: {} } }],
     ['names no uid', { ...good, user: { ...good.user, extra: { 'authentication.kubernetes.io/pod-name': ['p'] } } }],
-  ])('gives nothing when it %s', (_, status) => {
+  ])('yields no identity if it %s', (_, status) => {
     expect(ownerIn({ status }, audience)).toBe(null);
   });
 });

@@ -25,7 +25,7 @@ export interface AllowedAccount {
 export interface ServiceAccountOptions {
   /** The audience that the token must have. */
   readonly audience: string;
-  /** With `any`, identities have no audiences, and the caller decides by their ServiceAccount. */
+  /** With `any`, identities have no audiences, and the caller decides based on their ServiceAccount. */
   readonly accounts: readonly AllowedAccount[] | 'any';
   readonly check: TokenCheck;
   /** Used when `check` cannot decide and no result is cached. */
@@ -47,9 +47,9 @@ export interface ReviewCounts {
   fallback: number;
   /** Deferred because the per-address or global limit was reached. */
   shed: number;
-  /** Reviews that are remembered now. */
+  /** Reviews currently cached. */
   kept: number;
-  /** Refusals that are remembered now. */
+  /** Refusals currently cached. */
   refusals: number;
 }
 
@@ -63,7 +63,7 @@ const refusedMs = 10_000;
 const mostKept = 10_000;
 /** Limits concurrent reviews, since unauthenticated peers can present any token. */
 const mostAtOnce = 64;
-/** Timers hold no more than 24 days; a session ends long before. */
+/** Timers overflow after 24 days. A session ends long before that. */
 const longestMs = 86_400_000;
 
 interface Review {
@@ -107,7 +107,7 @@ class Verifier implements ServiceAccountVerifier {
   async verify(token: string, { address }: TokenPeer): Promise<VerifiedIdentity | null> {
     const { audience, now } = this.options;
     const claims = claimsOf(token);
-    // Only to refuse at once what a review would refuse.
+    // The unverified claims serve only to refuse early what a review would refuse anyway.
     if (claims === null || claims.expires <= now() || !claims.audiences.includes(audience)) return this.refuse();
     if (this.accountOf(claims) === undefined) return this.refuse();
     const owner = await this.ownerOf(token, { expires: claims.expires, address });

@@ -27,7 +27,7 @@ interface Keys {
 
 export interface SignedTokens {
   readonly check: TokenCheck;
-  /** Fetches the keys ahead of need. */
+  /** Prefetches the keys. */
   warm(): Promise<void>;
 }
 
@@ -97,7 +97,7 @@ export function signedTokens(client: ApiClient, now: () => number, clock: { now(
   }
 }
 
-/** The Pod itself, not another of its name, and with that ServiceAccount. */
+/** Whether this exact Pod exists, not another with the same name, and uses that ServiceAccount. */
 async function podIsThere(client: ApiClient, claims: TokenClaims, now: () => number): Promise<boolean> {
   const { namespace, pod, podUid, serviceAccount } = claims;
   let answer: unknown;

@@ -13,7 +13,7 @@ export interface TokenClaims {
   readonly expires: number;
 }
 
-/** A token of the API server has about 1 KiB. */
+/** A token from the API server is about 1 KiB. */
 const longestToken = 16 * 1024;
 
 /** Returns null unless this is a Pod-bound ServiceAccount token. */

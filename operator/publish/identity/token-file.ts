@@ -1,11 +1,11 @@
-// Identity without a cluster: a file of tokens that operator and proxies share. One line per token, with the
-// audiences that it may see behind it (`default` when none is named); `#` begins a comment.
+// Identity without a cluster: a token file that the operator and proxies share. Each line has a token, followed by the
+// audiences that it may see (`default` if none is listed). `#` starts a comment.
 //
 //   8f2c…e1                 sees the listeners of audience default
 //   77ab…09 edge,internal   sees those two
 //   c410…5d mesh/shop/cart  is for sidecars of that service
 //
-// The file is created when it is absent and read again when it changes, so that a token can be withdrawn.
+// The file is created if it is missing and reloaded when it changes, so that a token can be revoked.
 
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { stat } from 'node:fs/promises';
@@ -20,7 +20,7 @@ interface Entry {
 
 const shortestToken = 16;
 
-/** Creates the file with one random token when there is none; rejects when others can read it or it holds no token. */
+/** Creates the file with one random token if it is missing. Rejects if other users can read it or it holds no token. */
 export async function tokenFileVerifier(path: string, usual = 'default'): Promise<IdentityVerifier> {
   if ((await readPrivateFile(path)) === null) {
     await createPrivateFile(path, `${randomBytes(32).toString('hex')}\n`);
@@ -47,7 +47,7 @@ async function load(path: string, usual: string): Promise<{ entries: readonly En
   return { entries, stamp: seen };
 }
 
-/** All entries are compared, each in constant time, so that neither content nor place of a token shows in the time. */
+/** Compares every entry in constant time, so that timing reveals neither the content nor the position of a token. */
 function find(entries: readonly Entry[], token: string): VerifiedIdentity | null {
   const digest = sha256(token);
   let found: VerifiedIdentity | null = null;

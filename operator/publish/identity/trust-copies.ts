@@ -1,11 +1,12 @@
-// A Pod can only mount a ConfigMap of its own namespace. So the leader keeps a copy of the trust bundle `<release>-ca` in each
-// namespace that has a runner. Nothing waits for a copy: a namespace that refuses it only keeps its own runner from starting.
+// A Pod can only mount a ConfigMap in its own namespace, so the leader copies the trust bundle `<release>-ca` to each
+// namespace that has a runner. Nothing waits for a copy: a namespace that refuses it only keeps its own runner from
+// starting.
 
 import { OwnObject } from '#operator/kubernetes/own-object.ts';
 import type { Authority } from './authority.ts';
 import type { ClusterAuthorityOptions } from './cluster-authority.ts';
 
-/** Between two attempts. It also keeps a tenant who edits the copy from causing a write each time. */
+/** The interval between attempts. It also keeps a tenant who edits the copy from causing a write on every edit. */
 const lookMs = 5_000;
 
 export function copyTrustBundle(authority: Authority, options: ClusterAuthorityOptions): Disposable {

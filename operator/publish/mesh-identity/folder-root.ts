@@ -1,6 +1,6 @@
-// The root of the mesh without a cluster: `mesh-ca.json` in the state folder, and the certificates alone in `mesh-ca.pem`.
-// The first signing request creates them, and each request takes the step of a rotation that is due. A file named
-// `mesh-ca.rotate` asks for a rotation.
+// The mesh root outside a cluster: `mesh-ca.json` in the state folder, with the certificates alone in `mesh-ca.pem`.
+// The first signing request creates both, and each request performs any rotation step that is due. A file named
+// `mesh-ca.rotate` requests a rotation.
 
 import { existsSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';

@@ -1,5 +1,5 @@
-// The root of the mesh. It is not the operator's CA, so no certificate of a workload can pose as the operator, or the other
-// way round. It rotates like that CA (key-ring.ts), but sidecars only learn of roots when they renew:
+// The mesh root. It is separate from the operator's CA, so a workload certificate cannot impersonate the operator, or
+// vice versa. It rotates like that CA (key-ring.ts), but sidecars learn of new roots only when they renew:
 //
 //   old signs, both are handed out ─▶ new signs, both are handed out for one more lifetime ─▶ new alone
 //
@@ -14,7 +14,7 @@ export const meshRootName = 'easegress-mesh';
 
 export interface Signer {
   readonly issuing: KeyedCertificate;
-  /** PEM: what follows a leaf. */
+  /** PEM: the certificates that follow a leaf. */
   readonly chain: string;
   /** PEM. */
   readonly roots: string;
@@ -35,7 +35,10 @@ export function signerOf(ring: KeyRing, links: string): Signer {
   return { issuing: ring.issuing, chain: ring.former === '' ? '' : newestLinks(links, 1), roots: bundleOf(ring) };
 }
 
-/** In the Secret `<release>-mesh-ca`. It opens in the background, because the gateway does not need it. */
+/**
+ * The root is stored in the Secret `<release>-mesh-ca`. It opens in the background, because the gateway does not need
+ * it.
+ */
 export function clusterMeshRoot(options: ClusterAuthorityOptions, lifetimeMs: number): MeshRoot {
   const closed = new AbortController();
   const opening = openClusterAuthority({
@@ -45,7 +48,7 @@ export function clusterMeshRoot(options: ClusterAuthorityOptions, lifetimeMs: nu
     commonName: meshRootName,
     signal: closed.signal,
   });
-  // It only rejects after it was closed, and has then released everything.
+  // Opening rejects only after the root was closed, and by then everything has been released.
   const opened = opening.catch(() => null);
   return {
     async signer() {

@@ -16,7 +16,7 @@ function tokenOf({ namespace, serviceAccount } = stock, claims: object = {}): st
   return `e30.${Buffer.from(JSON.stringify(payload)).toString('base64url')}.c2ln`;
 }
 
-/** The API server says that every token is of `owner`. Proxies present their audience as the token. */
+/** The API server reports that every token belongs to `owner`. Proxies present their audience as the token. */
 function verifierFor(owner: TokenOwner | null) {
   return meshVerifier({
     others: { verify: (token) => Promise.resolve({ name: 'other', audiences: [token], validForMs: null }) },
@@ -52,7 +52,7 @@ it.each([
   ['that the API server refuses', tokenOf(), null],
   ['for another audience', tokenOf(stock, { aud: ['easegress-push'] }), stock],
   ['that has expired', tokenOf(stock, { exp: nowSeconds - 1 }), stock],
-])('refuses a token %s (M24)', async (_, token, owner) => {
+])('refuses a token %s', async (_, token, owner) => {
   expect(await verifierFor(owner).verify(token, peer)).toBeNull();
 });
 

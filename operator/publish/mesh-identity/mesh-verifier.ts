@@ -1,9 +1,10 @@
-// Decides who a peer of the push port is in the mesh. A sidecar names its service, and its token must entitle it:
+// Determines the mesh identity of a peer on the push port. A sidecar names its service, and its token must entitle it
+// to that service:
 //
 //   in a cluster    the token is of a Pod in the service's namespace, with one of the service's ServiceAccounts
 //   otherwise       its line in the token file names the service, or nothing
 //
-// Proxies of the gateway share one ID. Runners of functions have none.
+// The gateway's proxies share one ID. Function runners have none.
 
 import { isRunner } from '#proxy/contract/function-unit.ts';
 import { gatewayId, workloadId } from '#proxy/contract/mesh-identity.ts';

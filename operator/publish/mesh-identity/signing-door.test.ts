@@ -23,7 +23,7 @@ function openDoor() {
   return { counts: door.counts, open };
 }
 
-it('turns away and counts the requests of one Pod above its bound, and still takes those of others', () => {
+it('rejects and counts the requests of a Pod above its limit, and still accepts those of other Pods', () => {
   const { counts, open } = openDoor();
   const [first] = Array.from({ length: signingBounds.perPod }, () => open('a'));
   expect([open('a'), counts.busy]).toEqual([null, 1]);
@@ -32,7 +32,7 @@ it('turns away and counts the requests of one Pod above its bound, and still tak
   expect(open('a')).not.toBeNull();
 });
 
-it('turns away requests above the bound of all Pods', () => {
+it('rejects requests above the limit for all Pods', () => {
   const { counts, open } = openDoor();
   for (let n = 0; n < signingBounds.requests; n++) open(String(n));
   expect([counts.busy, open('last'), counts.busy]).toEqual([0, null, 1]);

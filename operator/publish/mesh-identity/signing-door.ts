@@ -1,5 +1,5 @@
-// Signs certificates of the mesh on the push port. Every replica does, so signing does not depend on the leader. A request
-// only contributes its public key: the name comes from the verified token, and the lifetime from the settings.
+// Signs mesh certificates on the push port. Every replica signs, so signing does not depend on the leader. A request
+// contributes only its public key: the name comes from the verified token, and the lifetime from the settings.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import { MessageDecoder } from '#proxy/contract/framing.ts';
@@ -27,7 +27,7 @@ export interface SigningDoor extends StreamDoor {
 
 /** `perPod` keeps a tenant from taking all of the `requests` that may be open at a time. */
 export const signingBounds = { requests: 1024, perPod: 4, bytes: 4096, timeoutMs: 4_000 };
-/** Certificates are backdated by a twentieth of their life, and at most by this, for nodes whose clock is behind. */
+/** Certificates are backdated by a twentieth of their lifetime, up to this limit, for nodes whose clock is behind. */
 const longestBackdateMs = 3_600_000;
 
 export function signingDoor(options: SigningOptions): SigningDoor {
@@ -91,7 +91,7 @@ async function sign(id: string | undefined, pem: string, options: SigningOptions
   try {
     const { issuing, chain, roots } = await root.signer();
     const now = options.now();
-    // Certificates state whole seconds.
+    // Certificate times have a resolution of one second.
     const end = Math.ceil((now + lifetimeMs) / 1000) * 1000;
     const validity = { from: new Date(now - Math.min(longestBackdateMs, lifetimeMs / 20)), to: new Date(end) };
     const certificate = issueWorkload(issuing, meshRootName, { id, publicKey, validity }) + chain;

@@ -142,7 +142,7 @@ describe('announcing a Service', () => {
     expect(one.problems).toEqual(['InvalidAnnotation']);
   });
 
-  test('survives the leader, and the next one catches up (D7, D9)', async () => {
+  test('survives the loss of the leader, and the next leader catches up', async () => {
     await using server = await startFakeZooKeeper();
     await using second = replica(server);
     second.lead(false);

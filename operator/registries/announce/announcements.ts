@@ -1,5 +1,5 @@
-// Announces Services in registries, while this replica leads. It withdraws entries only when objects say so, never
-// because the operator stops or loses the lead.
+// Announces Services in registries while this replica is the leader. Entries are withdrawn only when objects require
+// it, never because the operator stops or loses leadership.
 //
 //   store ─▶ plan ─▶ a keeper for each ServiceRegistry ─▶ its driver
 
@@ -24,12 +24,12 @@ export interface AnnouncementsKit {
   readonly leadership: Leadership;
   readonly log: Log;
   readonly clock: Clock;
-  /** The ServiceRegistries of our class that can be used. The entries in all others stay as they are. */
+  /** The usable ServiceRegistries of our class. Entries in all other registries are left unchanged. */
   readonly registries: Pick<Registries, 'accesses' | 'onAccess'>;
   readonly announcerOf: (spec: ServiceRegistrySpec) => Promise<Announcer>;
-  /** Tells a ServiceRegistry from one of the same name in another cluster. Empty for files. */
+  /** Distinguishes a ServiceRegistry from one of the same name in another cluster. Empty for files. */
   readonly uidOf: (key: string) => string;
-  /** Without it, every address may be announced. */
+  /** If absent, every address may be announced. */
   readonly allows?: AnnouncePolicy | undefined;
   /** The result of `outcomeOf` may have changed. */
   readonly onOutcome: (key: string) => void;
@@ -60,7 +60,7 @@ const withdrawMs = 600_000;
 export class Announcements implements AsyncDisposable {
   private readonly kit: AnnouncementsKit;
   private readonly kept = new Map<string, Kept>();
-  /** Keepers that only withdraw, by owner and place, with the function that ends each. */
+  /** Keepers that only withdraw entries, by owner and location, each with its stop function. */
   private readonly leaving = new Map<string, () => void>();
   private readonly closing = new Set<Promise<unknown>>();
   private readonly stops: readonly (() => void)[];
@@ -79,7 +79,7 @@ export class Announcements implements AsyncDisposable {
     this.schedule();
   }
 
-  /** Null if the registry has nothing to do with announcements, or this replica does not know yet. */
+  /** Null if the registry is not used for announcements, or this replica has no result yet. */
   outcomeOf(key: string): Outcome | null {
     const { failure, access, wanted = [] } = this.kept.get(key) ?? {};
     const [problem, ...more] = this.plan.problems.filter(({ registry }) => registry === key);
@@ -176,7 +176,7 @@ export class Announcements implements AsyncDisposable {
       onOutcome(key);
     } else if (access !== undefined) {
       const { announcerId } = access.spec;
-      // Without the namespace, a tenant could take the mark of another, and withdraw its entries.
+      // Without the namespace, a tenant could use another tenant's mark and withdraw its entries.
       const owner = digest(
         announcerId === undefined ? [uidOf(key), key] : { announcerId, namespace: key.split('/')[1] },
       );
@@ -250,8 +250,8 @@ export class Announcements implements AsyncDisposable {
 }
 
 /**
- * Where entries are. Endpoints are left out, because other endpoints usually lead to the same registry, and withdrawing
- * there would empty the services.
+ * Identifies where entries are stored. Endpoints are left out, because different endpoints usually lead to the same
+ * registry, and withdrawing there would empty the services.
  */
 function placeOf({ access: { spec }, owner }: Pick<Kept, 'access' | 'owner'>): string {
   const { datacenter, namespace } = spec.consul;

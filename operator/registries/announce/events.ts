@@ -1,4 +1,4 @@
-// Tells the owner of a Service why it is not announced. A Service has no conditions of ours, so this is an Event.
+// Tells the owner of a Service why it is not announced. We write no conditions to Services, so this uses an Event.
 
 import { z } from 'zod';
 import type { ApiClient } from '#operator/kubernetes/client.ts';

@@ -33,7 +33,7 @@ async function stepsOf(present: Announcement[], wanted: Announcement[], mayWrite
 }
 
 describe('the keeper of announcements', () => {
-  test('adds before it withdraws, and leaves what is right', async () => {
+  test('adds before it withdraws, and leaves correct entries alone', async () => {
     const steps = await stepsOf([entry('old', 1), entry('same', 2)], [entry('same', 2), entry('new', 3)]);
     expect(steps).toEqual(['put new', 'remove old', 'done']);
   });
@@ -42,7 +42,7 @@ describe('the keeper of announcements', () => {
     expect(await stepsOf([entry('old', 1)], [entry('new', 1)])).toEqual(['remove old', 'put new', 'done']);
   });
 
-  test('goes on after a refusal, and tries that entry again soon', async () => {
+  test('continues after a refusal, and retries that entry soon', async () => {
     const steps = await stepsOf([], [entry('bad', 1), entry('good', 2)]);
     expect(steps).toEqual(['put bad', 'put good', 'service "orders": the registry answered 500', 'put bad', 'done']);
   });

@@ -1,6 +1,6 @@
-// Keeps the entries with our mark in one registry equal to what is wanted. It writes changes at once, and compares with
-// the registry at intervals, because some registries forget everything when they restart. Disposing of it withdraws
-// nothing: announcements must survive the operator.
+// Keeps the entries with our mark in one registry in sync with the desired state. It writes changes immediately and
+// reconciles periodically, because some registries lose everything when they restart. Disposing of it withdraws
+// nothing: announcements must outlive the operator.
 
 import { type Clock, systemClock } from '#proxy/process/clock.ts';
 import { backOffMs, pause } from '#operator/kubernetes/back-off.ts';
@@ -12,7 +12,7 @@ export interface KeeperOptions extends Pick<LinkOptions, 'spec' | 'credentials' 
   readonly announcer: () => Promise<Announcer>;
   readonly owner: string;
   readonly mayWrite: () => boolean;
-  /** Called after each attempt, with null if the registry now has what is wanted. */
+  /** Called after each attempt, with null if the registry is in the desired state. */
   readonly onRound: (failure: RegistryError | null) => void;
   readonly compareMs?: number | undefined;
 }
@@ -27,7 +27,7 @@ export class AnnouncementKeeper implements AsyncDisposable {
   private readonly ended = new AbortController();
   private readonly running: Promise<void>;
   private wanted: readonly Announcement[];
-  /** By id. It is as of the last comparison, plus our writes since then. */
+  /** Key: the id. The state at the last comparison, plus our writes since then. */
   private present = new Map<string, Announcement>();
   private wake = new AbortController();
 
@@ -66,7 +66,7 @@ export class AnnouncementKeeper implements AsyncDisposable {
       close();
       signal.removeEventListener('abort', close);
       if (failure === undefined || signal.aborted) return;
-      // A connection that was idle may just have ended, so only the failure of a new one counts.
+      // An idle connection may simply have been closed, so only the failure of a new connection counts.
       if (turn === 0 || failures > 0) this.options.onRound(failure);
       await pause(this.clock, backOffMs(++failures, Math.random), signal);
     }
@@ -119,8 +119,9 @@ export class AnnouncementKeeper implements AsyncDisposable {
 type Step = readonly ['put' | 'remove', Announcement];
 
 /**
- * New entries come before old ones go, so that a service is never empty in between. The exception is an old entry at the
- * place of a new one: Nacos identifies instances by their place, and would remove the new one.
+ * New entries are written before old ones are removed, so that a service is never empty in between. The exception is an
+ * old entry with the same address and port as a new one: Nacos identifies instances by those, and would remove the new
+ * entry.
  */
 function stepsBetween(present: ReadonlyMap<string, Announcement>, wanted: readonly Announcement[]): Step[] {
   const placeOf = ({ service, address, port }: Announcement): string => `${port} ${address} ${service.toLowerCase()}`;

@@ -13,7 +13,10 @@ const mostAnnouncements = 10_000;
 
 type Offered = Omit<Announcement, 'id'>;
 
-/** Whether a Service of the namespace may be announced at the address. `isWritten`: it does not come from Kubernetes. */
+/**
+ * Whether a Service in the namespace may be announced at the address. `isWritten`: the address does not come from
+ * Kubernetes.
+ */
 export type AnnouncePolicy = (namespace: string, address: string, isWritten: boolean) => boolean;
 
 export interface ServiceProblem extends Problem {
@@ -26,7 +29,7 @@ export interface Plan {
   /** By the key of the ServiceRegistry. */
   readonly instances: ReadonlyMap<string, readonly Offered[]>;
   readonly problems: readonly ServiceProblem[];
-  /** The last valid annotations of each Service. They stay in force while its present ones are invalid. */
+  /** The last valid annotations of each Service. They stay in effect while its current annotations are invalid. */
   readonly valid: ReadonlyMap<string, RawObject['annotations']>;
   /** Namespaces whose EndpointSlices matter. */
   readonly namespaces: ReadonlySet<string>;

@@ -1,4 +1,4 @@
-// What the annotations of a Service ask to announce, and whether a registry allows it. Nothing here has state.
+// Determines what the annotations of a Service ask to announce, and whether a registry allows it. Stateless.
 
 import { isIP } from 'node:net';
 import { nearest } from '#proxy/primitives/nearest.ts';
@@ -60,7 +60,7 @@ export function offerOf(
     };
   }
   const name = annotations[nameKey]?.trim() ?? service.name;
-  // A slash would leave the service's own key or node, and `@@` its group in Nacos.
+  // A slash would escape the service's own key or node, and `@@` would escape its group in Nacos.
   if (!/^[^/\p{C}]{1,255}$/u.test(name) || /^\.\.?$|@@/.test(name)) {
     return invalid(service, nameKey, 'write 1 to 255 characters without `/`, `@@` and control characters');
   }

@@ -1,4 +1,4 @@
-// Requests to Consul, and the instances in its answers.
+// Sends requests to Consul and reads the instances in its responses.
 
 import type { Instance, Watch } from '#operator/registries/driver.ts';
 import { RegistryError } from '#operator/registries/registry-error.ts';
@@ -25,7 +25,7 @@ export async function request(link: Link, call: Call): Promise<Answer> {
   return answer;
 }
 
-/** Consul cleans up paths after decoding them, so it cannot be asked for a name such as `a//b` or `..`. */
+/** Consul normalises paths after decoding them, so a name such as `a//b` or `..` cannot be requested. */
 export function fitsInPath(service: string): boolean {
   return service.split('/').every((segment) => !/^\.{0,2}$/.test(segment));
 }
@@ -45,7 +45,7 @@ export async function readService(link: Link, service: string): Promise<readonly
   return instancesByService(link, jsonOf(answer)).get(service.toLowerCase()) ?? [];
 }
 
-/** Delivers the answer of `/v1/health/service`, and returns whether it has instances. */
+/** Reports the response of `/v1/health/service`, and returns whether it has instances. */
 export function reportHealth(link: Link, watch: Watch, service: string, answer: Answer): boolean {
   try {
     const instances = visibleInstances(link, answer);
@@ -60,7 +60,7 @@ export function reportHealth(link: Link, watch: Watch, service: string, answer: 
 
 class HiddenError extends RegistryError {}
 
-/** A token without permission gets an empty list, which only a header tells from a service without instances. */
+/** A token without permission gets an empty list. Only a header distinguishes that from a service without instances. */
 function visibleInstances(link: Link, answer: Answer): Instance[] {
   const instances = healthyInstances(link, jsonOf(answer));
   if (instances.length > 0 || !isFiltered(answer)) return instances;
@@ -87,7 +87,7 @@ function instancesByService(link: Link, json: unknown): Map<string, Instance[]> 
   const found = new Map<string, Instance[]>();
   for (const node of json.map(fieldsOf)) {
     if (!('Node' in node)) throw unexpected('Consul');
-    // Services of peered clusters are other services, even if they have the same name.
+    // Services in peered clusters are distinct services, even if they have the same name.
     if (textOf(node['PeerName']) !== '') continue;
     const byService = Map.groupBy(itemsOf(node['Checks']).map(fieldsOf), (check) => textOf(check['ServiceID']));
     for (const service of itemsOf(node['Services']).map(fieldsOf)) {

@@ -5,21 +5,24 @@ import { unexpected } from '#operator/registries/metadata.ts';
 import { RegistryError } from '#operator/registries/registry-error.ts';
 import { request } from './api.ts';
 
-/** Below the idle timeout of usual load balancers. */
+/** Below the idle timeout of common load balancers. */
 export const longestWaitMs = 30_000;
 
 interface Query {
   readonly path: string;
   readonly waitMs: number;
-  /** The least time from one request to the next. */
+  /** The minimum interval between requests. */
   readonly gapMs: number;
   readonly signal: AbortSignal;
 }
 
-/** Consul was restored or has lost its data. A failure makes the watcher doubt what is missing in the next session. */
+/**
+ * Consul was restored or has lost its data. Failing the session makes the watcher distrust missing instances in the
+ * next one.
+ */
 export class RewoundError extends RegistryError {}
 
-/** Yields the current answer, and then a new one after each change or wait. */
+/** Yields the current response, and then a new one after each change or wait. */
 export async function* changes(
   link: Link,
   { path, waitMs, gapMs, signal }: Query,

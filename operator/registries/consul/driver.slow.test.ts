@@ -13,7 +13,7 @@ registryContract('Consul', { start: startFakeConsul }, consulCases);
 const one = { id: 'a', address: '192.0.2.1', port: 1 };
 const shared: FollowOptions = { spec: ({ consul }) => ({ consul: { ...consul, maxWatches: 0 } }) };
 
-test('keeps the instances that are missing after the index has gone backwards (D4)', async () => {
+test('keeps the instances that are missing after the index has gone backwards', async () => {
   await using server = await startFakeConsul();
   await server.put('orders', one);
   await using seen = await follow(server, ['orders']);
@@ -32,7 +32,7 @@ test('polls each service if the list of services is not offered', async () => {
   await seen.has('orders', ['192.0.2.1:1']);
 });
 
-test('does not take a service without its own query that ACLs hide for an empty one (D6)', async () => {
+test('does not treat a service as empty if ACLs hide it and it has no query of its own', async () => {
   await using server = await startFakeConsul();
   await server.put('orders', one);
   await using seen = await follow(server, ['orders', 'a//b'], shared);

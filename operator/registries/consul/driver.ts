@@ -75,7 +75,8 @@ class Session {
 
   private async follow(service: string, signal: AbortSignal): Promise<void> {
     const { link, watch, own } = this;
-    // A query with an index that Consul has not reached blocks for the whole wait, so that is how long a restore may hide.
+    // A query with an index that Consul has not reached blocks for the whole wait, so a restore can go unnoticed for
+    // that long.
     const waitMs = Math.min(link.syncIntervalMs, longestWaitMs);
     const query = { path: healthPath(service), waitMs, gapMs: serviceGapMs, signal };
     let previous: bigint | undefined;

@@ -3,7 +3,7 @@
 //   a check starts or stops failing ─▶ read its service
 //   the catalog or a node's check changes ─▶ ask for the index of each service ─▶ read those whose index has moved
 //
-// Consul does not say which service a change of the catalog concerns. A probe for an index has an empty body.
+// Consul does not report which service a catalog change affects. A probe for an index has an empty body.
 
 import type { Watch } from '#operator/registries/driver.ts';
 import { type Answer, expectSuccess, jsonOf, type Link } from '#operator/registries/link.ts';
@@ -13,7 +13,7 @@ import { fitsInPath, healthPath, isFiltered, readService, reportHealth, request 
 import { changes, indexOf, longestWaitMs, RewoundError } from './blocking.ts';
 
 const gapMs = 400;
-/** Limits a catalog that changes all the time to 200 probes a second, unless `syncInterval` asks for more. */
+/** Limits a constantly changing catalog to 200 probes a second, unless `syncInterval` requires more. */
 const probeCostMs = 5;
 /** Services that are due for a read wait for this many probes at most. */
 const probesAtOnce = 32;
@@ -35,7 +35,7 @@ export class SharedWatch {
   private readonly unanswered = new Set<string>();
   private wake = new AbortController();
 
-  /** `onChanged` is told of a service with instances that has changed. */
+  /** `onChanged` is called when a service with instances has changed. */
   constructor(link: Link, watch: Watch, onChanged: (service: string) => void) {
     this.link = link;
     this.watch = watch;
@@ -71,7 +71,7 @@ export class SharedWatch {
     }
   }
 
-  /** One loop makes all reads, so that an older answer never overtakes a newer one. */
+  /** One loop makes all reads, so that an older response never overtakes a newer one. */
   private async work(): Promise<void> {
     const { link, toRead } = this;
     while (!link.signal.aborted && this.indexes.size > 0) {

@@ -33,7 +33,7 @@ const watchLineSchema = z.object({
 /** The login of each link. The token is empty if none is needed. */
 const logins = new WeakMap<Link, Promise<string>>();
 
-/** Gives `take` all pairs whose key starts with `prefix`, as of one revision. */
+/** Calls `take` for each pair whose key starts with `prefix`, as of one revision. */
 export async function scan(link: Link, prefix: string, take: (pair: Pair) => void): Promise<void> {
   let page: object = {};
   for (let previous: Buffer = Buffer.alloc(0); ;) {
@@ -61,11 +61,11 @@ export async function remove(link: Link, key: string): Promise<void> {
 }
 
 /**
- * Yields the keys below `prefix` that change; the first, empty list says that the watch is on. Ends when etcd cancels the
- * watch because its history is compacted.
+ * Yields the keys below `prefix` that change. The first list is empty and signals that the watch is active. Ends when
+ * etcd cancels the watch because its history was compacted.
  */
 export async function* changedKeys(link: Link, prefix: string): AsyncGenerator<readonly string[], void> {
-  // This reports refused credentials and other servers in the usual way, and renews the token.
+  // This call reports refused credentials and servers other than etcd in the usual way, and renews the token.
   await call(link, 'range', { ...rangeOf(prefix), limit: 1, keys_only: true });
   const headers = { ...authorization(await tokenOf(link)), 'grpc-metadata-hasleader': 'true' };
   const response = await link.stream({ path: '/v3/watch', headers, json: { create_request: rangeOf(prefix) } });

@@ -40,7 +40,7 @@ export const etcdDriver: Driver = {
     },
     put(link, owner, announcement) {
       const { service: serviceName, id, address, port, scheme = 'http', tags = [], weight = 0 } = announcement;
-      // Easegress's format, with the field that the resolver of gRPC for Go reads.
+      // Easegress's format, plus the field that the gRPC resolver for Go reads.
       const Addr = `${address.includes(':') ? `[${address}]` : address}:${port}`;
       const value = { serviceName, instanceID: markedName(id, owner), address, port, scheme, tags, weight, Addr };
       return put(link, { key: keyOf(link, owner, announcement), value: JSON.stringify(value) });

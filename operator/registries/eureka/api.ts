@@ -1,4 +1,4 @@
-// Requests to Eureka, and the instances in its answers.
+// Sends requests to Eureka and reads the instances in its responses.
 
 import type { Instance } from '#operator/registries/driver.ts';
 import { RegistryError } from '#operator/registries/registry-error.ts';
@@ -20,7 +20,7 @@ export interface Entry {
   readonly id: string;
   readonly status: string;
   readonly fields: Fields;
-  /** When Eureka answered, by its own clock. NaN if it did not say. */
+  /** When Eureka responded, by its own clock. NaN if unknown. */
   readonly listedAt: number;
 }
 
@@ -91,7 +91,10 @@ export function instanceOf(link: Link, { id, status, fields, listedAt }: Entry):
 /** Eureka's caches are up to 210 s old, and it looks for expired leases once a minute. */
 const evictionSlackMs = 270_000;
 
-/** In self-preservation Eureka evicts nothing, and its API does not say so. Only the age of the leases shows it. */
+/**
+ * In self-preservation Eureka evicts nothing, and its API does not report that mode. Only the age of the leases shows
+ * it.
+ */
 function hasExpired(lease: Fields, now: number): boolean {
   const renewedAt = Number(lease['lastRenewalTimestamp']);
   return renewedAt > 0 && renewedAt + Number(lease['durationInSecs']) * 1000 + evictionSlackMs < now;
@@ -103,7 +106,7 @@ export function portOf(fields: Fields): { readonly port: number; readonly secure
   return { port: Number(textOf(isFields(port) ? port['$'] : port)), secure };
 }
 
-/** Older encoders write a list of one as its element. */
+/** Older encoders write a single-element list as the bare element. */
 function oneOrMany(value: unknown): Fields[] {
   return [value].flat().filter(isFields);
 }

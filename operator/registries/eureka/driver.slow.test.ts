@@ -13,7 +13,7 @@ registryContract('Eureka', { start: startFakeEureka }, eurekaCases);
 
 const at = (port: number) => ({ id: `i${port}`, address: '192.0.2.1', port });
 
-test('fetches the full list only at the start and when the hash differs (D4)', async () => {
+test('fetches the full list only at the start and when the hash differs', async () => {
   await using server = await startFakeEureka();
   const fullLists = (): number => server.calls.filter(({ path }) => path === '/eureka/apps/').length;
   await server.put('orders', at(1));
@@ -45,7 +45,7 @@ test('polls each service if the full list is too large', async () => {
   expect(server.calls.filter(({ path }) => path === '/eureka/apps/')).toHaveLength(1);
 });
 
-test('keeps the instances if Eureka restarts with only itself between two polls (D3)', async () => {
+test('keeps the instances if Eureka restarts between two polls and lists only itself', async () => {
   await using server = await startFakeEureka();
   await server.put('orders', at(1));
   await using seen = await follow(server, ['orders']);

@@ -1,6 +1,6 @@
 // Watches Eureka as its own client does: one full list, and then the recent changes. Each list of changes has a hash
-// that counts all instances by status. If the copy here counts differently, it is fetched again.
-// If a list is too large, each service is polled instead.
+// that counts all instances by status. If the counts of the local copy differ, the full list is fetched again. If a
+// list is too large, each service is polled instead.
 
 import type { Driver, Instance, Watch } from '#operator/registries/driver.ts';
 import { RegistryError, TooLargeError } from '#operator/registries/registry-error.ts';
@@ -80,7 +80,7 @@ function followAll(link: Link, watch: Watch): Promise<void> {
   });
 }
 
-/** Returns how the copy now compares with the server. */
+/** Returns how the updated copy compares with the server. */
 async function applyChanges(link: Link, copy: Copy): Promise<'equal' | 'different' | 'unknown'> {
   const answer = await request(link, { path: '/apps/delta' });
   // A server may have the list of changes switched off.

@@ -67,7 +67,9 @@ export const announcer: Announcer = {
   },
 };
 
-/** Nacos identifies an instance by its address. One that the application has registered itself stays as it is. */
+/**
+ * Nacos identifies an instance by its address. An instance that the application registered itself is left unchanged.
+ */
 async function isTaken(link: Link, owner: string, { service, address, port }: Announcement): Promise<boolean> {
   const here = (await httpApi(link).hosts(service)).filter((host) => host['ip'] === address && host['port'] === port);
   return here.length > 0 && here.every((host) => ownedBy(owner, host) === null);
@@ -91,7 +93,7 @@ async function write(link: Link, call: object): Promise<void> {
   if (answer.text !== 'ok' && fieldsOf(jsonOf(answer))['code'] !== 0) throw unexpected('Nacos');
 }
 
-/** If the instance has gone meanwhile, the next list shows that. */
+/** If the instance has disappeared in the meantime, the next listing shows that. */
 async function renew(link: Link, announcement: Announcement): Promise<void> {
   const query = parameters(link, announcement);
   const v3 = { path: v3Path, form: { ...query, heartBeat: 'true' } };

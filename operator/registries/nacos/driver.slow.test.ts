@@ -26,7 +26,7 @@ test('gets changes by push, answers them, and unsubscribes', async () => {
   await expect.poll(() => count('NotifySubscriberResponse'), soon).toBe(1);
 });
 
-test("follows changes after the server's clock has gone back (D4)", async () => {
+test("follows changes after the server's clock has gone back", async () => {
   await using server = await withGrpc();
   await server.put('orders', at(1));
   await using seen = await follow(server, ['orders'], rarely);
@@ -47,7 +47,7 @@ test('uses enabled instances with a weight in the given clusters, also over vers
   ]);
 });
 
-test('neither replaces nor removes an instance that an application has registered at the same address (D7)', async () => {
+test('neither replaces nor removes an instance that an application has registered at the same address', async () => {
   await using server = await withGrpc();
   server.register('orders', '192.0.2.1:1', { ip: '192.0.2.1', port: 1 });
   const before = server.hosts('orders');
@@ -57,7 +57,7 @@ test('neither replaces nor removes an instance that an application has registere
   expect(server.hosts('orders')).toEqual(before);
 });
 
-test('renews its announcements with each listing, because Nacos drops them after three minutes (D7)', async () => {
+test('renews its announcements with each listing, because Nacos drops them after three minutes', async () => {
   await using server = await withGrpc();
   using own = await direct(server);
   await own.driver.announcer.put(own.link, 'owner', { ...at(1), service: 'orders' });

@@ -45,7 +45,7 @@ async function pollUntilConnected(link: Link, watch: Watch): Promise<GrpcConnect
   const signal = AbortSignal.any([link.signal, connected.signal]);
   const connect = async (): Promise<GrpcConnection | null> => {
     while (!link.signal.aborted) {
-      // Whatever is wrong with the server as a whole also fails the poll, which reports it.
+      // A server-wide problem also fails the poll, which reports it.
       const connection = await GrpcConnection.open(link).catch(() => null);
       (connection === null ? failed : connected).abort();
       if (connection !== null) return connection;
@@ -92,7 +92,7 @@ function subscribe(link: Link, watch: Watch, connection: GrpcConnection): Promis
     let doubt = new AbortController();
     const take = (info: Fields): void => {
       const time = Number(info['lastRefTime'] ?? newest);
-      // Either messages have overtaken each other, or the server's clock has gone back. A new read settles it.
+      // Either messages were reordered, or the server's clock has gone back. A new read resolves that.
       if (time < newest) doubt.abort();
       else watch.report(service, routable(link, hostsOf(info['hosts'])));
       newest = Math.max(newest, time);

@@ -1,5 +1,5 @@
-// One gRPC connection to Nacos. The client asks with unary calls. The server asks over one stream, which also registers
-// the connection, and repeats each request until it is answered.
+// One gRPC connection to Nacos. The client sends requests as unary calls. The server sends its requests over one
+// stream, which also registers the connection, and repeats each until it gets a response.
 
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { encodeFrame, FrameReader, type Payload } from '#proxy/primitives/nacos-payload.ts';

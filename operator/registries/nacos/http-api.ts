@@ -104,7 +104,7 @@ class HttpApi {
   }
 }
 
-/** `GROUP@@name` selects another group than that of the ServiceRegistry. */
+/** `GROUP@@name` overrides the group of the ServiceRegistry. */
 export function nameOf(link: Link, service: string): ServiceName {
   const [, groupName = link.spec.nacos.group, serviceName = service] = /^(.+?)@@(.+)$/s.exec(service) ?? [];
   return { groupName, serviceName };

@@ -45,7 +45,7 @@ export const zookeeperDriver: Driver = {
       const services = await childrenOf(session, rootOf(link) || '/', false);
       const found = await inBatches(services, async (service) => {
         const path = pathOf(link, service);
-        // A service that we may not read has nothing of ours.
+        // A service that we may not read has none of our entries.
         const names = await childrenOf(session, path, false).catch(unlessFatal);
         const own: Announcement[] = [];
         for (const name of names instanceof NodeError ? [] : names) {
@@ -100,7 +100,7 @@ async function inBatches<T>(services: readonly string[], read: (service: string)
   return results;
 }
 
-/** The path of an endpoint is a chroot, as in ZooKeeper's connection strings. The top is ''. */
+/** The path of an endpoint is a chroot, as in ZooKeeper's connection strings. The root is ''. */
 function rootOf({ endpoint, spec }: Link): string {
   return `${unescape(endpoint.path)}/${spec.zookeeper.prefix}`.replaceAll(/\/+/g, '/').replace(/\/$/, '');
 }

@@ -35,7 +35,7 @@ function otherFault(run: () => void): unknown {
 }
 
 describe("ZooKeeper's decoder", () => {
-  test('reads what was written, however the stream is cut', () => {
+  test('reads what was written, however the stream is split', () => {
     const property = fc.property(messages, cuts, (sent, sizes) => {
       const readers = split(Buffer.concat(sent.map((fields) => frameOf(...fields))), sizes).map(
         (f) => new JuteReader(f),

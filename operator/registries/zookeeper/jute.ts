@@ -5,7 +5,7 @@
 /** ZooKeeper's own limit is 1 MiB, which large sites raise for long lists of children. */
 export const maxFrameBytes = 16 * 1024 * 1024;
 
-/** The bytes are not ZooKeeper's protocol. The connection cannot be used any further. */
+/** The bytes violate ZooKeeper's protocol, and the connection is no longer usable. */
 export class JuteError extends Error {}
 
 /** A number is an int and a bigint is a long. */
@@ -68,11 +68,11 @@ export class JuteReader {
   }
 }
 
-/** Cuts a stream into frames. */
+/** Splits a stream into frames. */
 export class FrameSplitter {
   private chunks: Buffer[] = [];
   private size = 0;
-  /** Chunks are only joined once this many bytes are there, so a large frame is copied once. */
+  /** Chunks are joined only once this many bytes have arrived, so a large frame is copied once. */
   private needed = 4;
 
   /** Returns the frames that `chunk` completes, without their lengths. */

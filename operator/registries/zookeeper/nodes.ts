@@ -1,10 +1,11 @@
-// Reads and writes the nodes of ZooKeeper. A watch fires once, and the next read sets it again; all versions have these.
+// Reads and writes ZooKeeper nodes. It uses one-time watches, which all versions support; the next read sets the watch
+// again.
 
 import { RegistryError } from '#operator/registries/registry-error.ts';
 import type { Field } from './jute.ts';
 import { operations, type Session } from './session.ts';
 
-/** ZooKeeper refuses one node. The session goes on. */
+/** ZooKeeper refused access to one node. The session continues. */
 export class NodeError extends RegistryError {}
 
 const [noNode, noAuth, nodeExists] = [-101, -102, -110];
@@ -16,7 +17,7 @@ export const access = {
   creatorWrites: [2, readOnly, 'world', 'anyone', allRights, 'auth', ''],
 } as const;
 
-/** A node that does not exist has no children; with `watch`, its creation is notified. */
+/** A missing node has no children. With `watch`, its creation triggers a notification. */
 export async function childrenOf(session: Session, path: string, watch: boolean): Promise<readonly string[]> {
   const children = await session.request(operations.getChildren, [path, watch], ({ error, body }) =>
     succeeded(error, noNode, path) ? body.strings() : null,
@@ -38,7 +39,10 @@ export async function catchUp(session: Session): Promise<void> {
   await session.request(operations.sync, ['/'], ({ error }) => succeeded(error, noNode, '/'));
 }
 
-/** Creates or replaces a persistent node. Missing parents are open, so that others can register beside us. */
+/**
+ * Creates or replaces a persistent node. Missing parents are created with open access, so that other clients can
+ * register too.
+ */
 export async function write(session: Session, path: string, data: string, rules: readonly Field[]): Promise<void> {
   const replaced = await session.request(operations.setData, [path, data, anyVersion], ({ error }) =>
     succeeded(error, noNode, path),

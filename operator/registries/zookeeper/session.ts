@@ -24,7 +24,7 @@ export type SessionLink = Pick<Link, 'authority' | 'clock' | 'credentials' | 'fa
 export class Session {
   /** Resolves with the reason when the session has ended. */
   readonly ended: Promise<unknown>;
-  /** Gets the path of each watch that fires. */
+  /** Called with the path of each watch that fires. */
   onNotification: (path: string) => void = () => undefined;
   private readonly link: SessionLink;
   private readonly socket: Socket;

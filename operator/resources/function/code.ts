@@ -18,7 +18,7 @@ export function codeFault(code: string): string {
   return fault;
 }
 
-/** The webhook, compile and the leader all ask about the same code. */
+/** The webhook, compile and the leader all check the same code. */
 const known = new LRUCache<string, string>({ max: 10_000 });
 
 const call = new Script('check()');
@@ -39,7 +39,7 @@ function withinTime(check: () => string): string {
 
 interface Position {
   readonly line: number;
-  /** From 0. */
+  /** Zero-based. */
   readonly column: number;
 }
 
@@ -127,7 +127,7 @@ interface SyntaxNode {
   readonly source?: { readonly value?: unknown } | null;
 }
 
-/** TypeScript that has to be compiled, because it is more than types. */
+/** TypeScript syntax that cannot simply be erased and would have to be compiled. */
 const notErasable: Readonly<Record<string, string>> = {
   TSEnumDeclaration: '`enum` is not supported; use an object with `as const`',
   TSParameterProperty: 'parameter properties are not supported; declare the field in the class',

@@ -24,7 +24,7 @@ export function easegressFunctionHint(document: Mapping): string | null {
   return `the document is a function of Easegress's FaaSController; write it as a FunctionSpec with \`runtime: knative\` or \`container\`, the same \`image\` and \`port\`, and ${moves}`;
 }
 
-/** Replaces the guess in a finding about such a field. */
+/** Replaces the guessed suggestion in a finding about an Easegress function field. */
 export function withCounterpart(finding: Finding): Finding {
   const [, field = '', ...below] = finding.path;
   const place = below.length === 0 ? counterparts.get(String(field)) : undefined;

@@ -1,6 +1,6 @@
-// What a function may ask of its Pods. The operator creates them with its own rights, so whoever may write a FunctionSpec
-// must not reach the node or another identity through it. Only what is listed here is allowed: a field that Kubernetes
-// adds later is refused until someone has judged it.
+// What a function may request for its Pods. The operator creates them with its own permissions, so the author of a
+// FunctionSpec must not be able to reach the node or another identity through it. This is an allowlist: a field that
+// Kubernetes adds later is refused until it has been reviewed.
 
 import type { Mapping } from '#proxy/primitives/mapping.ts';
 
@@ -17,7 +17,7 @@ export interface PodFault {
 }
 
 const volumeTypes = ['configMap', 'secret', 'emptyDir', 'downwardAPI', 'projected', 'persistentVolumeClaim'];
-/** Without `serviceAccountToken`, which would be a token for any audience. */
+/** Excludes `serviceAccountToken`, which would provide a token for any audience. */
 const projections = ['configMap', 'secret', 'downwardAPI'];
 
 const anything = (): null => null;
@@ -86,7 +86,7 @@ function seccompFault(value: unknown): string | null {
   return type === 'RuntimeDefault' ? null : `the type is ${JSON.stringify(type)}; a function must use RuntimeDefault`;
 }
 
-/** They end up on Pods, where those of sidecar injectors and AppArmor could lift the restrictions above. */
+/** Annotations end up on Pods, where those for sidecar injectors and AppArmor could lift the restrictions above. */
 function annotationFaults(annotations: Mapping): PodFault[] {
   return Object.keys(annotations)
     .filter((key) => !/^([-a-z0-9]+\.)+knative\.dev\//.test(key))

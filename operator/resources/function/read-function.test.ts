@@ -86,7 +86,7 @@ describe('a FunctionSpec', () => {
     [{ ...inline, async: { onFailure: { url: 'http://a.io' } } }, 'spec.async.onFailure'],
     [{ ...inline, retry: { failures: [500] } }, 'spec.retry.failures'],
     [{ ...cpu, scale: { ...cpu.scale, idleTimeout: '5m' } }, 'spec.scale.idleTimeout'],
-  ])('warns about the field without effect in %j', (spec, path) => {
+  ])('warns about the ineffective field in %j', (spec, path) => {
     expect(found(spec)).toEqual([expect.stringContaining(`FunctionFieldIgnored ${path}:`)]);
   });
 

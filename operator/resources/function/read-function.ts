@@ -15,7 +15,7 @@ type Stated = Readonly<Record<string, unknown>>;
 export function readFunction(raw: Stated, name: string): Reading<FunctionSpec> {
   const { value, cleaned, findings: found } = readFields(functionSpecSchema, raw, { at: ['spec'] });
   const findings = found.map(withCounterpart);
-  // The input is a mapping, and so is what is left of it.
+  // The input is a mapping, so the cleaned value is one too.
   const stated = cleaned as Stated;
   if (value === null) return { value: closedFunction(stated), findings };
   const all = [
@@ -217,7 +217,7 @@ function* callRules(spec: FunctionFields, { stated }: Around): Generator<Finding
   }
 }
 
-/** Settings of a feature that is off by default. Whoever switches it off explicitly may keep them. */
+/** Checks the settings of features that are off by default. They may stay if the feature is explicitly disabled. */
 function* switchRules(_: FunctionFields, { stated }: Around): Generator<Finding> {
   for (const [group, toggle, remedy] of [
     ['async', 'enabled', 'add `enabled: true`'],

@@ -1,4 +1,4 @@
-// FunctionSpec: code or an image behind a URL. The fields of template.ts make a revision; those in this file apply to
+// FunctionSpec: code or an image behind a URL. The fields in template.ts define a revision; those in this file apply to
 // all revisions at once. read-function.ts checks how they fit together.
 
 import { z } from 'zod';

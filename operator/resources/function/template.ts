@@ -1,5 +1,5 @@
-// The fields of a FunctionSpec that make an instance: its code or image, and what it runs with. A change of one of them is a
-// new revision (revision.ts). Fields that a Pod also has keep their names and meaning.
+// The fields of a FunctionSpec that define an instance: its code or image, and what it runs with. Changing any of them
+// creates a new revision (revision.ts). Fields that a Pod also has keep their names and meaning.
 
 import { z } from 'zod';
 import { flag, integer, list, map, requiredText, text } from '#proxy/primitives/fields.ts';

@@ -28,7 +28,7 @@ export const backendTlsPolicySchema = z.strictObject({
 });
 
 export type PolicyTarget = z.infer<typeof policyTargetSchema>;
-/** With a `fault`, it has its readable targets and trusts no CA. */
+/** With a `fault`, the policy keeps its readable targets and trusts no CA. */
 export type BackendTlsPolicySpec = z.infer<typeof backendTlsPolicySchema> & Faulty;
 
 export const backendTlsPolicyKind = {

@@ -1,5 +1,5 @@
-// Gateway of the Gateway API: listeners that routes attach to. Values for which the specification names a condition, such
-// as `protocol`, are plain strings here; compile judges them listener by listener.
+// Gateway of the Gateway API: listeners that routes attach to. Values for which the specification names a condition,
+// such as `protocol`, are plain strings here; compile validates them for each listener.
 
 import { z } from 'zod';
 import type { ResourceKind } from '../kind.ts';
@@ -113,7 +113,7 @@ export const gatewaySchema = z.strictObject({
 
 export type LabelSelector = z.infer<typeof selectorSchema>;
 export type GatewayListener = z.infer<typeof listenerSchema>;
-/** With a `fault`, it has its class and no listeners. */
+/** With a `fault`, the Gateway keeps its class and has no listeners. */
 export type GatewaySpec = z.infer<typeof gatewaySchema> & Faulty;
 
 export const gatewayKind = {

@@ -12,7 +12,7 @@ export const listenerSetSchema = z.strictObject({
   listeners: z.array(listenerSchema).min(1).max(256),
 });
 
-/** With a `fault`, it has its parent and no listeners. */
+/** With a `fault`, the ListenerSet keeps its parent and has no listeners. */
 export type ListenerSetSpec = z.infer<typeof listenerSetSchema> & Faulty;
 
 export const listenerSetKind = {

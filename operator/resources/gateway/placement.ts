@@ -16,7 +16,7 @@ export const managedByOperator = 'easegress-operator';
 
 const servicePrefix = 'gateway-';
 
-/** A DNS label for any Gateway. The digest keeps names apart that are equal after they are shortened or joined. */
+/** A DNS label for any Gateway. The digest distinguishes names that would collide after being shortened or joined. */
 export function gatewayServiceName(namespace: string, name: string): string {
   const readable = `${namespace}-${name}`.replaceAll('.', '-').slice(0, 38);
   return `${servicePrefix}${readable}-${shortDigest(`${namespace}/${name}`).slice(0, 16)}`;

@@ -1,5 +1,5 @@
-// Reads Gateways, ListenerSets and BackendTLSPolicies. An invalid one stays known to get its status, and a policy also so that
-// its Services are not reached without TLS.
+// Reads Gateways, ListenerSets and BackendTLSPolicies. An invalid object is kept so that it gets a status. An invalid
+// policy is also kept so that its Services are not reached without TLS.
 
 import { isMapping } from '#proxy/primitives/mapping.ts';
 import type { Reading } from '../finding.ts';
@@ -50,7 +50,8 @@ function withCurrentNames({ spec, namespace }: Pick<RawObject, 'spec' | 'namespa
     Object.hasOwn(renamed, name) ? renamed[name] : name,
     value,
   ]);
-  // A policy has never applied to another namespace. With a kind that is no Service, it gets a finding and closes nothing.
+  // A policy has never applied to another namespace. With a kind other than Service, it gets a finding and blocks
+  // nothing.
   const targetRefs = [stated === namespace ? target : { ...target, kind: `Service in namespace ${String(stated)}` }];
   return { ...rest, targetRefs, validation: Object.fromEntries(validation) };
 }

@@ -68,7 +68,7 @@ function readRule<R extends Rule>(
   return { rule: { ...(closed ?? schema.parse({})), fault }, findings };
 }
 
-/** With `match` for `matches`, or with `path` beside it, the rule would take every request. */
+/** With `match` instead of `matches`, or `path` at the same level, the rule would match every request. */
 function isMisspeltMatches({ code, path, message }: Finding): boolean {
   const [, , , field, below] = path;
   if (!isUnknownField(code) || below !== undefined) return false;

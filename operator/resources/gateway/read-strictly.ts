@@ -35,7 +35,7 @@ export function readStrictly<S extends z.ZodType>(schema: S, stated: unknown, at
   return { value: findings.some(isError) ? null : read.value, findings };
 }
 
-/** These only exist to verify certificates, so an empty one is a check whose content got lost. */
+/** These fields exist only to verify certificates, so an empty one means that the content of a check was lost. */
 const neverEmpty: ReadonlySet<unknown> = new Set(['frontend', 'validation']);
 
 /**

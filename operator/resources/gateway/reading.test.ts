@@ -87,12 +87,12 @@ describe('a route', () => {
     expect(read).toMatchObject({ findings: [], value: { hostnames: [], rules: [{ backendRefs, fault: null }] } });
   });
 
-  it('has no empty `filters` next to what should be in them', () => {
+  it('may not have empty `filters` beside fields that belong in a filter', () => {
     const read = readHttpRoute({ rules: [{ filters: null, type: 'ExtensionRef', backendRefs }] });
     expect(found(read)).toContain('InvalidField spec.rules[0].filters');
   });
 
-  it('only warns of fields that restrict nothing', () => {
+  it('only warns about fields that restrict nothing', () => {
     const read = readHttpRoute({ rules: [{ backendRefs, future: 1, sessionPersistence: { type: 'Cookie' } }] });
     expect(found(read)).toEqual(['UnknownField spec.rules[0].future', 'NotYetActive spec.rules[0].sessionPersistence']);
     expect(read.value?.rules).toMatchObject([{ backendRefs, fault: null }]);
@@ -135,7 +135,7 @@ describe('a BackendTLSPolicy of v1alpha2', () => {
   const target = { group: '', kind: 'Service', name: 'web' };
   const caCertRefs = [{ group: '', kind: 'ConfigMap', name: 'ca' }];
 
-  it('is read under the current names', () => {
+  it('is read with the current field names', () => {
     const spec = { targetRef: { ...target, namespace: 'shop' }, tls: { caCertRefs, hostname: 'web.test' } };
     expect(readBackendTlsPolicy({ namespace: 'shop', spec })).toMatchObject({
       findings: [],

@@ -85,11 +85,11 @@ export type GrpcMatch = z.infer<typeof grpcMatchSchema>;
 export type HttpRule = z.infer<typeof httpRuleSchema> & Faulty;
 export type GrpcRule = z.infer<typeof grpcRuleSchema> & Faulty;
 
-/** With a `fault`, it has its readable parents and no rules. */
+/** With a `fault`, the route keeps its readable parents and has no rules. */
 export interface RouteSpec<Rule> extends Faulty {
   readonly parentRefs: readonly ParentRef[];
   readonly hostnames: readonly string[];
-  /** At their positions in the object. */
+  /** The rules keep their positions in the object. */
   readonly rules: readonly Rule[];
 }
 

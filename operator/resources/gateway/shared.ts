@@ -50,7 +50,7 @@ export const parentRefSchema = z.strictObject({
 export type ObjectRef = z.infer<typeof objectRefSchema>;
 export type ParentRef = z.infer<typeof parentRefSchema>;
 
-/** An object or rule that stays known although it is invalid, so that it fails closed and gets a status. */
+/** An object or rule that is kept although it is invalid, so that it fails closed and gets a status. */
 export interface Faulty {
   /** The first error, with its path. Null if there is none. The object has a finding for it. */
   readonly fault: string | null;

@@ -8,7 +8,7 @@ function read(annotations: Readonly<Record<string, string>>): { closed: boolean;
   return { closed, codes: findings.map(({ code }) => code) };
 }
 
-describe('annotations of ours', () => {
+describe('our own annotations', () => {
   it.each([
     ['rewrite-target', '/v1', { rewriteTarget: '/v1' }],
     ['proxy-load-balance', 'random', { loadBalance: 'random' }],
@@ -19,7 +19,7 @@ describe('annotations of ours', () => {
     ['ssl-redirect', 'false', { sslRedirect: false }],
     ['websocket', 'true', {}],
     ['websocket-insecure-skip-verify', 'true', {}],
-  ])('%s: %s says %j', (name, value, expected) => {
+  ])('%s: %s sets %j', (name, value, expected) => {
     const { settings, closed, findings } = readIngressAnnotations({ [ingressPrefix + name]: value });
     expect({ closed, findings }).toEqual({ closed: false, findings: [] });
     expect(settings).toMatchObject(expected);
@@ -44,7 +44,7 @@ describe('annotations of ours', () => {
     ['proxy-forward-key', 'X-Key', 'PoolSettingIgnored'],
     ['websocket-client-max-msg-size', '1', 'NotYetActive'],
     ['constructor', '1', 'UnknownAnnotation'],
-  ])('%s: %s is told and served: %s', (name, value, code) => {
+  ])('%s: %s is reported, and the Ingress is served: %s', (name, value, code) => {
     expect(read({ [ingressPrefix + name]: value })).toEqual({ closed: false, codes: [code] });
   });
 });
@@ -74,7 +74,7 @@ describe('annotations of other controllers', () => {
     'haproxy.router.openshift.io/ip_whitelist',
     'haproxy.router.openshift.io/rate-limit-connections.rate-http',
     'zalando.org/skipper-filter',
-  ])('%s would protect, so the Ingress is closed until a person lets go of it', (name) => {
+  ])('%s is a protection, so the Ingress is closed until a user opts to ignore it', (name) => {
     expect(read({ [name]: 'x' })).toEqual({ closed: true, codes: ['ForeignProtection'] });
     expect(read({ [name]: 'x', [`${ingressPrefix}ignore-foreign`]: 'true' })).toEqual({ closed: false, codes: [] });
     expect(read({ [name]: 'x', [`${ingressPrefix}ignore-foreign`]: 'false' }).closed).toBe(true);
@@ -90,7 +90,7 @@ describe('annotations of other controllers', () => {
     ['projectcontour.io/response-timeout', '1m'],
     ['haproxy.router.openshift.io/timeout', '1m'],
     ['zalando.org/skipper-loadbalancer', 'random'],
-  ])('%s: %s protects nothing and is only told', (name, value) => {
+  ])('%s: %s protects nothing and is only reported', (name, value) => {
     expect(read({ [name]: value })).toEqual({ closed: false, codes: ['ForeignAnnotation'] });
   });
 
@@ -102,12 +102,12 @@ describe('annotations of other controllers', () => {
     [`${higress}canary`, 'false', 'ForeignAnnotation'],
     [`${higress}canary-weight`, '100', 'ForeignAnnotation'],
     ['projectcontour.io/canary', 'true', 'ForeignAnnotation'],
-  ])('%s: %s is told as %s', (name, value, code) => {
+  ])('%s: %s is reported as %s', (name, value, code) => {
     const { canary, findings } = readIngressAnnotations({ [name]: value });
     expect([canary, ...findings.map((found) => found.code)]).toEqual([code === 'CanaryNotServed', code]);
   });
 
-  it('are told in one finding that names who gives them a meaning', () => {
+  it('are reported in one finding that names the controllers they are meant for', () => {
     const { findings } = readIngressAnnotations({
       [`${higress}limit-rps`]: '1',
       [`${higress}proxy-body-size`]: '1m',
@@ -126,7 +126,7 @@ describe('annotations of other controllers', () => {
     [`${higress}whitelist-source-range`, '`ipFilter` of an HTTPServer'],
     [`${higress}limit-rps`, '`RateLimiter` in a Pipeline'],
     [`${higress}auth-url`, 'protect the Service itself, then'],
-  ])('%s: says what protects the paths today: %s', (name, remedy) => {
+  ])('%s: the finding names the equivalent protection: %s', (name, remedy) => {
     const { findings } = readIngressAnnotations({ [name]: '10.0.0.0/8' });
     expect(findings.map(({ message }) => message)).toEqual([expect.stringContaining(remedy)]);
   });
@@ -138,7 +138,7 @@ describe('annotations of other controllers', () => {
     ['haproxy.org/server-ssl', 'true', true],
     ['haproxy.org/server-ssl', 'false', false],
     ['nginx.org/grpc-services', 'shop', true],
-  ])('%s: %s is told to stand in the Service: %s', (name, value, told) => {
+  ])('%s: %s gets the advice to use `appProtocol` in the Service: %s', (name, value, told) => {
     const [found] = readIngressAnnotations({ [name]: value }).findings;
     expect(found?.message.includes(`use \`appProtocol\` for the port in the Service instead of ${name}`)).toBe(told);
   });
@@ -149,7 +149,7 @@ describe('annotations of other controllers', () => {
     [`${higress}rewrite-target`, '/$2', 'rewrite-target: /`'],
     [`${higress}rewrite-target`, '/v1/$1', 'rewrite-target: /v1`'],
     [`${higress}ssl-redirect`, 'false', 'ssl-redirect: "false"`'],
-  ])('%s: %s is told what takes its place, until that is stated: %s', (name, value, remedy) => {
+  ])('%s: %s is reported with its replacement, until that is set: %s', (name, value, remedy) => {
     const told = `; use \`${ingressPrefix}${remedy} instead of ${name}`;
     const messageOf = (annotations: Record<string, string>): string =>
       readIngressAnnotations(annotations)
@@ -165,12 +165,12 @@ describe('annotations of other controllers', () => {
     [`${higress}ssl-redirect`, 'true'],
     [`${higress}proxy-connect-timeout`, '30'],
     [`${higress}proxy-send-timeout`, '1800'],
-  ])('%s: %s needs nothing in its place', (name, value) => {
+  ])('%s: %s needs no replacement', (name, value) => {
     const [found] = readIngressAnnotations({ [name]: value }).findings;
     expect(found?.message).toMatch(/; remove it, or set `\S+ignore-foreign: "true"`$/);
   });
 
-  it('of nobody that we know say nothing, and are no change of the Ingress', () => {
+  it('cause no finding and do not count as a change if the controller is unknown', () => {
     const annotations = { 'example.com/issuer': 'x', 'kubectl.kubernetes.io/last-applied-configuration': '{}' };
     expect(read(annotations)).toEqual({ closed: false, codes: [] });
     expect(readableAnnotations({ ...annotations, 'kubernetes.io/ingress.class': 'c', [`${higress}x`]: '1' })).toEqual({
@@ -187,7 +187,7 @@ describe('annotations of cert-manager', () => {
     ['kubernetes.io/tls-acme', 'true', true],
     ['kubernetes.io/tls-acme', 'false', false],
     ['cert-manager.io/duration', '90h', false],
-  ])('%s: %s says that Secrets are made: %s', (name, value, issued) => {
+  ])('%s: %s means that Secrets are issued: %s', (name, value, issued) => {
     expect(isIssued(readableAnnotations({ [name]: value }))).toBe(issued);
   });
 });

@@ -14,7 +14,7 @@ import { counterpartsOf, withoutGroups } from './foreign-counterparts.ts';
 
 export const ingressPrefix = 'easegress.ingress.kubernetes.io/';
 export const legacyClassAnnotation = 'kubernetes.io/ingress.class';
-/** GKE and Contour serve no plain HTTP if it is `false`. */
+/** GKE and Contour serve no plain HTTP if this annotation is `false`. */
 const allowHttp = 'kubernetes.io/ingress.allow-http';
 
 export interface IngressSettings {
@@ -256,7 +256,7 @@ function otherPrefixFinding(annotations: Readonly<Record<string, string>>): Find
   return { code: 'ForeignAnnotation', path: at(first), message };
 }
 
-/** A supported way to restrict access in the same manner. */
+/** Suggests a supported equivalent of the access restriction. */
 function protectionFor(annotation: string): string {
   const name = annotation.slice(annotation.indexOf('/') + 1);
   const otherwise = 'or protect the Service itself and set';

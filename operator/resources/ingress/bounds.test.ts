@@ -15,8 +15,8 @@ function many<T>(count: number, make: (index: number) => T): T[] {
   return Array.from({ length: count }, (_, i) => make(i));
 }
 
-describe('an Ingress at its bounds', () => {
-  it('is read as it is', () => {
+describe('an Ingress at its limits', () => {
+  it('is read unchanged', () => {
     const spec = { rules: rules(1000, 2), tls: many(1000, (i) => ({ hosts: [`h${i}.test`, `i${i}.test`] })) };
     expect(ingressFaults(spec)).toEqual([]);
     const { value } = readIngress(spec, {});
@@ -24,12 +24,12 @@ describe('an Ingress at its bounds', () => {
   });
 
   it.each<unknown>([null, 'x', [], { rules: 1, tls: 'x' }, { rules: [null, { http: { paths: 1 } }], tls: [[]] }])(
-    'is not asked for when it states something else: %j',
+    'has no limit faults if its spec has another shape: %j',
     (spec) => expect(ingressFaults(spec)).toEqual([]),
   );
 });
 
-describe('an Ingress over its bounds', () => {
+describe('an Ingress that exceeds its limits', () => {
   it.each<[string, { rules: object[]; tls?: object[] }, string, string]>([
     ['rules', { rules: rules(1001) }, 'spec.rules', '`rules` has 1001 entries; expected at most 1000'],
     ['bare hosts', { rules: many(90_000, (i) => ({ host: `h${i}.t` })) }, 'spec.rules', 'has 90000 entries'],
@@ -46,7 +46,7 @@ describe('an Ingress over its bounds', () => {
       'spec.tls',
       'the hosts of all `tls` have 2700 entries; expected at most 2000',
     ],
-  ])('has too many %s: it is told, and keeps its hosts closed', (_, spec, path, text) => {
+  ])('is reported for too many %s, and keeps its hosts closed', (_, spec, path, text) => {
     const { value, findings } = readIngress(spec, {});
     expect(findings.map((found) => found.path.join('.'))).toEqual([path]);
     expect(findings[0]?.message).toContain(text);
@@ -55,7 +55,7 @@ describe('an Ingress over its bounds', () => {
     expect(value?.closedHosts).toHaveLength(spec.rules.length);
   });
 
-  it('keeps each host once with all of its paths, and any host when a rule names none', () => {
+  it('keeps each host once with all of its paths, and the catch-all host if a rule names none', () => {
     const http = (path: unknown, pathType: unknown) => ({ http: { paths: [{ path, pathType }, { path: 'x' }, 5] } });
     const stated = [
       { host: 'A.t', ...http('/a', 'Exact') },

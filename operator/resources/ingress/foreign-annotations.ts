@@ -92,7 +92,7 @@ export function canaryAnnotation(annotations: Readonly<Record<string, string>>):
   return null;
 }
 
-/** Of ingress-nginx, Higress (both its prefixes) and Alibaba's ALB controller. */
+/** The canary annotations of ingress-nginx, Higress (both prefixes) and Alibaba's ALB controller. */
 const canaries = [
   'nginx.ingress.kubernetes.io/canary',
   'higress.io/canary',

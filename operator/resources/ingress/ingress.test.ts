@@ -13,7 +13,7 @@ describe('Ingress says what is wrong:', () => {
     ['a star for all paths', ingress('/*', 'Prefix'), where, 'use `path: /` with'],
   ]);
 
-  it('nothing of a star within a path', () => {
+  it('but not about a star within a path', () => {
     expect(findingsOf('Ingress', ingress('/a*', 'Prefix'))).toEqual([]);
   });
 
@@ -39,7 +39,7 @@ describe('Ingress says what is wrong:', () => {
   );
 
   it.each(['/Items(1)', "/Items('a')/Name", '/$metadata', '/a+b', '/a,b;c=d', '/~a/b.c', '/a:b@c', '/a!', '/%5Ba%5D'])(
-    'nothing of the plain path %s',
+    'but not about the plain path %s',
     (path) => {
       expect(findingsOf('Ingress', ingress(path, 'Prefix'))).toEqual([]);
       const rules = [{ host: '[::1]', paths: [{ path, backend: 'a' }] }];

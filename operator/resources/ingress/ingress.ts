@@ -65,7 +65,7 @@ export interface IngressPath {
   readonly index: number;
   readonly type: 'Exact' | 'Prefix';
   readonly path: string;
-  /** Its type is ImplementationSpecific. Only noted for ingress-nginx, where that is not the same as Prefix. */
+  /** The path type is ImplementationSpecific. Set only for ingress-nginx, where that differs from Prefix. */
   readonly specific?: true;
   readonly backend: IngressBackend;
   /** An ACME challenge (RFC 8555 8.3), which is never redirected. */

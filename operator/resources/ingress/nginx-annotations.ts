@@ -1,4 +1,5 @@
-// The door for annotations of ingress-nginx: selects those that count for an Ingress, and reports their verdicts as findings.
+// The entry point for ingress-nginx annotations: selects those that apply to an Ingress, and reports their verdicts as
+// findings.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { nginxPrefix } from '#operator/nginx/catalogue.ts';
@@ -8,7 +9,7 @@ import { translate, type Translation } from '#operator/nginx/translate.ts';
 import { closes, type Finding, formatPath } from '../finding.ts';
 import { ignoredAnnotations, ingressPrefix } from './annotations.ts';
 
-/** Returns null for an Ingress that has nothing to do with ingress-nginx. */
+/** Returns null for an Ingress that is unrelated to ingress-nginx. */
 export function readNginx(
   annotations: Annotations,
   className: string | null,
@@ -25,7 +26,7 @@ export function readNginx(
   return translate(Object.fromEntries(stated), { options, isNginxClass: ofClass });
 }
 
-/** Our own annotations that take precedence over one of ingress-nginx. */
+/** Our own annotations that take precedence over an ingress-nginx annotation. */
 const replacements: ReadonlyMap<string, string> = new Map([
   [`${nginxPrefix}rewrite-target`, `${ingressPrefix}rewrite-target`],
   [`${nginxPrefix}use-regex`, `${ingressPrefix}rewrite-target`],

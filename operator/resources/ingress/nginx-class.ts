@@ -1,4 +1,4 @@
-// Recognises Ingresses of the class of ingress-nginx without parsing them.
+// Recognises Ingresses with the ingress-nginx class without parsing them.
 
 import { isNginxClass, type NginxOptions } from '#operator/nginx/options.ts';
 import { legacyClassAnnotation } from './annotations.ts';

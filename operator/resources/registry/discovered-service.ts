@@ -1,5 +1,5 @@
-// The instances of one service of a registry, as an internal live kind that users cannot write. It exists from the moment
-// this replica knows the service until no pool names it.
+// The instances of one service in a registry, as an internal live kind that users cannot write. It exists from when
+// this replica first knows the service until no pool names it.
 
 import type { ObjectKey } from '#operator/resources/object.ts';
 

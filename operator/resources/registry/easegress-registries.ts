@@ -43,7 +43,7 @@ export function isEasegressRegistry(kind: string): boolean {
   return Object.hasOwn(translations, kind);
 }
 
-/** The document, or the `spec` of a custom resource, as that of a ServiceRegistry. */
+/** Converts the document, or the `spec` of a custom resource, to that of a ServiceRegistry. */
 export function serviceRegistryOf(kind: string, document: Mapping): Mapping {
   const translate = (fields: Mapping): Mapping => translations[kind]?.(stated(fields)) ?? fields;
   const { apiVersion, kind: _kind, metadata, spec, ...fields } = document;
@@ -87,7 +87,7 @@ function nacosUrl(server: unknown): unknown {
   return urlOf(scheme, `${ipAddr.includes(':') ? `[${ipAddr}]` : ipAddr}:${port}/${contextPath.replace(/^\//, '')}`);
 }
 
-/** Clients of Eureka put user and password into the URL. */
+/** Eureka clients put the user and password in the URL. */
 function withoutLogin(endpoints: unknown): Mapping {
   if (!Array.isArray(endpoints)) return { endpoints };
   let auth: Mapping = {};

@@ -10,7 +10,10 @@ export function readRegistry(stated: Readonly<Record<string, unknown>>): Reading
   return { value: value === null || all.some(isError) ? null : withNacosDefaults(value), findings: all };
 }
 
-/** The console of Nacos 2 shows an empty ID for the namespace `public`, but its gRPC API takes that for another one. */
+/**
+ * The Nacos 2 console shows an empty ID for the namespace `public`, but its gRPC API treats an empty ID as a different
+ * namespace.
+ */
 function withNacosDefaults(spec: ServiceRegistrySpec): ServiceRegistrySpec {
   const { namespace, group } = spec.nacos;
   return { ...spec, nacos: { ...spec.nacos, namespace: namespace || 'public', group: group || 'DEFAULT_GROUP' } };

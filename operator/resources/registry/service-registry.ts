@@ -1,4 +1,5 @@
-// ServiceRegistry: a Consul, etcd, Eureka, Nacos or ZooKeeper whose instances are servers of pools.
+// ServiceRegistry: a Consul, etcd, Eureka, Nacos or ZooKeeper registry whose instances are used as the servers of
+// pools.
 
 import { z } from 'zod';
 import { durationField, parseDuration } from '#proxy/primitives/duration.ts';
@@ -23,11 +24,11 @@ export interface RegistryEndpoint {
   readonly path: string;
 }
 
-/** Reads `host:port` or a URL. Null if it is neither, or has more than a path. */
+/** Parses `host:port` or a URL. Returns null if it is neither, or has credentials, a query or a fragment. */
 export function registryEndpoint(written: string): RegistryEndpoint | null {
   const hasScheme = written.includes('://');
   if (/[\s\\?#@]/.test(written) || (!hasScheme && !/:\d+(?:\/|$)/.test(written))) return null;
-  // Spring and ZooKeeper separate servers by commas. The second one must not be taken for a part of the path.
+  // Spring and ZooKeeper separate servers with commas. A second server must not be mistaken for part of the path.
   if (/,[\w.-]+:[\d/]/.test(written)) return null;
   const url = URL.parse(hasScheme ? written : `http://${written}`);
   if (url === null || !/^https?:$/.test(url.protocol) || url.port === '0') return null;

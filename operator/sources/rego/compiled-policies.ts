@@ -24,7 +24,10 @@ export function withCompiledPolicies(inner: ObjectSource, hold: Hold): ObjectSou
   return new CompilingSource(inner, hold);
 }
 
-/** The same once, for commands. For objects of a cluster it is no error if `opa` cannot be run on this machine. */
+/**
+ * The one-shot variant, for commands. For objects from a cluster, it is not an error if `opa` cannot run on this
+ * machine.
+ */
 export async function compilePolicies(objects: readonly RawObject[], ofCluster: boolean): Promise<ObjectEvent[]> {
   const index = new PolicyIndex();
   index.apply(objects.map((object) => ({ type: 'upsert', object })));
@@ -37,7 +40,7 @@ export async function compilePolicies(objects: readonly RawObject[], ofCluster: 
 }
 
 interface Job extends Pick<PolicyUse, 'key' | 'base64'> {
-  /** Finished ones. */
+  /** The number of finished attempts. */
   attempts: number;
   retryTimer?: NodeJS.Timeout;
 }
@@ -138,7 +141,7 @@ class CompilingSource implements ObjectSource {
     this.release([fileEvent(job.key, result), ...this.plan()]);
   }
 
-  /** Passes on the held and new events that need not wait. */
+  /** Forwards the held and new events that need not wait. */
   private release(events: readonly ObjectEvent[]): void {
     const isBusy = this.waitingObjects.size > 0 && !this.overdue;
     if (!isBusy && this.held.size === 0) return this.tell(events);

@@ -16,7 +16,7 @@ export interface Build {
 
 export const regoTimeoutMs = 10_000;
 export const maxRegoBytes = 1024 * 1024;
-/** The limit of a value unit. */
+/** The size limit of a value unit. */
 const maxBundleBytes = 8 * 1024 * 1024;
 const byHand = 'compile it with `opa build -t wasm -e http/allow` and refer to the bundle with `valueFrom`';
 
@@ -43,7 +43,8 @@ async function temporaryFolder(): Promise<string> {
     return await mkdtemp(path.join(tmpdir(), 'easegress-rego-'));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EROFS') throw error;
-    // Containers with a read-only root file system have this, without a volume that would hinder draining their node.
+    // Containers with a read-only root file system still have /dev/shm. It needs no volume, which would hinder draining
+    // the node.
     return mkdtemp('/dev/shm/easegress-rego-');
   }
 }

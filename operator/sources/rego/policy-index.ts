@@ -8,7 +8,7 @@ import { compiledRegoKey, isCompiledPolicy } from '#operator/resources/rego.ts';
 import type { ObjectEvent } from '../object-event.ts';
 
 export interface PolicyUse {
-  /** Of the compiled policy. */
+  /** The key of the compiled policy. */
   readonly key: ObjectKey;
   readonly base64: string;
   /** Keys of the objects whose changes should wait for it. */
@@ -64,7 +64,7 @@ export class PolicyIndex {
       const { holder, base64 } = this.resolve(object, field);
       const objects = [keyOf(object)];
       if (holder !== null) holders.push(keyOf(holder));
-      // A tenant must not delay the objects of another.
+      // A tenant must not delay another tenant's objects.
       if (holder?.kind === fileKind || holder?.namespace === object.namespace) objects.push(keyOf(holder));
       if (base64 !== null && !isCompiledPolicy(base64)) uses.push({ key: compiledRegoKey(base64), base64, objects });
     }
@@ -87,7 +87,7 @@ export class PolicyIndex {
   }
 }
 
-/** In base64. Objects have not been validated yet. */
+/** Returns base64. The objects have not been validated yet. */
 function entryOf(map: unknown, key: string, encoding: 'utf8' | 'base64'): string | null {
   const value: unknown = typeof map === 'object' && map !== null ? Reflect.get(map, key) : null;
   return typeof value === 'string' ? Buffer.from(value, encoding).toString('base64') : null;

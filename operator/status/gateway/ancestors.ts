@@ -54,7 +54,7 @@ export class Ancestors {
   /** Adds to `dirty` the policies whose ancestors change. */
   setRoute(key: string, route: { object: RawObject; facts: RouteFacts } | undefined, dirty: Set<string>): void {
     const links = route === undefined ? [] : linksOf(route.object, route.facts);
-    // New links count first, so that one which stays never drops to zero.
+    // Count the new links first, so that the count of an unchanged link never drops to zero.
     for (const link of links) this.count(link, 1, dirty);
     for (const link of this.links.get(key) ?? []) this.count(link, -1, dirty);
     if (links.length === 0) this.links.delete(key);

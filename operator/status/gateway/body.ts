@@ -33,7 +33,7 @@ export interface GatewayAddress {
   readonly value: string;
 }
 
-/** `status` to apply, or null when it is there. `features` is null if the CRD has no such field. */
+/** The `status` to apply, or null if it is up to date. `features` is null if the CRD has no such field. */
 export function classBody(
   conditions: readonly Condition[],
   features: readonly string[] | null,
@@ -74,7 +74,7 @@ export function listenerSetBody(
 ): Mapping | null {
   const conditions = timed(stated.map(inTermsOfGateways), stored.present, stored.now);
   const { listeners, isStored } = listenersBody(statuses, stored);
-  // It loses its listeners without a new generation if the Gateway no longer allows it.
+  // A ListenerSet loses its listeners without a new generation if the Gateway no longer allows it.
   const same =
     isStored &&
     hasConditions(stored.present, conditions) &&
@@ -182,7 +182,7 @@ function hasConditions(holder: Mapping, wanted: readonly Mapping[]): boolean {
   );
 }
 
-/** A condition keeps its time for as long as it keeps its status. */
+/** A condition keeps its transition time as long as its status is unchanged. */
 function timed(conditions: readonly Condition[], holder: Mapping, now: number): readonly Mapping[] {
   const stored = listOf(holder['conditions']);
   const time = `${new Date(now).toISOString().slice(0, 19)}Z`;

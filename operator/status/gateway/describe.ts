@@ -78,7 +78,9 @@ export function describeGateway(facts: GatewayFacts, input: ConditionInput): Des
   };
 }
 
-/** Unlike a Gateway, it needs a listener with a certificate, and Programmed repeats the reason of a refusal. */
+/**
+ * Unlike a Gateway, a ListenerSet needs a listener with a certificate, and Programmed repeats the reason for a refusal.
+ */
 export function describeListenerSet(facts: ListenerSetFacts, input: ConditionInput): Description {
   const { generation } = input;
   const listeners = facts.listeners.map((listener) => describeListener(listener, facts, input));
@@ -148,7 +150,7 @@ function aboutListeners(
   return { reason, message: `Listener ${first.name}: ${faultOf(first)?.message}${others}` };
 }
 
-/** One listener that runs is enough: the others have conditions of their own. */
+/** One running listener is enough, because the others have their own conditions. */
 function gatewayProgrammed(facts: HolderFacts, listeners: readonly ListenerStatus[], input: ConditionInput): Condition {
   if (facts.refused !== undefined) return notServed(facts.refused.message, input.generation);
   const all = listeners.flatMap(({ conditions }) =>
@@ -160,7 +162,7 @@ function gatewayProgrammed(facts: HolderFacts, listeners: readonly ListenerStatu
   const [first] = valid;
   if (first === undefined) return notServed('None of the listeners can be served.', input.generation);
   if (facts.unserved !== undefined) return unless(facts.unserved, 'Programmed', input.generation);
-  // Its units besides the ports carry the certificates.
+  // The units other than the ports carry the certificates.
   const ports = new Set(facts.listeners.map(({ unit }) => unit));
   const own = running(new Map([...input.units].filter(([unit]) => !ports.has(unit))), input);
   if (own.status === 'False' && own.reason !== conditionReasons.noProxy) return own;
@@ -205,7 +207,7 @@ export function describeRoute(facts: RouteFacts, parentRefs: readonly Mapping[],
 }
 
 function routeProgrammed(input: ConditionInput, isOfMesh: boolean): Condition {
-  // What keeps the whole route from being served comes before the faults of its rules.
+  // Errors that keep the whole route from being served come before the faults of its rules.
   const errors = input.diagnostics
     .filter(({ severity }) => severity === 'error')
     .toSorted((a, b) => Number(a.path.startsWith('spec.rules')) - Number(b.path.startsWith('spec.rules')));
@@ -249,7 +251,7 @@ function notServed(message: string, generation: number): Condition {
   return unless({ reason: conditionReasons.refused, message }, 'Programmed', generation);
 }
 
-/** A condition that holds unless there is a fault. Its reason is then its type. */
+/** A condition that is True unless there is a fault. While True, its reason equals its type. */
 export function unless(fault: Fault<string> | undefined, type: string, generation: number): Condition {
   return fault === undefined
     ? condition(type, 'True', { reason: type, message: '' }, generation)

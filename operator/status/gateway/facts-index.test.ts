@@ -1,4 +1,4 @@
-// Facts are given here, so that each case needs no certificates, Services or classes.
+// The tests supply the facts directly, so that no case needs certificates, Services or classes.
 
 import { describe, expect, it } from 'vitest';
 import type { GatewayFacts, ListenerFacts } from '#operator/compile/gateway-facts.ts';
@@ -82,7 +82,7 @@ describe('Programmed of a Gateway', () => {
     });
   });
 
-  it('tells why there is no Service rather than that it is awaited', () => {
+  it('reports why there is no Service, rather than that it is pending', () => {
     const unserved = { reason: 'Pending', message: 'no Service yet' } as const;
     const table = tableOf({ unserved, listeners: [{ ...listener('a'), unit: null }] });
     expect(written(table)).toMatchObject({ programmed: ['False Pending', 'False Pending'], doubt: 'pending' });

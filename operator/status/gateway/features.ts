@@ -45,7 +45,7 @@ const ofEveryClass = [
 /** These need a Service for each Gateway. */
 const withOwnAddresses = ['GatewayAddressEmpty', 'GatewayPort8080', 'GatewayStaticAddresses'];
 
-/** Sorted by name, as the specification asks. */
+/** Sorted by name, as the specification requires. */
 export function supportedFeatures(ownAddresses: boolean): readonly string[] {
   return [...ofEveryClass, ...(ownAddresses ? withOwnAddresses : [])].toSorted();
 }

@@ -1,10 +1,10 @@
-// The Gateway API has no field for warnings, and each condition names one fault. The findings that no condition quotes go into
-// the message of Accepted, so that `kubectl` shows them all. Status and reason stay as the specification has them.
+// The Gateway API has no field for warnings, and each condition names one fault. Findings that no condition quotes are
+// added to the message of Accepted, so that `kubectl` shows them all. Status and reason still follow the specification.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { type Condition, conditionTypes, findingText } from '#operator/status/conditions.ts';
 
-/** Characters. It leaves room for the count of the others before the message is cut. */
+/** In characters. This leaves room for the count of the remaining findings before the message is truncated. */
 const maxListed = 4_000;
 
 /** `elsewhere`: further conditions in the same status, such as those of listeners. */
@@ -14,7 +14,7 @@ export function withFindings(
   elsewhere: readonly Condition[] = [],
 ): readonly Condition[] {
   const quoted = [...conditions, ...elsewhere].map(({ message }) => message).join('\n');
-  // Waiting for the record of hosts is over within moments, and Programmed reports it.
+  // The wait for the host record is brief, and Programmed reports it.
   const others = diagnostics.filter(({ code, message }) => code !== 'HostPending' && !quoted.includes(message));
   if (others.length === 0) return conditions;
   const ordered = others.toSorted((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'));
@@ -29,7 +29,7 @@ export function withFindings(
   });
 }
 
-/** A finding about one parent is only for the entry of that parent. */
+/** A finding about one parent belongs only in that parent's entry. */
 export function concerns(path: string, parent: number | undefined): boolean {
   return !path.startsWith('spec.parentRefs[') || path.startsWith(`spec.parentRefs[${parent}]`);
 }

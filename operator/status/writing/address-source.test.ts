@@ -19,7 +19,7 @@ function pod(name: string, version: string, ready: boolean, ...hostIPs: readonly
   return { metadata: { name, namespace: 'gateways', resourceVersion: version }, status };
 }
 
-it('nodes on which a proxy is ready are asked for by the labels of the release, and the last known go on', async () => {
+it('finds the nodes with a ready proxy by the labels of the release, and keeps the last known nodes', async () => {
   await using api = await ScriptedApi.start(
     listOf('10', [pod('a', '1', true, '192.0.2.1', '2001:db8::1'), pod('b', '2', false, '192.0.2.2')]),
     watchOf([{ type: 'MODIFIED', object: pod('b', '11', true, '192.0.2.2') }], 'end'),
@@ -41,13 +41,13 @@ it('nodes on which a proxy is ready are asked for by the labels of the release, 
   expect(asked.searchParams.get('labelSelector')).toBe(
     'app.kubernetes.io/instance=edge,app.kubernetes.io/component=proxy',
   );
-  // The watch is begun again when all of the one before was taken.
+  // The watch restarts only after all events of the previous watch were processed.
   await api.request(4);
   expect(changes).toEqual(['192.0.2.1 2001:db8::1', '192.0.2.1 192.0.2.2 2001:db8::1']);
   expect(source.addresses).toHaveLength(3);
 });
 
-it('addresses that are stated are there at once', async () => {
+it('configured addresses are available at once', async () => {
   await using api = await ScriptedApi.start();
   using client = createApiClient(api.cluster);
   const kit = { client, clock: new FakeClock(), random: () => 0.5, log: logTo(() => undefined) };

@@ -20,7 +20,7 @@ export interface PublishSettings {
 }
 
 export interface AddressSource extends AsyncDisposable {
-  /** Empty = not known, or not to be published. */
+  /** Empty if the addresses are unknown or must not be published. */
   readonly addresses: readonly PublishedAddress[];
   /** Calls `listener` when the addresses change. Returns an unsubscribe function. */
   onChange(listener: () => void): () => void;
@@ -33,7 +33,7 @@ export interface AddressSourceKit {
   readonly log: Log;
 }
 
-/** Pods of the release's proxies, as its chart labels them. */
+/** Selects the release's proxy Pods by the labels that its chart sets. */
 const podLabels = (release: string): string =>
   `app.kubernetes.io/instance=${release},app.kubernetes.io/component=proxy`;
 

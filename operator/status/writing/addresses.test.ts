@@ -4,7 +4,7 @@ import { isAddress, publishedAddresses, serviceAddresses } from './addresses.ts'
 const loadBalancer = (...ingress: readonly object[]) => ({ status: { loadBalancer: { ingress } } });
 
 describe('addresses of a status', () => {
-  it('are told apart from names, sorted, each once', () => {
+  it('are distinguished from host names, sorted and deduplicated', () => {
     expect(
       publishedAddresses(['b.example.org', '203.0.113.7', '2001:DB8::1', 'A.example.org', '203.0.113.7', '']),
     ).toEqual([
@@ -16,7 +16,7 @@ describe('addresses of a status', () => {
   });
 
   it.each(['1.2.3', '300.1.1.1', 'a_b', '-a.io', 'a..io', 'http://a.io', `${'a'.repeat(64)}.io`])(
-    '%s is none',
+    'do not include %s',
     (text) => {
       expect(isAddress(text)).toBe(false);
       expect(publishedAddresses([text])).toEqual([]);

@@ -6,7 +6,7 @@ import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
 
 export type PublishedAddress = { readonly ip: string } | { readonly hostname: string };
 
-/** What is neither an address nor a DNS name is left out. */
+/** Omits values that are neither an address nor a DNS name. */
 export function publishedAddresses(texts: Iterable<string>): readonly PublishedAddress[] {
   const sorted = [...new Set([...texts].map((text) => text.trim().toLowerCase()))].filter(isAddress).toSorted();
   return sorted.map((text) => (isIP(text) === 0 ? { hostname: text } : { ip: text }));

@@ -17,7 +17,7 @@ export interface Told {
 }
 
 export const eventPrefix = 'Event/';
-/** Bytes; the API server takes 1024. */
+/** In bytes. The API server accepts 1024. */
 const longestNote = 1_000;
 
 export function eventsPath(namespace: string): string {

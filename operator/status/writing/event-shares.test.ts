@@ -16,8 +16,8 @@ function shares() {
   return { events, turn, lost, add };
 }
 
-describe('Events that wait', () => {
-  it('are written one at a time of each namespace, in order', () => {
+describe('pending Events', () => {
+  it('are written in order, one at a time per namespace', () => {
     const { events, turn, add } = shares();
     add('a', 0, 3);
     add('b', 0, 1);
@@ -30,7 +30,7 @@ describe('Events that wait', () => {
     expect(turn.slice(3)).toEqual(['Event/a/7']);
   });
 
-  it('have a bound, and the namespace with the most gives way to the others', () => {
+  it('are limited, and the namespace with the most gives way to the others', () => {
     const { events, lost, add } = shares();
     add('loud', 0, mostPending + 10);
     expect([events.size, events.dropped, new Set(lost)]).toEqual([mostPending, 10, new Set(['loud'])]);
@@ -39,7 +39,7 @@ describe('Events that wait', () => {
     expect(events.has('Event/quiet/2')).toBe(true);
     expect(events.has('Event/loud/0')).toBe(true);
     expect(events.has(`Event/loud/${mostPending - 1}`)).toBe(false);
-    // Two who want all there is share it.
+    // Two namespaces that each want the whole capacity share it.
     add('quiet', 3, mostPending);
     const of = (namespace: string): number =>
       Array.from({ length: mostPending }, (_, i) => events.has(`Event/${namespace}/${i}`)).filter(Boolean).length;

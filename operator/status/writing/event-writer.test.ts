@@ -20,7 +20,7 @@ function told({ events }: WriterWorld): string[] {
 }
 
 describe('Events', () => {
-  it('say once what is wrong with an Ingress, where and in which words', async () => {
+  it('report an error in an Ingress once, with its location and message', async () => {
     using world = new WriterWorld([service, ingress('shop', foreign)]);
     world.ack();
     await world.settle(60_000);
@@ -48,7 +48,7 @@ describe('Events', () => {
     expect(told(world)).toEqual(['ForeignAnnotation shop', 'ForeignAnnotation shop']);
   });
 
-  it('ration verdicts that need no action, but not faults or later edits', async () => {
+  it('are rate-limited for verdicts that need no action, but not for faults or later edits', async () => {
     const fine = { 'nginx.ingress.kubernetes.io/app-root': '/app' };
     const many = Array.from({ length: verdictBurst + 100 }, (_, n) => ingress(`a${n}`, fine));
     const faulty = ingress('z', { 'nginx.ingress.kubernetes.io/enable-owasp-core-rules': 'true' });
@@ -60,7 +60,7 @@ describe('Events', () => {
     expect(told(world).slice(verdictBurst)).toEqual(['ForeignProtection z', 'AnnotationsWork later']);
   });
 
-  it('have the same name whoever tells them, and are told when they are there already', async () => {
+  it('have the same name on every replica, and count as written if they already exist', async () => {
     using first = new WriterWorld([service, ingress('shop', foreign)]);
     await first.settle();
     using second = new WriterWorld([service, ingress('shop', foreign)]);
@@ -91,7 +91,7 @@ describe('Events', () => {
     expect(told(world)).toEqual(expected);
   });
 
-  it('about what is in a namespace that is going are not tried again', async () => {
+  it('are not retried in a terminating namespace', async () => {
     using world = new WriterWorld([service]);
     await world.settle();
     const message = 'forbidden: unable to create new content in namespace default because it is being terminated';
@@ -101,7 +101,7 @@ describe('Events', () => {
     expect([world.events, world.writer.queued, world.writer.counts.refused]).toEqual([[], 0, 0]);
   });
 
-  it('say that a class has parameters, and its Ingresses lose their address', async () => {
+  it('report that a class has parameters, and its Ingresses lose their address', async () => {
     const className = (spec: Readonly<Record<string, unknown>>): RawObject =>
       rawObject(
         'IngressClass',
@@ -120,14 +120,14 @@ describe('Events', () => {
     expect(world.sent.map(({ body }) => 'status' in body)).toEqual([false]);
   });
 
-  it('are none about objects of ours, which say it themselves', async () => {
+  it('are not created for our own kinds, which have a status for that', async () => {
     using world = new WriterWorld([rawObject('Pipeline', 'broken', { filters: [{ name: 'x', kind: 'Mokc' }] })]);
     await world.settle(60_000);
     expect(world.sent).toHaveLength(1);
     expect(world.events).toEqual([]);
   });
 
-  it('tell of a proxy that does not answer on its Pod, once for its Pod', async () => {
+  it('report an unresponsive proxy on its Pod, once per Pod', async () => {
     using world = new WriterWorld([service]);
     world.quarantined = true;
     world.ack();
@@ -140,7 +140,7 @@ describe('Events', () => {
     expect(world.events[0]?.body['regarding']).toMatchObject({ apiVersion: 'v1', kind: 'Pod', uid: 'uid-1' });
   });
 
-  it('end with their object, and are no more than ten of one', async () => {
+  it('are dropped with their object, and are limited to ten per object', async () => {
     const many = Array.from({ length: 30 }, (_, i) => ({ name: `missing-${i}`, port: { number: 80 } }));
     const paths = many.map((each, i) => ({ path: `/${i}`, pathType: 'Prefix', backend: { service: each } }));
     const rules = [{ host: 'shop.test', http: { paths } }];
@@ -159,7 +159,7 @@ describe('Events', () => {
     expect(world.events).toHaveLength(10);
   });
 
-  it('of a namespace whose quota refuses them, or that the API server will never take, keep no other waiting', async () => {
+  it('do not delay others if a quota refuses them or the API server will never accept them', async () => {
     using world = new WriterWorld([service]);
     await world.settle();
     const exhausted = new ApiError(403, { reason: 'Forbidden', message: 'exceeded quota: events' });
@@ -173,7 +173,7 @@ describe('Events', () => {
     expect(told(world).filter((text) => text.endsWith('full'))).toHaveLength(1);
   });
 
-  it.each([0, 1])('have notes that the API server takes, whatever stands in the object (%i)', async (shift) => {
+  it.each([0, 1])('have notes that the API server accepts, whatever the object contains (%i)', async (shift) => {
     const name = `higress.io/${'x'.repeat(shift)}${'ü'.repeat(600)}`;
     using world = new WriterWorld([service, ingress('shop', { [name]: 'x' })]);
     await world.settle();

@@ -38,8 +38,8 @@ export interface EventOptions extends ProxyEventOptions {
 const mostOfObject = 10;
 const mostRemembered = 20_000;
 /**
- * Milliseconds in which another gateway gives an Ingress its address. One that does not read IngressClasses, such as a
- * release with `watchNamespaces`, also serves classes that do not exist.
+ * Milliseconds to wait for another gateway to give an Ingress its address. A gateway that does not read IngressClasses,
+ * such as a release with `watchNamespaces`, also serves classes that do not exist.
  */
 const elsewhereMs = 30_000;
 /** Findings about an object that is often applied moments later, or served by a release that does not read classes. */
@@ -51,10 +51,12 @@ export class EventWriter implements Disposable {
   /** Not created yet. */
   private readonly pending: EventShares;
   private readonly ration = new VerdictRation();
-  /** Keys of Events that were created or rationed away, oldest first. */
+  /** Keys of Events that were created or suppressed by the rate limit, oldest first. */
   private readonly told = new Set<string>();
   private readonly byObject = new Map<string, ReadonlySet<string>>();
-  /** Those that wait to see whether another gateway serves the Ingress, with what ends the wait. */
+  /**
+   * Events that wait to see whether another gateway serves the Ingress, each with the function that cancels the wait.
+   */
   private readonly doubted = new Map<string, () => void>();
 
   constructor(options: EventOptions) {
@@ -159,7 +161,7 @@ export class EventWriter implements Disposable {
         body: eventBody(key, told, { now: wallClock(), instance }),
       });
     } catch (error) {
-      // One that the API server will never take must not keep the others of its namespace waiting.
+      // An Event that the API server will never accept must not block the others in its namespace.
       if (isInvalid(error)) this.pending.remove(key);
       if (!isThere(error) && !isNowhere(error)) throw error;
     }

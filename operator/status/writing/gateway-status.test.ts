@@ -32,7 +32,7 @@ const foreign = {
   controllerName: 'example.org/other',
   conditions: [{ type: 'Accepted', status: 'True', reason: 'Accepted', message: 'theirs', observedGeneration: 1 }],
 };
-/** What is postponed at a start is over. */
+/** Long enough for the writes that are postponed at startup. */
 const term = 10_000;
 
 /** Such as `Accepted=True Accepted 1`, with the observed generation last. */
@@ -132,14 +132,14 @@ describe('the status of Gateway API objects', () => {
     expect(world.statuses.all.get(keys.route)?.conditions).toMatchObject([{ type: 'Programmed', reason: 'Unused' }]);
   });
 
-  it('is taken back when a Gateway moves to another class', async () => {
+  it('is withdrawn when a Gateway moves to another class', async () => {
     using world = await running(all);
     await change(world, gateway({ gatewayClassName: 'theirs' }, 2));
     expect(world.statusOf(keys.gateway)).toEqual({});
     expect(parents(world)).toEqual([]);
   });
 
-  it('is not taken back by a new leader that has yet to see the Gateway', async () => {
+  it('is not withdrawn by a new leader that has yet to see the Gateway', async () => {
     using first = await running(all);
     using second = new WriterWorld([route(), service], { [keys.route]: first.statusOf(keys.route) });
     await second.settle(term - 1);
@@ -184,7 +184,7 @@ describe('the status of a route', () => {
     expect(parents(world).map(lines)).toEqual([lines(foreign), served]);
   });
 
-  it('waits two seconds for the proxies, and keeps the time of a condition that stays', async () => {
+  it('waits two seconds for the proxies, and keeps the timestamp of an unchanged condition', async () => {
     using world = await running(all);
     const [accepted] = listOf(parents(world)[0]?.['conditions']);
     world.put(route({ hostnames: ['shop.test'] }, 2));

@@ -28,7 +28,7 @@ import { aboutProxies } from './status-body.ts';
 /** The addresses of Gateways that have a Service of their own, by object key. */
 export interface GatewayAddresses {
   addressesOf(gateway: string): readonly PublishedAddress[];
-  /** Why the Gateway lacks an address that it needs, if more is known than that it has none. */
+  /** Why the Gateway lacks an address that it needs, if the cause is known. */
   faultOf(gateway: string): Fault<'AddressNotAssigned' | 'AddressNotUsable' | 'NoResources'> | null;
   onChange(listener: (gateway: string) => void): () => void;
 }
@@ -39,7 +39,7 @@ export interface GatewayApiOptions extends Controllers {
 }
 
 interface GatewayApiKit extends GatewayApiOptions {
-  /** Those that Ingresses get. */
+  /** The addresses that Ingresses get. */
   readonly sharedAddresses: readonly PublishedAddress[];
   /** False if the CRD is too old for `supportedFeatures`. */
   readonly listsFeatures: boolean;
@@ -48,18 +48,18 @@ interface GatewayApiKit extends GatewayApiOptions {
 }
 
 export interface GatewayApiWrite {
-  /** Null gives up the fields that we have written. */
+  /** Null releases the fields that we have written. */
   readonly body: Mapping | null;
-  /** Equal for equal statuses, whatever the time. */
+  /** The same for equal statuses, ignoring timestamps. */
   readonly id: string;
   /**
-   * `pending`: acks or a Service are expected within moments. `missing`: it rests on the absence of proxies, addresses or
-   * objects, which a new leader may not have seen yet.
+   * `pending`: acks or a Service are expected shortly. `missing`: the status is based on the absence of proxies,
+   * addresses or objects, which a new leader may not have seen yet.
    */
   readonly doubt: 'none' | 'pending' | 'missing';
 }
 
-/** Null if the object has the status already. `owned`: our field manager has written to it. */
+/** Null if the object already has the status. `owned`: our field manager has written to it. */
 export function gatewayApiWrite(
   status: ObjectStatus,
   { status: present, owned }: Pick<Observed, 'status'> & { readonly owned: boolean },
@@ -101,7 +101,8 @@ function gatewayWrite(
   const before = stored.owned ? listOf(stored.present['addresses']) : [];
   const known = details.ownAddresses ? (kit.ownAddresses?.addressesOf(key) ?? []) : kit.sharedAddresses;
   const refused = conditions.some(({ type, status }) => type === conditionTypes.accepted && status === 'False');
-  // As on an Ingress, the shared address stays while it is unknown: without any, external-dns deletes the hosts.
+  // As on an Ingress, the stored shared address stays while the current one is unknown. Without an address,
+  // external-dns deletes the hosts.
   const kept = known.length === 0 && !details.ownAddresses ? before : known.map(addressOf);
   const addresses = refused ? [] : kept;
   const stated = details.ownAddresses && !refused ? (kit.ownAddresses?.faultOf(key) ?? undefined) : undefined;

@@ -30,11 +30,11 @@ export interface HoldReason {
   readonly ms: (failures: number) => number;
 }
 
-/** With so many namespaces of a kind on hold the others wait for their turn. */
+/** Once this many namespaces of a kind are on hold, the others are tried one at a time. */
 const mostHolds = 8;
 /** Any pending write to the namespace has been retried by then. */
 const forgottenMs = 120_000;
-/** Milliseconds from one turn to the next, and for all of them together. */
+/** Milliseconds between two turns, and for a full round of turns. */
 const turnMs = 200;
 const roundMs = 60_000;
 const pruneMs = 1_000;

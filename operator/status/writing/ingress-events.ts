@@ -1,5 +1,5 @@
-// The Events of an Ingress, which has no conditions. Almost every Ingress of ingress-nginx has verdicts on its annotations
-// that need no action, so these are rationed: a start among thousands of Ingresses must not flood the cluster.
+// The Events of an Ingress, which has no conditions. Almost every ingress-nginx Ingress has verdicts on its annotations
+// that need no action. These are rate-limited, so that a start with thousands of Ingresses does not flood the cluster.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { noteOf, type Told } from './event-body.ts';
@@ -7,7 +7,7 @@ import { noteOf, type Told } from './event-body.ts';
 const normal: ReadonlySet<string> = new Set(['AnnotationsWork', 'AnnotationWithoutMeaning']);
 const rationed: ReadonlySet<string> = new Set([...normal, 'AnnotationDiffers']);
 
-/** Faults come first. Annotations without a meaning share one Event. */
+/** Faults come first. Annotations that have no effect share one Event. */
 export function findingEvents(diagnostics: readonly Diagnostic[], about: Told['about']): Told[] {
   const event = (reason: string, text: string): Told => ({
     about,
@@ -31,7 +31,7 @@ export function findingEvents(diagnostics: readonly Diagnostic[], about: Told['a
 export const verdictBurst = 300;
 const verdictsPerSecond = 2;
 
-/** A token bucket. Events about what is not served as written are never rationed. */
+/** A token bucket. Events about anything that is not served as written are never rate-limited. */
 export class VerdictRation {
   private tokens = verdictBurst;
   private refilled = -Infinity;

@@ -34,9 +34,9 @@ interface About {
 
 export interface KnativeStatus {
   readonly ready: Verdict['status'];
-  /** Null if the object has it already. */
+  /** Null if the object already has this status. */
   readonly body: Mapping | null;
-  /** Equal for equal statuses, whatever the time. */
+  /** The same for equal statuses, ignoring timestamps. */
   readonly id: string;
 }
 

@@ -10,7 +10,7 @@ interface Stored {
   series?: { count: number; lastObservedTime: string };
 }
 
-/** Events as the API server keeps them, for as long as a test lets them live. */
+/** Events as the API server stores them, until a test expires them. */
 class Events {
   readonly clock = new FakeClock();
   readonly stored = new Map<string, Stored>();
@@ -21,7 +21,7 @@ class Events {
     return [...this.stored.values()].map(({ regarding, series }) => `${regarding.name} ${series?.count ?? 1}`);
   }
 
-  /** What one term of a leader knows. */
+  /** Starts a new term of a leader, with fresh state. */
   term() {
     const queue = new WriteQueue({
       mayWrite: () => true,
@@ -38,7 +38,7 @@ class Events {
       wallClock: () => this.clock.now(),
       mark: (key) => queue.mark(key),
     });
-    /** Which sessions hang, as `pod session`; then what is due is written. */
+    /** Takes the hanging sessions as `pod session`, and then writes what is due. */
     return async (...hanging: readonly string[]): Promise<void> => {
       const sessions = hanging.map((text) => {
         const [name = '', id = ''] = text.split(' ');
@@ -76,8 +76,8 @@ async function turns(): Promise<void> {
   for (let i = 0; i < 30; i++) await Promise.resolve();
 }
 
-describe('that a proxy does not acknowledge', () => {
-  it('is one Event of its Pod that counts, however often it comes back and hangs, written once in six minutes', async () => {
+describe('a proxy that does not acknowledge', () => {
+  it('gets one counting Event on its Pod, written at most every six minutes, however often it reconnects and hangs', async () => {
     const api = new Events();
     const look = api.term();
     for (let i = 0; i < 30; i++) {
@@ -92,7 +92,7 @@ describe('that a proxy does not acknowledge', () => {
     expect(api.asked).toHaveLength(2);
   });
 
-  it('is told once of a session, and of each Pod at once', async () => {
+  it('is reported once per session, and immediately for each Pod', async () => {
     const api = new Events();
     const look = api.term();
     await look('proxy-1 a');
@@ -104,14 +104,14 @@ describe('that a proxy does not acknowledge', () => {
     ]);
   });
 
-  it('is not counted again by another leader that finds it so', async () => {
+  it('is not counted again by a new leader that finds it still hanging', async () => {
     const api = new Events();
     await api.term()('proxy-1 a');
     await api.term()('proxy-1 a');
     expect(api.all).toEqual(['proxy-1 1']);
   });
 
-  it('goes on being counted by another leader, from what stands there', async () => {
+  it('keeps its count under a new leader, which continues from the stored value', async () => {
     const api = new Events();
     const first = api.term();
     for (const id of ['a', 'b', 'c']) await first(`proxy-1 ${id}`);
@@ -122,7 +122,7 @@ describe('that a proxy does not acknowledge', () => {
     expect(api.all).toEqual(['proxy-1 4']);
   });
 
-  it('begins anew when the Event is over, and is left when the namespace is', async () => {
+  it('gets a new Event when the old one has expired, and none if the namespace is being deleted', async () => {
     const api = new Events();
     const look = api.term();
     await look('proxy-1 a');
@@ -138,7 +138,7 @@ describe('that a proxy does not acknowledge', () => {
     expect([api.asked, api.all]).toEqual([['POST', 'PATCH', 'POST', 'PATCH', 'POST'], []]);
   });
 
-  it('is written in the form of a series that the API server takes', async () => {
+  it('is recorded as an Event series that the API server accepts', async () => {
     const api = new Events();
     const look = api.term();
     api.refusals.push(new ApiError(503, {}));

@@ -16,7 +16,7 @@ export interface ProxyEventOptions {
   readonly clock: Clock;
   /** Milliseconds since 1970. */
   readonly wallClock: () => number;
-  /** The Event of that key is due. */
+  /** Called when the Event with that key is due. */
   readonly mark: (key: string) => void;
 }
 
@@ -27,7 +27,7 @@ const mostPods = 1_000;
 
 interface Silence {
   readonly told: Told;
-  /** How often it fell silent, and how much of that was written. */
+  /** How often the proxy went silent, and how many of those occurrences were written. */
   times: number;
   written: number;
   at: number | null;

@@ -4,7 +4,7 @@ import { logTo } from '#proxy/process/log.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { Refusals } from './refusals.ts';
 
-it('of thousands of refusals there is one line for a kind, an answer and minute, with what was refused and how many more', () => {
+it('logs thousands of refusals as one line per kind, response and minute, with the refused object and a count of the rest', () => {
   const clock = new FakeClock();
   const lines: Record<string, unknown>[] = [];
   const log = logTo((_level, fields, message) => void lines.push({ ...fields, message }));

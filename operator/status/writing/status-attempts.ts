@@ -76,7 +76,7 @@ export class StatusAttempts {
   private readonly manager: string;
   private readonly tracks = new Map<string, Track>();
   private since: number;
-  /** CRDs of an older bundle have conditions by class only, and refuse others. */
+  /** CRDs from an older bundle have only per-class conditions, and refuse others. */
   private summed = true;
 
   constructor(options: AttemptOptions) {
@@ -97,7 +97,7 @@ export class StatusAttempts {
     this.awaiting.delete(key);
   }
 
-  /** The source has seen the object in another version. */
+  /** Called when the source has seen a new version of the object. */
   seen(key: string): void {
     const track = this.tracks.get(key);
     if (track?.answer == null) return;
@@ -149,7 +149,7 @@ export class StatusAttempts {
     if (fields === null) return nothing;
     const body = conditionsBody(status.conditions, { ...about, fields });
     if (body === null) return this.settled(track);
-    // What runners have loaded is only known with the whole fleet.
+    // What runners have loaded is known only once the whole fleet has reported.
     if (fields !== undefined && this.termPatience() > 0) return later(this.termPatience());
     if (fields !== undefined && conditionsBody(status.conditions, about) === null)
       return this.apply(looked, body, status);
@@ -188,7 +188,7 @@ export class StatusAttempts {
     return this.wait(track, progress ? writerTimes.progress : pendingMs);
   }
 
-  /** A new leader knows of no proxy yet, or only of its own. */
+  /** A new leader knows no proxies yet, or only its own. */
   private termPatience(missing = false): number {
     const { clock, fleetKnown } = this.options;
     const left = Math.max(0, this.since + writerTimes.fleet - clock.now());

@@ -29,13 +29,13 @@ interface About {
   readonly present: Mapping;
   /** Milliseconds since 1970. */
   readonly now: number;
-  /** Whether the kind's CRD has `conditions` beside `classes`. */
+  /** Whether the kind's CRD has `conditions` next to `classes`. */
   readonly summed?: boolean;
   /** The rest of `status`, for kinds that have more than conditions. */
   readonly fields?: Mapping | undefined;
 }
 
-/** `status` to apply, or null when it is there. */
+/** The `status` to apply, or null if it is up to date. */
 export function conditionsBody(
   conditions: readonly Condition[],
   { kind, className, present, now, summed = true, fields }: About,
@@ -66,7 +66,7 @@ export function hasOneClass(kind: ResourceKind | undefined): boolean {
   return kind?.status === 'conditions';
 }
 
-/** Reasons that say nothing of the object itself, only that no proxy runs it (yet). */
+/** Reasons that do not describe the object itself, only that no proxy runs it (yet). */
 export const aboutProxies: ReadonlySet<Condition['reason']> = new Set([
   conditionReasons.pending,
   conditionReasons.noProxy,
@@ -78,7 +78,7 @@ function isJudged(conditions: readonly Condition[], generation: number): boolean
   return programmed?.observedGeneration === generation && !aboutProxies.has(programmed.reason);
 }
 
-/** In other words it may be: two operators that say the same must not write over each other. */
+/** The wording may differ, because two operators that agree must not overwrite each other. */
 function agree(stated: readonly Condition[], wanted: readonly Condition[]): boolean {
   return wanted.every(({ type, status, observedGeneration }) =>
     stated.some(
@@ -111,7 +111,7 @@ export function readConditions(entry: Mapping | undefined): readonly WrittenCond
     const texts = { reason: textOf(each['reason']), message: textOf(each['message']) };
     const lastTransitionTime = textOf(each['lastTransitionTime']);
     const generation = typeof observedGeneration === 'number' ? observedGeneration : 0;
-    // Checked above; the brands say which of the texts is which.
+    // Checked above. The brands only distinguish the strings.
     return [
       {
         type,

@@ -30,7 +30,7 @@ const ingress = (className = 'easegress', change: Partial<RawObject> = {}): RawO
 
 const shop = 'Ingress/default/shop';
 const published = { loadBalancer: { ingress: [{ ip: '203.0.113.7' }] } };
-/** What is postponed at a start is over. */
+/** Long enough for the writes that are postponed at startup. */
 const term = 10_000;
 
 function conditionsIn(world: WriterWorld, key: string): readonly Readonly<Record<string, unknown>>[] {
@@ -46,8 +46,8 @@ function programmedIn(world: WriterWorld, key: string): string {
   return found === undefined ? '' : `${String(found['status'])} ${String(found['reason'])}`;
 }
 
-describe('conditions that are written', () => {
-  it('once proxies have acknowledged, one write for an object, by server-side apply', async () => {
+describe('conditions', () => {
+  it('are written once proxies have acknowledged, with one server-side apply per object', async () => {
     using world = new WriterWorld([web(), hello()]);
     world.ack();
     await world.settle();
@@ -67,7 +67,7 @@ describe('conditions that are written', () => {
     expect(world.sent).toHaveLength(2);
   });
 
-  it('are not written anew by an operator that is started anew, whether proxies come back or not', async () => {
+  it('are not rewritten by a restarted operator, whether or not proxies reconnect', async () => {
     using first = new WriterWorld([web(), hello()]);
     first.ack();
     await first.settle();
@@ -82,7 +82,7 @@ describe('conditions that are written', () => {
     expect(second.sent).toEqual([]);
   });
 
-  it('keep the time of a status that did not change, and only of that', async () => {
+  it('keep their timestamp only if their status did not change', async () => {
     using world = new WriterWorld([web(), hello()]);
     world.ack();
     await world.settle(term);
@@ -96,7 +96,7 @@ describe('conditions that are written', () => {
     expect(resolved?.['lastTransitionTime']).not.toBe(before?.['lastTransitionTime']);
   });
 
-  it('say that proxies have yet to answer only when they take their time', async () => {
+  it('report that proxies have yet to respond only if they are slow', async () => {
     using world = new WriterWorld([web(), hello()]);
     world.ack();
     await world.settle(term);
@@ -113,7 +113,7 @@ describe('conditions that are written', () => {
     expect(world.sent).toHaveLength(4);
   });
 
-  it('tell how far proxies are at most every ten seconds, and at once that they are done', async () => {
+  it('report the progress of proxies at most every ten seconds, and completion at once', async () => {
     using world = new WriterWorld([web(), hello()]);
     world.proxies = 3;
     world.ack();
@@ -137,7 +137,7 @@ describe('conditions that are written', () => {
     expect(world.sent).toHaveLength(5);
   });
 
-  it('say that no proxy is there once they had time to come back', async () => {
+  it('report that no proxy is connected once proxies have had time to reconnect', async () => {
     using world = new WriterWorld([web(), hello()]);
     await world.settle(term - 1);
     expect(world.sent).toEqual([]);
@@ -145,7 +145,7 @@ describe('conditions that are written', () => {
     expect(programmedIn(world, 'HTTPServer/default/web')).toBe('False NoProxy');
   });
 
-  it('wait for the other replicas to tell what their proxies run, but not for ever', async () => {
+  it('wait a limited time for the other replicas to report what their proxies run', async () => {
     using world = new WriterWorld([web(), hello()]);
     world.fleetKnown = false;
     world.ack();
@@ -162,7 +162,7 @@ describe('conditions that are written', () => {
     expect(late.sent).toHaveLength(2);
   });
 
-  it('are none of an HTTPServer of another class, and are taken back from one that leaves', async () => {
+  it('are not written to an HTTPServer of another class, and are withdrawn when one leaves our class', async () => {
     using world = new WriterWorld([web({}, { className: 'other' }), hello()]);
     world.ack();
     await world.settle(60_000);
@@ -179,7 +179,7 @@ describe('conditions that are written', () => {
     expect(world.sent).toHaveLength(writes);
   });
 
-  it('that somebody writes over are written again, each time later', async () => {
+  it('are rewritten with growing delays if another writer overwrites them', async () => {
     using world = new WriterWorld([web(), hello()]);
     world.ack();
     await world.settle(term);
@@ -194,7 +194,7 @@ describe('conditions that are written', () => {
     expect(times).toEqual([1_000, 2_000, 4_000, 8_000]);
   });
 
-  it('that meet a conflict are looked at again when the newer object is seen', async () => {
+  it('are retried after a conflict once the newer object is seen', async () => {
     using world = new WriterWorld([web(), hello()]);
     world.refusals.push(new ApiError(409, { reason: 'Conflict' }));
     world.ack();
@@ -229,7 +229,7 @@ describe('conditions of an object that several classes use', () => {
     ['a release that is gone and refused it', judged('False', 'BuildFailed')],
     ['a release that is gone and knew an earlier generation', judged('True', 'Programmed', 0)],
     ['a class that does not use it', judged('False', 'Unused')],
-  ])('do not keep what was said by %s', async (_, conditions) => {
+  ])('do not keep what was written by %s', async (_, conditions) => {
     const status = { classes: [{ className: 'a', conditions }], conditions };
     using world = new WriterWorld([web(), hello()], { [key]: status });
     world.ack();
@@ -249,7 +249,7 @@ describe('conditions of an object that several classes use', () => {
     expect([world.sent.length, summaryIn(world)]).toEqual([sent, ['Programmed theirs']]);
   });
 
-  it('are left to the others by an operator whose proxies do not run it', async () => {
+  it('are left to the other operators by an operator whose proxies do not run the object', async () => {
     const conditions = judged('True', 'Programmed');
     using world = new WriterWorld([hello()], { [key]: { classes: [{ className: 'z', conditions }], conditions } });
     world.connected = false;
@@ -258,7 +258,7 @@ describe('conditions of an object that several classes use', () => {
     expect(world.sent.at(-1)?.body.status).toEqual({ classes: [expect.objectContaining({ className: 'easegress' })] });
   });
 
-  it('are written by class where the CRD is of an older bundle', async () => {
+  it('are written per class if the CRD is from an older bundle', async () => {
     using world = new WriterWorld([hello()]);
     const message = 'failed to create typed patch object: .status.conditions: field not declared in schema';
     world.refusals.push(new ApiError(500, { message }));
@@ -268,8 +268,8 @@ describe('conditions of an object that several classes use', () => {
   });
 });
 
-describe('an API server that fails', () => {
-  it('to take Events keeps no status waiting', async () => {
+describe('a failing API server', () => {
+  it('does not delay status writes by rejecting Events', async () => {
     const broken = Array.from({ length: 20 }, (_, n) => {
       const change = { namespace: `team-${n}` };
       return { ...ingress('easegress', change), spec: { ...ingress().spec, rules: [{ host: 'not a host' }] } };
@@ -283,11 +283,11 @@ describe('an API server that fails', () => {
     await world.settle();
     expect(programmedIn(world, 'HTTPServer/default/web')).toBe('True Programmed');
     await world.settle(60_000);
-    // Of thousands that wait a few are tried now and then.
+    // Of the thousands that are waiting, only a few are retried occasionally.
     expect(world.events.length).toBeLessThan(100);
   });
 
-  it('to remember what it answered, restored from a backup, is believed as the source sees it', async () => {
+  it('may lose writes in a restore from backup, and the writer then trusts what the source sees', async () => {
     using world = new WriterWorld([web(), hello()]);
     world.forgets = true;
     world.ack();
@@ -302,7 +302,7 @@ describe('an API server that fails', () => {
 });
 
 describe('a replica', () => {
-  it('that does not lead writes nothing, looks at everything when it does, and ends when it does not any more', async () => {
+  it('writes nothing as a follower, checks everything when it becomes leader, and stops when it loses the lead', async () => {
     using world = new WriterWorld();
     world.lead(false);
     world.put(web(), hello());
@@ -319,7 +319,7 @@ describe('a replica', () => {
     expect(world.sent).toHaveLength(2);
   });
 
-  it('that begins to lead believes what the leader before it has written, while it knows of no proxy itself', async () => {
+  it('trusts what the previous leader wrote while it knows of no proxy itself', async () => {
     using first = new WriterWorld([web({ generation: 2 }), hello()]);
     first.ack();
     await first.settle();
@@ -336,7 +336,7 @@ describe('a replica', () => {
     expect(second.sent).toEqual([]);
   });
 
-  it('whose lease may have run out sends nothing, although it was not told', async () => {
+  it('sends nothing if its lease may have expired, even without being notified', async () => {
     using world = new WriterWorld([web(), hello()]);
     world.mayWrite = false;
     world.ack();
@@ -379,7 +379,7 @@ describe('the address of an Ingress', () => {
   it.each<readonly [string, readonly RawObject[]]>([
     ['without endpoints', [service, slice(), ingress()]],
     ['without its Service', [ingress()]],
-  ])('comes after ten seconds for one %s', async (_, objects) => {
+  ])('is written after ten seconds for an Ingress %s', async (_, objects) => {
     using world = new WriterWorld(objects);
     world.ack();
     await world.settle();
@@ -389,7 +389,7 @@ describe('the address of an Ingress', () => {
     expect(world.statusOf(shop)).toEqual(published);
   });
 
-  it('waits for an older Ingress with the same paths to go, and then for proxies to have the routes', async () => {
+  it('waits for an older Ingress with the same paths to be deleted, and then for proxies to have the routes', async () => {
     const older = { ...ingress('easegress', { createdAt: '2026-01-01T00:00:00Z' }), name: 'older' };
     const young = ingress('easegress', { createdAt: '2026-02-01T00:00:00Z' });
     using world = new WriterWorld([service, slice('10.0.0.1'), older]);
@@ -409,7 +409,7 @@ describe('the address of an Ingress', () => {
     expect(world.statusOf(shop)).toEqual(published);
   });
 
-  it('comes after twenty seconds while an older Ingress keeps all of its paths', async () => {
+  it('is written after twenty seconds if an older Ingress keeps all of its paths', async () => {
     const older = { ...ingress('easegress', { createdAt: '2026-01-01T00:00:00Z' }), name: 'older' };
     using world = new WriterWorld([service, slice('10.0.0.1'), older, ingress()]);
     world.put(ingress('easegress', { createdAt: '2026-02-01T00:00:00Z' }));
@@ -428,7 +428,7 @@ describe('the address of an Ingress', () => {
     expect(world.statusOf(shop)).toEqual(published);
   });
 
-  it('is not written again by an operator that is started anew, before or after its proxies', async () => {
+  it('is not rewritten by a restarted operator, whether it starts before or after its proxies', async () => {
     using world = new WriterWorld(before, { [shop]: published });
     await world.settle(60_000);
     world.ack();
@@ -436,7 +436,7 @@ describe('the address of an Ingress', () => {
     expect(world.sent).toEqual([]);
   });
 
-  it('stays when a backend, its endpoints or all proxies go', async () => {
+  it('stays when a backend, its endpoints or all proxies disappear', async () => {
     using world = new WriterWorld(before, { [shop]: published });
     world.ack();
     world.put(slice());
@@ -447,7 +447,7 @@ describe('the address of an Ingress', () => {
     expect(world.sent).toEqual([]);
   });
 
-  it('is another when the Service has another, on every Ingress; and stays when that has none', async () => {
+  it('follows the address of the Service on every Ingress, and stays if the Service loses its address', async () => {
     using world = new WriterWorld(before, { [shop]: published });
     world.publish({ hostname: 'lb.example.org' });
     await world.settle();
@@ -459,7 +459,7 @@ describe('the address of an Ingress', () => {
     expect(world.sent).toHaveLength(1);
   });
 
-  it('is taken back when the class is another, and never from one that was not ours', async () => {
+  it('is withdrawn when the class changes, but never from an Ingress that was not ours', async () => {
     using world = new WriterWorld([...before, rawObject('Ingress', 'theirs', { ...ingress('other').spec })], {
       [shop]: published,
     });
@@ -475,7 +475,7 @@ describe('the address of an Ingress', () => {
     expect(world.statusOf('Ingress/default/theirs')).toEqual(published);
   });
 
-  it('is none while no address is known', async () => {
+  it('is not written while no address is known', async () => {
     using world = new WriterWorld(before);
     world.publish();
     world.ack();

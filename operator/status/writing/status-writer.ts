@@ -49,7 +49,7 @@ export interface StatusWriterOptions {
   readonly log: Log;
 }
 
-/** What the API server has, as far as the source has seen it. */
+/** The objects in the API server, as the source last saw them. */
 export interface ObservedObjects {
   observed(key: string): Observed | undefined;
   onObserved(listener: (key: string) => void): () => void;

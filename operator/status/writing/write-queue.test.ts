@@ -3,11 +3,11 @@ import { ApiError, SilentError } from '#operator/kubernetes/client.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { type Attempt, nothing, WriteQueue } from './write-queue.ts';
 
-/** A queue whose requests are answered when the test says so. */
+/** A queue whose requests the test answers. */
 class World {
   readonly clock = new FakeClock();
   mayWrite = true;
-  /** What is to be said for a key; default: a request. */
+  /** The attempt to return for a key. Default: a request. */
   readonly attempts = new Map<string, Attempt>();
   readonly open: { readonly key: string; readonly answer: PromiseWithResolvers<void> }[] = [];
   readonly begun: string[] = [];
@@ -54,7 +54,7 @@ const conflict = new ApiError(409, { reason: 'Conflict' });
 const busy = (retryAfterMs = 0): ApiError => new ApiError(429, {}, retryAfterMs);
 
 describe('a queue of writes', () => {
-  it('has four requests under way at most, and begins the next when one is answered', async () => {
+  it('has at most four requests in flight, and starts the next when one completes', async () => {
     const world = new World();
     await world.mark('a', 'b', 'c', 'd', 'e', 'f');
     expect(world.begun).toEqual(['a', 'b', 'c', 'd']);
@@ -63,7 +63,7 @@ describe('a queue of writes', () => {
     expect([world.queue.inFlight, world.queue.size]).toEqual([4, 5]);
   });
 
-  it('writes once what is marked many times before its turn, and again what is marked while it is written', async () => {
+  it('writes a key once if it is marked many times before its turn, and again if it is marked during the write', async () => {
     const world = new World();
     await world.mark('a', 'a', 'a');
     expect(world.begun).toEqual(['a']);
@@ -74,7 +74,7 @@ describe('a queue of writes', () => {
     expect([world.begun.length, world.queue.size]).toEqual([2, 0]);
   });
 
-  it('forgets what has nothing to write, and looks again at what asked for it', async () => {
+  it('drops a key with nothing to write, and rechecks a key that asked for a delay', async () => {
     const world = new World();
     world.attempts.set('a', nothing).set('b', { kind: 'later', ms: 500 });
     await world.mark('a', 'b');
@@ -86,7 +86,7 @@ describe('a queue of writes', () => {
     expect(world.begun).toEqual(['b']);
   });
 
-  it('lets a conflict wait for what is newer, and backs off until it comes', async () => {
+  it('waits for a newer object after a conflict, and backs off until it arrives', async () => {
     const world = new World();
     await world.mark('a');
     await world.answer(conflict);
@@ -103,7 +103,7 @@ describe('a queue of writes', () => {
     expect([world.queue.counts.conflicts, world.told]).toEqual([2, []]);
   });
 
-  it('looks later whether what was not found is gone, and asks less and less often for what is refused', async () => {
+  it('checks later whether an object that was not found is deleted, and backs off on refused writes', async () => {
     const world = new World();
     await world.mark('gone', 'refused', 'fine');
     await world.answer(new ApiError(404, {}));
@@ -121,7 +121,7 @@ describe('a queue of writes', () => {
     expect([world.queue.counts.refused, world.told]).toEqual([2, ['refused']]);
   });
 
-  it('begins nothing at all for a while when there is no connection', async () => {
+  it('pauses all writes for a while if there is no connection', async () => {
     const world = new World();
     await world.mark('a', 'b', 'c', 'd', 'e');
     await world.answer(new Error('connect ECONNREFUSED'));
@@ -139,7 +139,7 @@ describe('a queue of writes', () => {
     ['429 that says for how long', busy(7_000), 7_000],
     ['503', new ApiError(503, {}), 200],
     ['no answer in time', new SilentError(30_000), 200],
-  ])('keeps only what is of the same kind and namespace waiting after %s', async (_, error, ms) => {
+  ])('delays only writes of the same kind and namespace after %s', async (_, error, ms) => {
     const world = new World();
     await world.mark('Ingress/a/1');
     await world.answer(error);
@@ -153,7 +153,7 @@ describe('a queue of writes', () => {
     expect([world.queue.counts.failed, world.told]).toEqual([1, ['Ingress/a/1']]);
   });
 
-  it('tries one that always fails less and less often, and the others of its namespace as ever', async () => {
+  it('backs off on a write that always fails, and handles the rest of its namespace as usual', async () => {
     const world = new World();
     await world.mark('Filter/a/bad');
     let bad = 0;
@@ -170,7 +170,7 @@ describe('a queue of writes', () => {
     expect(new Set(world.begun).size).toBeGreaterThan(58);
   });
 
-  it('writes what is of more use first, and leaves it room when the rest is not answered', async () => {
+  it('sends more important writes first, and reserves room for them if the others get no response', async () => {
     const world = new World();
     await world.mark('Event/a/1', 'Event/b/1', 'Event/c/1', 'Event/d/1', 'Ingress/a/1', 'Ingress/a/2');
     expect(world.begun).toEqual(['Ingress/a/1', 'Ingress/a/2', 'Event/a/1', 'Event/b/1']);
@@ -180,7 +180,7 @@ describe('a queue of writes', () => {
     expect(world.begun.slice(4)).toEqual(['Ingress/a/3']);
   });
 
-  it('leaves room for others while a kind fails, which may take it half a minute each time', async () => {
+  it('leaves room for other kinds while one kind fails, which may take half a minute each time', async () => {
     const world = new World();
     await world.mark(...Array.from({ length: 40 }, (_, n) => `HTTPServer/n${n}/a`));
     for (let i = 0; i < 4; i++) await world.answer(new SilentError(30_000));
@@ -194,7 +194,7 @@ describe('a queue of writes', () => {
     expect(new Set(world.begun).size).toBe(42);
   });
 
-  it('asks for nothing of a kind that it may not write, but for one now and then', async () => {
+  it('sends only an occasional request for a kind that it may not write', async () => {
     const world = new World();
     const forbidden = new ApiError(403, { reason: 'Forbidden' });
     await world.mark(...Array.from({ length: 100 }, (_, i) => `Ingress/a/${i}`));
@@ -213,7 +213,7 @@ describe('a queue of writes', () => {
     expect(world.queue.size).toBe(0);
   });
 
-  it('does not take an object that is deleted and created again for one without a status', async () => {
+  it('does not mistake a deleted and recreated object for one without a status', async () => {
     const world = new World();
     for (let round = 0; round < 4; round++) {
       await world.mark('Filter/a/0');
@@ -223,7 +223,7 @@ describe('a queue of writes', () => {
     expect([world.told, world.queue.counts.missing]).toEqual([[], 0]);
   });
 
-  it('says once that a kind has no status to write, and asks for it now and then', async () => {
+  it('reports once that a kind has no status to write, and retries occasionally', async () => {
     const world = new World();
     await world.mark(...Array.from({ length: 100 }, (_, i) => `Filter/a/${i}`));
     for (let round = 0; round < 3; round++) {
@@ -241,7 +241,7 @@ describe('a queue of writes', () => {
     expect(world.queue.size).toBe(0);
   });
 
-  it('keeps a kind waiting in the namespace that refuses it, and everywhere when eight do', async () => {
+  it('holds back a kind in the namespace that refuses it, and everywhere once eight namespaces do', async () => {
     const world = new World();
     const forbidden = new ApiError(403, { reason: 'Forbidden' });
     await world.mark('Event/n0/a');
@@ -259,7 +259,7 @@ describe('a queue of writes', () => {
     expect(world.told).toEqual(['Event/n0/a']);
   });
 
-  it('lets nobody starve among many namespaces that refuse: each has its turn, and where it was good it stays so', async () => {
+  it('starves no namespace when many refuse writes: each gets its turn, and healthy ones stay unaffected', async () => {
     const world = new World();
     const places = Array.from({ length: 100 }, (_, n) => (n % 20 === 19 ? `fine${n}` : `bad${n}`));
     const answerAll = async (): Promise<void> => {
@@ -278,11 +278,11 @@ describe('a queue of writes', () => {
     const before = world.begun.length;
     await world.mark('Ingress/fine99/new');
     expect(world.begun.slice(before)).toEqual(['Ingress/fine99/new']);
-    // In each that refuses two are under way together, some three times in a minute.
+    // Each refusing namespace has two requests in flight together, about three times a minute.
     expect(before).toBeLessThan(100 * 2 * 5);
   });
 
-  it('forgets namespaces that refused and of which nothing more is to be written', async () => {
+  it('forgets refusing namespaces that have nothing left to write', async () => {
     const world = new World();
     const forbidden = new ApiError(403, { reason: 'Forbidden' });
     for (let n = 0; n < 20; n++) {
@@ -294,13 +294,13 @@ describe('a queue of writes', () => {
     await world.pass(600_000);
     await world.mark('Ingress/other/a');
     await world.answer(forbidden);
-    // Told again, and the only one that is on hold.
+    // It is reported again, and is the only namespace on hold.
     expect(world.told).toEqual(['Ingress/n0/a', 'Ingress/other/a']);
     await world.mark('Ingress/fine/a');
     expect(world.begun.at(-1)).toBe('Ingress/fine/a');
   });
 
-  it('asks at once for what was not answered when the API server is back', async () => {
+  it('retries unanswered writes at once when the API server recovers', async () => {
     const world = new World();
     await world.mark('Ingress/a/1');
     for (let i = 0; i < 8; i++) {
@@ -314,7 +314,7 @@ describe('a queue of writes', () => {
     expect(world.begun.slice(before).toSorted()).toEqual(['Ingress/a/1', 'Ingress/a/2']);
   });
 
-  it('waits longer while the API server stays away, and sends no more than four when it is back', async () => {
+  it('backs off while the API server stays down, and sends at most four requests when it recovers', async () => {
     const world = new World();
     await world.mark(...Array.from({ length: 100 }, (_, i) => `k${i}`));
     for (let i = 0; i < 4; i++) await world.answer(new Error('ECONNREFUSED'));
@@ -333,7 +333,7 @@ describe('a queue of writes', () => {
     expect(world.told).toHaveLength(1);
   });
 
-  it('begins nothing while it may not write, also what is due already', async () => {
+  it('starts nothing while it may not write, not even writes that are already due', async () => {
     const world = new World();
     await world.mark('a', 'b', 'c', 'd', 'e');
     world.mayWrite = false;
@@ -348,7 +348,7 @@ describe('a queue of writes', () => {
     expect(world.begun.slice(4)).toEqual(['e', 'f']);
   });
 
-  it('forgets what is not under way, and writes nothing again of what is', async () => {
+  it('drops waiting writes when it is cleared, and does not repeat those in flight', async () => {
     const world = new World();
     await world.mark('a', 'b', 'c', 'd', 'e');
     await world.mark('a');
@@ -357,7 +357,7 @@ describe('a queue of writes', () => {
     expect([world.begun.length, world.queue.size]).toEqual([4, 0]);
   });
 
-  it('does nothing after its end, whatever comes back', async () => {
+  it('does nothing after it is disposed, whatever responses arrive', async () => {
     const world = new World();
     await world.mark('a', 'b');
     world.queue[Symbol.dispose]();

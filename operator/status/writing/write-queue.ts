@@ -15,7 +15,7 @@ import { Holds } from './holds.ts';
 
 export type Attempt =
   | { readonly kind: 'nothing' }
-  /** Look again after so many milliseconds, or when the key is marked. */
+  /** Check again after this many milliseconds, or when the key is marked. */
   | { readonly kind: 'later'; readonly ms: number }
   | { readonly kind: 'write'; readonly run: () => Promise<void> };
 
@@ -23,7 +23,7 @@ export const nothing: Attempt = { kind: 'nothing' };
 
 export interface WriteQueueOptions {
   readonly mayWrite: () => boolean;
-  /** What is to be written for the key now. */
+  /** Returns what to write for the key now. */
   readonly attempt: (key: string) => Attempt;
   /** Reports a failed request that will be retried: the first of consecutive failures, and one per outage. */
   readonly failed: (key: string, error: unknown) => void;
@@ -110,7 +110,7 @@ export class WriteQueue implements Disposable {
     if (entry?.state === 'waiting') this.makeDue(key);
   }
 
-  /** Starts what may be started; also called when we may write again. */
+  /** Starts as many writes as allowed. Also called when writing is allowed again. */
   pump(): void {
     // Iterate each set once. Restarting for every key would rescan all earlier entries.
     for (const key of this.due) {

@@ -1,4 +1,4 @@
-// The part of the catalogue (diagnostics.ts) about the ports that objects ask for.
+// The part of the catalogue (diagnostics.ts) about the ports that objects request.
 
 export const portDiagnostics = {
   PortSettingConflict: {

@@ -1,4 +1,4 @@
-// BandwidthLimiter: slows the body of the response down, whichever filter gives it. Tunnels are not limited.
+// BandwidthLimiter: throttles the response body, whichever filter produces it. Tunnels are not limited.
 
 import { defineFilter } from '#proxy/pipeline/filter.ts';
 import { PacedBody } from './paced-body.ts';

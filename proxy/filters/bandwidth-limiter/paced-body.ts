@@ -13,7 +13,7 @@ export class PacedBody extends BodyRelay {
   private readonly rate: number;
   private readonly clock: Clock;
   private readonly waiting: Buffer[] = [];
-  /** Bytes that may be sent now. Pauses save up the allowance of one second at most. */
+  /** Bytes that may be sent now. At most one second's allowance accumulates during a pause. */
   private credit: number;
   private creditedAt: number;
   private isPaused = false;

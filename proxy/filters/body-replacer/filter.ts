@@ -1,4 +1,4 @@
-// BodyReplacer: asks the server for an uncompressed response, and replaces texts in it when the flow has ended.
+// BodyReplacer: requests an uncompressed response from the server, and replaces strings in it after the flow has ended.
 
 import { matchContentTypes } from '#proxy/compression/content-types.ts';
 import { adjustValidators, hasChangedCopy } from '#proxy/pipeline/content-fields.ts';
@@ -11,7 +11,7 @@ import { Compression, postponeCompression } from '../compression.ts';
 import { Replacer } from './replacer.ts';
 import { bodyReplacerSchema } from './schema.ts';
 
-/** Variables that have the same value whenever a URL is requested. */
+/** Variables that have the same value for every request of a given URL. */
 const ofUrl =
   /^(?:(?:best_)?http_host|host|server_(?:name|port)|(?:pass_access_)?scheme|https|(?:document_|(?:escaped_)?request_)?uri|(?:is_)?args|query_string|arg_.+|literal_dollar)$/;
 
@@ -31,7 +31,7 @@ export const bodyReplacer = defineFilter({
     );
     const replace = (response: PipelineResponse, variables: Variables): void => {
       const type = response.headers.get('content-type') ?? '';
-      // A 304 seldom has a type. The client's weak ETag shows that its copy was changed.
+      // A 304 rarely has a Content-Type. The client's weak ETag shows that its copy was modified.
       if (response.status === 304 && hasChangedCopy(response.headers, variables.request.headers))
         adjustValidators(response.headers, 'weaken');
       if (!hasType(type)) return;
@@ -48,11 +48,11 @@ export const bodyReplacer = defineFilter({
         const accepted = request.headers.getAll('accept-encoding');
         request.headers.delete('accept-encoding');
         if (varies && request.method === 'GET' && (request.headers.get('accept') ?? '').split(',').some(hasType)) {
-          // The client may have a copy with validators from before this filter.
+          // The client may have a copy whose validators predate this filter.
           request.headers.delete('if-none-match');
           request.headers.delete('if-modified-since');
         }
-        // Response work runs in reverse order, so compression comes last and sees the header again.
+        // Response hooks run in reverse order, so compression comes last and sees the restored header.
         postponeCompression(ctx, request);
         compression?.enable(ctx);
         ctx.onResponse((response) => {

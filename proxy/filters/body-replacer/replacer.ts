@@ -1,5 +1,5 @@
-// Replaces texts in a stream of bytes. The result does not depend on where chunks end. Only bytes that may be the start of a
-// text are held back, so event streams are not delayed.
+// Replaces strings in a byte stream. The result does not depend on chunk boundaries. Only bytes that may start a match
+// are held back, so event streams are not delayed.
 
 import type { ChunkTransform } from '#proxy/pipeline/transformed-body.ts';
 
@@ -9,11 +9,11 @@ export interface Replacement {
   readonly with: string;
 }
 
-/** By which one chunk may grow. A long replacement for a frequent text would otherwise fill the memory. */
+/** Maximum growth of one chunk. A long replacement for a frequent string could otherwise exhaust memory. */
 const mostAddedBytes = 8 * 1024 * 1024;
 
 interface Search extends Replacement {
-  /** The next place where the text starts, or may start once more bytes arrive. */
+  /** The next position where the string starts, or may start once more bytes arrive. */
   at: number;
 }
 

@@ -11,7 +11,7 @@ import { cacheSchema } from './schema.ts';
 const poolCalled = (name: string): Upstream => ({ name, title: name, send: () => ({ endpoint: '', cancel() {} }) });
 
 describe('Cache', () => {
-  it('lets the request go on, and offers each pool a cache of its own', () => {
+  it('lets the request continue, and offers each pool its own cache', () => {
     const kit = Object.assign(new TestKit(cache), { cache: new CacheStore(createCacheMemory(2 ** 20), 0) });
     const { end, response, ctx } = new FilterBench(cache, { memoryCache: { expiration: '1m' } }, kit).send();
     const [stable, canary] = [poolCalled('stable'), poolCalled('canary')];

@@ -1,5 +1,6 @@
-// Cache: offers a cache to the pools that the request reaches later, also in other pipelines of its route. The lookup
-// happens at the pool, so all filters in between run for hits too. Each pool has its own responses.
+// Cache: provides a cache to the pools that the request reaches later, including those in other pipelines of its route.
+// The lookup happens at the pool, so all filters in between run for hits too. Responses are cached separately for each
+// pool.
 
 import { CacheOffer } from '#proxy/cache/offer.ts';
 import { defineFilter } from '#proxy/pipeline/filter.ts';

@@ -14,7 +14,7 @@ describe('ConnectControl', () => {
     ['x-1', 'a', banned],
     ['good', 'a/b', banned],
     ['good', 'commands/1', banned],
-  ])('judges a message and a will of %s on %s alike', async (clientId, topic, verdict) => {
+  ])('treats a message and a will of %s on %s alike', async (clientId, topic, verdict) => {
     const hooks = await hooksOf([filter]);
     const [client, will] = [device({ clientId }), message(topic)];
     expect(hooks.publish(client, will, false)).toEqual(verdict);
@@ -28,7 +28,7 @@ describe('ConnectControl', () => {
     expect(hooks.subscribe(device({ clientId: 'bad' }), 'a', 1)).toEqual(banned);
   });
 
-  it('bans although a later filter answers with 200', async () => {
+  it('bans even if a later filter responds with 200', async () => {
     const flow = [{ filter: 'ConnectControl', jumpIf: { bannedClientOrTopicError: 'Mock' } }, { filter: 'Mock' }];
     const hooks = await hooksOf([filter, { kind: 'Mock', rules: [{ match: {}, code: 200 }] }], { flow });
     expect(hooks.publish(device(), message('a/b'), false)).toEqual(banned);

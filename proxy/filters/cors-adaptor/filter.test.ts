@@ -29,7 +29,7 @@ function fieldsOf({ names, values }: HeaderList): string[] {
 describe('CORSAdaptor answers preflight requests', () => {
   const allowed = `Allow-Origin: ${shop}`;
 
-  /** `wanted` is a method, and maybe names of headers. */
+  /** `wanted` is a method, optionally followed by header names. */
   function preflight(spec: Record<string, unknown>, origin: string, wanted = 'GET'): string[] {
     const [method = '', names = ''] = wanted.split(' ');
     const { result, response } = run(spec, 'OPTIONS', {
@@ -74,7 +74,7 @@ describe('CORSAdaptor answers preflight requests', () => {
     ],
     ['with an age', { maxAge: 5 }, 'GET', ['Allow-Origin: *', 'Allow-Methods: GET', 'Max-Age: 5']],
     ['not to be remembered', { maxAge: -1 }, 'GET', ['Allow-Origin: *', 'Allow-Methods: GET', 'Max-Age: 0']],
-  ])('with a yes: %s', (_, spec, wanted, expected) => {
+  ])('by allowing them: %s', (_, spec, wanted, expected) => {
     expect(preflight(spec, shop, wanted)).toEqual(expected);
   });
 
@@ -89,11 +89,11 @@ describe('CORSAdaptor answers preflight requests', () => {
     ['null, which files and sandboxes send', { allowedOrigins: [shop] }, 'null', 'GET'],
     ['another method', {}, shop, 'PUT'],
     ['another header', { allowedHeaders: ['X-A'] }, shop, 'GET x-a,x-b'],
-  ])('without a yes: %s', (_, spec, origin, wanted) => {
+  ])('without allowing them: %s', (_, spec, origin, wanted) => {
     expect(preflight(spec, origin, wanted)).toEqual([]);
   });
 
-  it('never allows credentials to any origin', () => {
+  it('and never allows credentials for a wildcard origin', () => {
     expect(preflight({ allowCredentials: true }, shop)).toEqual(['Allow-Origin: *', 'Allow-Methods: GET']);
     expect(preflight({ allowCredentials: true, allowedOrigins: [shop, '*'] }, 'https://evil.test')[0]).toBe(
       'Allow-Origin: *',
@@ -102,7 +102,7 @@ describe('CORSAdaptor answers preflight requests', () => {
 });
 
 describe('CORSAdaptor, for all other requests,', () => {
-  it('marks the response of whoever answers, errors too', () => {
+  it('adds its headers to every response, including errors', () => {
     const spec = { allowedOrigins: [shop], allowCredentials: true, exposedHeaders: ['X-Total', 'X-Page'] };
     expect(fieldsOf(marked(spec, shop, { 'X-Total': '7' }))).toEqual([
       'X-Total: 7',
@@ -113,7 +113,7 @@ describe('CORSAdaptor, for all other requests,', () => {
     ]);
   });
 
-  it('names each header where `*` would be taken for a name', () => {
+  it('lists each header where `*` would be read as a literal name', () => {
     const spec = { allowedOrigins: [shop], allowCredentials: true, exposedHeaders: ['*'] };
     expect(marked(spec, shop, { 'X-Total': '7', Date: 'x' }).get('access-control-expose-headers')).toBe(
       'X-Total, Date',
@@ -121,7 +121,7 @@ describe('CORSAdaptor, for all other requests,', () => {
     expect(marked({ exposedHeaders: ['*'] }, shop).get('access-control-expose-headers')).toBe('*');
   });
 
-  it('leaves a server its own word', () => {
+  it('keeps the CORS headers that a server has set', () => {
     const fields = { 'Access-Control-Allow-Origin': 'https://one.example', Vary: 'Accept, Origin' };
     expect(fieldsOf(marked({}, shop, fields))).toEqual([
       'Access-Control-Allow-Origin: https://one.example',
@@ -129,7 +129,7 @@ describe('CORSAdaptor, for all other requests,', () => {
     ]);
   });
 
-  it('only tells caches that the origin matters when there is none', () => {
+  it('only adds `Vary: Origin` if the request has no origin', () => {
     expect(fieldsOf(marked({}, null))).toEqual(['Vary: Origin']);
   });
 
@@ -152,7 +152,7 @@ describe('CORSAdaptor, for all other requests,', () => {
     { Origin: 'null', 'Sec-Fetch-Site': 'cross-site', 'Sec-Fetch-Mode': 'navigate' },
     { Origin: 'https://b.a.test', 'Sec-Fetch-Site': 'same-site' },
     { Origin: 'https://a.test:8443' },
-  ])('does not take %j for a page of the site', (fields) => {
+  ])('does not mistake %j for a page of the same site', (fields) => {
     expect(run({ allowedOrigins: [shop] }, 'POST', fields).result).toBe('rejected');
   });
 

@@ -49,7 +49,7 @@ export const corsAdaptor = defineFilter({
 
 interface Preflight {
   readonly origin: string;
-  /** Access-Control-Request-Method. */
+  /** Value of Access-Control-Request-Method. */
   readonly wanted: string;
   readonly request: PipelineRequest;
 }

@@ -8,7 +8,7 @@ export function canonicalOrigin(text: string): string {
   return /^https?:\/\/[^/\\?#@]+\/?$/.test(origin) ? (URL.parse(origin)?.origin ?? origin) : origin;
 }
 
-/** What to write instead if no browser sends such an origin, or null. */
+/** The suggested correction if no browser would send this origin, or null. */
 export function originRemedy(text: string): string | null {
   const origin = canonicalOrigin(text);
   if (/[,\s]/.test(origin)) return 'make each origin a separate list item';

@@ -6,7 +6,7 @@ import { canonicalOrigin } from './origins.ts';
 import type { CorsSpec } from './schema.ts';
 
 export class CorsPolicy {
-  /** The gateway only states the policy, and browsers enforce it. */
+  /** The gateway only declares the policy, and browsers enforce it. */
   readonly isDeclared: boolean;
   /** Lower case. */
   private readonly origins: ReadonlySet<string>;
@@ -68,7 +68,10 @@ export class CorsPolicy {
     if (this.maxAge !== '') headers.append('Access-Control-Max-Age', this.maxAge);
   }
 
-  /** Like grant(), but with all that is allowed. Wildcards repeat the request, since `*` is literal with credentials. */
+  /**
+   * Like grant(), but lists everything that is allowed. Wildcards echo the request, because `*` is literal with
+   * credentials.
+   */
   declare(headers: HeaderList, origin: string, method: string, names: string): void {
     if (!this.allowsOrigin(origin.toLowerCase())) return;
     this.grant(

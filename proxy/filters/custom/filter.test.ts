@@ -12,7 +12,7 @@ import { custom } from './filter.ts';
 const folder = realpathSync(mkdtempSync(path.join(tmpdir(), 'easegress-custom-')));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-/** A filter from the text of its module. `spec`: what the manifest states for it. */
+/** Loads a filter from the text of its module. `spec` is the filter's spec in the manifest. */
 async function load(text: string, spec: object = {}, kit = new TestKit(custom)): Promise<FilterBench> {
   kit.values['File/own.ts'] = `import { defineFilter } from 'easegress/filter';\n${text}`;
   kit.values['Path/File/own.ts'] = path.join(folder, 'own.ts');
@@ -46,7 +46,7 @@ it.each(['', "import { createRequire } from 'node:module'; const require = creat
 );
 
 describe('what a filter sees', () => {
-  it('is the request, with names of headers in any case', async () => {
+  it('is the request, with header names in any case', async () => {
     const bench = await load(
       handling(`const { request } = ctx;
         return ctx.respond({ status: 201, headers: { 'X-Seen': 'é' }, body: JSON.stringify([
@@ -115,7 +115,7 @@ describe('the spec of a filter', () => {
   });
 });
 
-describe('a filter that is wrong', () => {
+describe('a faulty filter', () => {
   it.each([
     ['nothing.there;', 'own.ts:2: nothing is not defined'],
     ['const a = ;', 'own.ts:2: Expression expected'],
@@ -129,7 +129,7 @@ describe('a filter that is wrong', () => {
       'export default { spec: { a: { type: "text" } }, create() {} };',
       'own.ts: field `a` has the type "text"; known are',
     ],
-  ])('is refused with its place: %s', async (text, message) => {
+  ])('is refused with the location of the error: %s', async (text, message) => {
     await expect(load(text)).rejects.toThrow(message);
   });
 
@@ -150,7 +150,7 @@ describe('a filter that is wrong', () => {
     expect(ctx.failure?.message).toContain(`filter it: ${message}`);
   });
 
-  it('is told when it responds without returning the result', async () => {
+  it('gets a warning if it responds without returning the result', async () => {
     const { kit, warnings } = watchedKit();
     await ended((await load(handling('ctx.respond({ status: 403 }); return "";'), {}, kit)).send());
     expect(warnings).toEqual([]);
@@ -161,12 +161,12 @@ describe('a filter that is wrong', () => {
   it.each([
     ['imported.ts', 'export function check() {\nthrow new Error("no"); }', 'own.ts: imported.ts:2: no'],
     ['unparsed.ts', '\n\nexport const check = ;', 'own.ts: unparsed.ts:3: Expression expected'],
-  ])('is named with the line in %s, which it imports', async (name, text, message) => {
+  ])('is reported with the line in %s, which it imports', async (name, text, message) => {
     writeFileSync(path.join(folder, name), text);
     await expect(load(`import { check } from './${name}'; export default { create: check };`)).rejects.toThrow(message);
   });
 
-  it('fails its own request when it never answers', async () => {
+  it('fails its own request if it never responds', async () => {
     const kit = new TestKit(custom);
     const run = (await load(handling('await new Promise(() => {});'), {}, kit)).send();
     kit.clock.advance(29_999);
@@ -176,7 +176,7 @@ describe('a filter that is wrong', () => {
   });
 });
 
-it('reads what it imports again when the module changes', async () => {
+it('reloads the imports of a module when the module changes', async () => {
   mkdirSync(path.join(folder, 'lib'), { recursive: true });
   const seen: string[] = [];
   for (const word of ['one', 'two']) {
@@ -187,12 +187,12 @@ it('reads what it imports again when the module changes', async () => {
   expect(seen).toEqual(['one', 'two']);
 });
 
-it('takes header values of other types as text, like `Headers` of fetch', async () => {
+it('converts header values of other types to strings, like `Headers` of fetch', async () => {
   const run = await ended((await load(handling('return ctx.respond({ headers: { "Retry-After": 5 } });'))).send());
   expect(run.response?.headers.get('retry-after')).toBe('5');
 });
 
-it('can come from a package', async () => {
+it('loads a filter from a package', async () => {
   const place = path.join(folder, 'node_modules', 'own-filter');
   mkdirSync(place, { recursive: true });
   writeFileSync(path.join(place, 'package.json'), '{ "type": "module", "exports": { "import": "./index.js" } }');

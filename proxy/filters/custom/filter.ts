@@ -96,7 +96,7 @@ class CustomInstance implements FilterInstance {
     return placed(error, this.module, this.file);
   }
 
-  /** Response hooks run after the filter's turn, so the pipeline does not add its name to their errors. */
+  /** Response hooks run after the filter has returned, so the pipeline does not add its name to their errors. */
   private readonly placedHook = (error: unknown): Error =>
     new Error(`filter ${this.scope.name}: ${this.placed(error).message}`, { cause: error });
 
@@ -135,7 +135,7 @@ class CustomInstance implements FilterInstance {
   }
 }
 
-/** The same error, with the line of the module that it comes from. */
+/** Returns the error annotated with the module line where it was thrown. */
 function placed(error: unknown, module: string, file: string): Error {
   const line = lineOf(error, file);
   const message = (error instanceof Error ? error.message : String(error)).replaceAll(file, module);

@@ -1,20 +1,23 @@
-// Loads the text of a module under a URL of its own for each version, because modules cannot be unloaded. Its URL is that of
-// its file, so imports and stack traces work as usual; what it imports from the same folder is loaded again with it.
+// Loads the source of a module under a separate URL for each version, because modules cannot be unloaded. The URL is
+// based on the module's file, so imports and stack traces work as usual. Imports from the same folder are reloaded with
+// it.
 
 import { registerHooks } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
 
-/** What `easegress/filter` does when it runs: the rest of it is types. */
+/** The runtime code of `easegress/filter`; the rest of it is only types. */
 export const filterModuleText = 'export const defineFilter = (definition) => definition;\n';
 
 const filterModule = 'easegress:filter';
 const version = '?easegress=';
 
-/** By URL, until they are loaded. */
+/** Module sources by URL, until they are loaded. */
 const texts = new Map<string, string>();
-/** Failed attempts by URL: Node remembers a failure, which may have been due to a package that is there now. */
+/**
+ * Failed attempts by URL. Node caches a failure, which may have been caused by a package that has since been installed.
+ */
 const failures = new Map<string, number>();
 let hooked = false;
 
@@ -24,7 +27,7 @@ export interface ModuleFile {
   readonly text: string;
 }
 
-/** Returns its default export. */
+/** Returns the module's default export. */
 export async function loadModule({ file, text }: ModuleFile): Promise<unknown> {
   if (!hooked) addHooks();
   hooked = true;
@@ -84,7 +87,7 @@ function formatOf(url: string): 'module' | 'module-typescript' {
   return /\.m?js(\?|$)/.test(url) ? 'module' : 'module-typescript';
 }
 
-/** Line of the module where an error arose; `` if it did not arise there. */
+/** The module line where an error was thrown, or `` if it was thrown elsewhere. */
 export function lineOf(error: unknown, file: string): string {
   const stack = error instanceof Error ? (error.stack ?? '') : '';
   const url = pathToFileURL(file).href;
@@ -102,7 +105,7 @@ export function importedPlaceOf(error: unknown, file: string): string {
   return source === file ? '' : `${path.relative(path.dirname(file), source)}:${line}`;
 }
 
-/** Whether it arose in any module. */
+/** Whether the error was thrown in any custom module. */
 export function isOfModule(error: unknown): boolean {
   return error instanceof Error && (error.stack ?? '').includes(version);
 }

@@ -21,7 +21,7 @@ export class OwnContext implements Context {
   private readonly ctx: RequestContext;
   private readonly placed: (error: unknown) => Error;
 
-  /** `placed` adds to an error where it comes from. */
+  /** `placed` annotates an error with its source location. */
   constructor(ctx: RequestContext, request: PipelineRequest, placed: (error: unknown) => Error) {
     this.ctx = ctx;
     this.placed = placed;

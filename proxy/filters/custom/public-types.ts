@@ -31,12 +31,12 @@ export type Values<Fields> = {
     : never;
 };
 
-/** Header fields in their order. Names match in any case. */
+/** Header fields, in order. Names are case-insensitive. */
 export interface HeaderFields {
-  /** Value of the first field of that name. */
+  /** Value of the first field with this name. */
   get(name: string): string | undefined;
   getAll(name: string): string[];
-  /** Replaces all fields of that name. */
+  /** Replaces all fields with this name. */
   set(name: string, value: string): void;
   append(name: string, value: string): void;
   delete(name: string): void;
@@ -45,9 +45,12 @@ export interface HeaderFields {
 
 export interface Message {
   readonly headers: HeaderFields;
-  /** The whole body, of up to 4 MiB. Later filters and the receiver still get it. Rejects if it is larger or breaks off. */
+  /**
+   * The whole body, up to 4 MiB. Later filters and the receiver still get it. Rejects if the body is larger or is
+   * aborted.
+   */
   bytes(): Promise<Uint8Array>;
-  /** The same as UTF-8, after decompression. */
+  /** Like bytes(), but decompressed and decoded as UTF-8. */
   text(): Promise<string>;
   /** Replaces the body. */
   setBody(body: string | Uint8Array): void;
@@ -57,7 +60,10 @@ export interface Request extends Message {
   method: string;
   /** Path and query, as the server will get them: `/a%20b?c=d`. */
   target: string;
-  /** The path of `target`, decoded and without dot segments, doubled slashes and parameters. Decide by this one. */
+  /**
+   * The path of `target`, decoded and without dot segments, doubled slashes and parameters. Base decisions on this
+   * path.
+   */
   readonly normalizedPath: string;
   /** The host, with the port if the client sent one. */
   readonly host: string;
@@ -72,7 +78,7 @@ export interface Context {
   readonly request: Request;
   /** Null until a server or a filter has responded. */
   readonly response: Response | null;
-  /** Address of the client, also behind trusted load balancers. */
+  /** Address of the client, even behind trusted load balancers. */
   readonly clientAddress: string;
   /** As in the access log. */
   readonly requestId: string;
@@ -89,15 +95,18 @@ export interface Context {
   }): 'responded';
   /** Calls `change` before the response is sent, also if a later filter or server responds. */
   onResponse(change: (response: Response) => void): void;
-  /** Adds a text to the request's line in the access log. */
+  /** Adds a tag to the request's line in the access log. */
   tag(text: string): void;
 }
 
-/** Nothing lets the request go on. Any other result ends the pipeline unless `jumpIf` maps it to a later filter. */
+/**
+ * An empty result lets the request continue. Any other result ends the pipeline unless `jumpIf` maps it to a later
+ * filter.
+ */
 export type Result<Results extends string> = Results | 'responded' | '' | void;
 
 export interface Filter<Results extends string = string> {
-  /** An error that it throws fails this request with status 500. */
+  /** A thrown error fails this request with status 500. */
   handle(ctx: Context): Result<Results> | Promise<Result<Results>>;
   /** Called after the last request, when the filter was changed or removed. */
   dispose?(): void;
@@ -106,7 +115,7 @@ export interface Filter<Results extends string = string> {
 export interface Scope<Metrics extends string = string> {
   /** Name of the filter in its pipeline. */
   readonly name: string;
-  /** Adds one to `easegress_filter_events_total` for this event. */
+  /** Increments `easegress_filter_events_total` for this event. */
   count(event: Metrics): void;
 }
 
@@ -121,7 +130,10 @@ export interface Definition<
   readonly results?: readonly Results[];
   /** Events that `scope.count` counts: lower case, 40 at most. */
   readonly metrics?: readonly Metrics[];
-  /** Prepares what depends on the settings. It may take 10 s. If it throws, the former version stays in use. */
+  /**
+   * Prepares everything that depends on the settings. It may take up to 10 s. If it throws, the previous version stays
+   * in use.
+   */
   create(
     spec: Values<Fields>,
     scope: Scope<NoInfer<Metrics>>,

@@ -1,5 +1,5 @@
-// A promise that a module leaves behind, as in `void fetch(url)`, would end the whole data thread if it rejects. Here it only
-// costs a line in the log. Other rejections remain fatal, because they are faults of the gateway.
+// Handles promises that a module does not await, as in `void fetch(url)`. Their rejection would end the whole data
+// thread, so it is only logged. Other rejections remain fatal, because they are bugs in the gateway.
 
 import { isOfModule, lineOf } from './load-module.ts';
 
@@ -11,7 +11,7 @@ export interface ModuleInUse {
 const inUse = new Set<ModuleInUse>();
 let watching = false;
 
-/** The returned function ends it. */
+/** The returned function stops the reporting. */
 export function reportRejections(module: ModuleInUse): () => void {
   if (!watching) process.on('unhandledRejection', take);
   watching = true;

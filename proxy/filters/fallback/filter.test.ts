@@ -11,7 +11,7 @@ const bench = new FilterBench(fallback, {
 });
 
 describe('Fallback', () => {
-  it('replaces status, body and the headers that it states', () => {
+  it('replaces the status, the body and the configured headers', () => {
     const body = new BodyProbe();
     const headers = HeaderList.of(
       ['X-Note', 'a'],
@@ -33,7 +33,7 @@ describe('Fallback', () => {
     expect(body.cancels).toBe(1);
   });
 
-  it('says so when there is no response', () => {
+  it('reports when there is no response', () => {
     const run = bench.send();
     expect([run.result, run.end, run.response]).toEqual(['responseNotFound', 'ended', null]);
   });

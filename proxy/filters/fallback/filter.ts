@@ -15,7 +15,7 @@ export const fallback = defineFilter({
       handle(ctx) {
         const { response } = ctx;
         if (response === null) return 'responseNotFound';
-        // First, because a 101 would keep its tunnel.
+        // Set first, because a 101 would keep its tunnel.
         response.status = 200;
         replaceResponseBody(response, body);
         response.status = mockCode;

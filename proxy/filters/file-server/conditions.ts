@@ -1,4 +1,4 @@
-// Whether a client needs the file at all (RFC 9110 13).
+// Evaluates conditional requests (RFC 9110 13).
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 
@@ -21,11 +21,11 @@ export function evaluate(headers: HeaderList, file: Validators): 200 | 304 | 412
   return file.modified <= secondsOf(headers.get('if-modified-since'), Number.NEGATIVE_INFINITY) ? 304 : 200;
 }
 
-/** Whether a range still belongs to what the client has. */
+/** Whether the client's copy is still current, so that a range may be served. */
 export function allowsRange(headers: HeaderList, file: Validators): boolean {
   const condition = headers.get('if-range');
   if (condition === undefined) return true;
-  // A weak tag never does.
+  // A weak ETag never matches.
   return condition.includes('"') ? condition === file.etag : secondsOf(condition, Number.NaN) === file.modified;
 }
 

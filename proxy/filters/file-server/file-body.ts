@@ -1,5 +1,5 @@
-// A body made of parts of an open file, and of texts between them. It reads no further than its receiver takes, and closes
-// the file at the end.
+// A body made of ranges of an open file, with strings between them. It reads only as fast as its receiver consumes, and
+// closes the file at the end.
 
 import { type FileHandle } from 'node:fs/promises';
 import { read } from 'node:fs';
@@ -19,9 +19,9 @@ export class FileBody implements Body {
   private paused = false;
   private reading = false;
   private closed = false;
-  /** Of the piece that is being read. */
+  /** Offset within the piece that is being read. */
   private offset = 0;
-  /** One that the receiver has given back. */
+  /** A buffer that the receiver has returned for reuse. */
   private spare: Buffer | null = null;
 
   constructor(handle: FileHandle, pieces: readonly Piece[]) {
@@ -92,12 +92,12 @@ export class FileBody implements Body {
   private close(): void {
     if (this.closed) return;
     this.closed = true;
-    // Otherwise the read that runs could reach another file that gets the same number.
+    // Closing during a read could make it read another file that reuses the descriptor.
     if (!this.reading) this.release();
   }
 
   private release(): void {
-    // There is nothing to save in a file that was only read.
+    // Errors are ignored, because a file that was only read has no data to lose.
     this.handle.close().catch(() => undefined);
   }
 }

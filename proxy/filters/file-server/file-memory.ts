@@ -1,6 +1,6 @@
-// Small files in memory, so that a popular one costs no system call. What a path led to is good for a fifth of a second.
-// Then the next request looks it up again, while others still get what is there, and the bytes are read again only if the
-// file has changed.
+// Caches small files in memory, so that a popular file costs no system call. A path lookup stays fresh for 200 ms. The
+// next request then repeats the lookup while other requests still get the cached file. The content is only read again
+// if the file has changed.
 
 import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
@@ -10,12 +10,12 @@ import type { OpenFile } from './root-folder.ts';
 /** A file as it was when it was opened. */
 export interface FoundFile extends Omit<OpenFile, 'handle'> {
   readonly headers: HeaderList;
-  /** Null unless it is the index of the folder that the path names. */
+  /** Null unless the file is the index of the folder that the path names. */
   readonly folder: FolderSpelling | null;
 }
 
 export interface KeptFile extends FoundFile {
-  /** Null = it was dropped. */
+  /** Null after eviction. */
   data: Buffer | null;
   usedAt: number;
 }
@@ -27,27 +27,27 @@ interface KnownPath {
 }
 
 export interface MemoryLimits {
-  /** Bytes of all files. */
+  /** Total size of all files, in bytes. */
   readonly size: number;
   readonly fileSize: number;
   readonly ttlMs: number;
 }
 
 const freshMs = 200;
-/** While one request looks up the path, for the others. */
+/** Maximum age of a lookup that other requests still use while one request refreshes it. */
 const mostMs = 1000;
 const mostPaths = 4096;
 const longestPath = 1024;
-/** What a file costs beside its bytes, about. */
+/** Approximate memory per file in addition to its content. */
 const overhead = 1024;
 
-/** Bytes of all FileServers of this thread. */
+/** Bytes cached by all FileServers of this thread. */
 const thread = { bytes: 0 };
 
 export class FileMemory {
   private readonly limits: MemoryLimits;
   private readonly now: () => number;
-  /** By place and coding, the least recently used first. */
+  /** By location and coding, least recently used first. */
   private readonly files = new Map<string, KeptFile>();
   private readonly paths = new Map<string, KnownPath>();
   private bytes = 0;
@@ -57,12 +57,12 @@ export class FileMemory {
     this.now = now;
   }
 
-  /** Whether a file of that size may be kept. */
+  /** Whether a file of this size may be cached. */
   takes(size: number): boolean {
     return size <= this.limits.fileSize && size + overhead <= this.limits.size;
   }
 
-  /** What `path` has just led to. Null = the caller looks it up, and calls keep() or lose(). */
+  /** The file that `path` recently resolved to. If null, the caller looks it up and calls keep() or lose(). */
   recall(path: string): KeptFile | null {
     const known = this.paths.get(path);
     if (known === undefined || known.file.data === null) return null;
@@ -72,18 +72,18 @@ export class FileMemory {
     return null;
   }
 
-  /** It leads nowhere, or to a file that is not kept. */
+  /** The path resolves to no file, or to a file that is not cached. */
   lose(path: string): void {
     this.paths.delete(path);
   }
 
-  /** The file, if it has not changed since. */
+  /** The cached file, if its version still matches. */
   find(key: string, version: string): KeptFile | null {
     const file = this.files.get(key);
     return file?.version === version ? file : null;
   }
 
-  /** `path` has led to that file right now. */
+  /** Records that `path` has just resolved to this file. */
   keep(path: string, key: string, file: KeptFile): void {
     const now = this.now();
     file.usedAt = now;
@@ -110,7 +110,7 @@ export class FileMemory {
   private forget(key: string): void {
     const file = this.files.get(key);
     this.drop(key);
-    // Paths that still lead to it hold no bytes.
+    // Paths that still refer to the file must not retain its content.
     if (file !== undefined) file.data = null;
   }
 

@@ -1,11 +1,11 @@
-// ETags of files. They follow from the content, so that all replicas agree, and so that a release is noticed even if its
-// files have the times and sizes of the previous one.
+// ETags of files. They are derived from the content, so that all replicas agree, and so that a release is noticed even
+// if its files have the same times and sizes as in the previous release.
 
 import { createHash } from 'node:crypto';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import type { OpenFile } from './root-folder.ts';
 
-/** The first request for a file waits for its hash. Of larger files, only the first and the last piece are hashed. */
+/** The first request for a file waits for its hash. For larger files, only the first and the last piece are hashed. */
 const maxHashedBytes = 8 * 1024 * 1024;
 const pieceBytes = 128 * 1024;
 const maxTags = 4096;

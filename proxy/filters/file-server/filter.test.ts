@@ -22,7 +22,7 @@ import { fileServer } from './filter.ts';
 const folder = realpathSync(mkdtempSync(path.join(tmpdir(), 'easegress-files-')));
 const root = path.join(folder, 'site');
 const digits = '0123456789';
-/** Too large for the memory. */
+/** Too large for the memory cache. */
 const large = Buffer.from(Array.from({ length: 50_000 }, (_, line) => `line ${line}\n`).join(''));
 
 function put(name: string, content: string | Buffer, time = 1_700_000_000): void {
@@ -66,7 +66,7 @@ interface Answer {
 
 type Spec = Partial<z.input<typeof fileServer.schema.spec>>;
 
-/** Asks twice: what the second gets may come from memory. */
+/** Sends each request twice, because the second response may come from memory. */
 function server(spec: Spec = {}, kit = new TestKit(fileServer)) {
   const bench = new FilterBench(fileServer, { root, ...spec }, kit);
   const ask = async (target: string, headers: Record<string, string> = {}, method = 'GET'): Promise<Answer> => {
@@ -150,7 +150,7 @@ describe('FileServer', () => {
     expect(answer.reason).toMatch(/^filter it: /);
   });
 
-  it('serves dotfiles if told so', async () => {
+  it('serves dotfiles if configured to', async () => {
     expect((await server({ dotfiles: true })('/.env')).text).toBe('secret');
   });
 
@@ -158,7 +158,7 @@ describe('FileServer', () => {
     expect((await server({ hidden: [glob] })('/private/list.txt')).status).toBe(403);
   });
 
-  it('sends clients that leave out the slash of a folder to the folder', async () => {
+  it('redirects a request for a folder that lacks the trailing slash', async () => {
     const answer = await server()('/docs');
     expect([answer.status, answer.headers.get('location'), answer.result]).toEqual([301, './docs/', '']);
     expect((await server()('/docs?page=2')).headers.get('location')).toBe('./docs/?page=2');
@@ -215,19 +215,19 @@ describe('FileServer', () => {
       expect((await server({ tryFiles: ['{path}/index.txt'] })('/docs')).text).toBe('Docs');
     });
 
-    it('answers as stated if none exists', async () => {
+    it('responds with the configured fallback if no file exists', async () => {
       const answer = await server({ tryFiles: ['{path}', '=410 It is gone.'] })('/missing');
       expect([answer.status, answer.text, answer.result]).toEqual([410, 'It is gone.', 'clientError']);
     });
   });
 
-  it('rewrites the path, but not to a place outside', async () => {
+  it('rewrites the path, but not to a location outside the root', async () => {
     const ask = server({ rewrite: '^/v1/(.*)$ /$1' });
     expect((await ask('/v1/digits.txt')).text).toBe(digits);
     expect((await server({ rewrite: '^/up/(.*)$ /../$1' })('/up/outside.txt')).status).toBe(400);
   });
 
-  describe('with conditions', () => {
+  describe('with conditional requests', () => {
     it('answers 304 to clients that have the file', async () => {
       const ask = server();
       for (const target of ['/digits.txt', '/large.txt']) {
@@ -291,7 +291,7 @@ describe('FileServer', () => {
       expect([status, sent]).toEqual([206, `${part('1-2', text.slice(1, 3))}${last}--${boundary}--\r\n`]);
     });
 
-    it('serves the whole file if it is another one than that of If-Range', async () => {
+    it('serves the whole file if it does not match If-Range', async () => {
       const ask = server();
       const etag = (await ask('/digits.txt')).headers.get('etag') ?? '';
       const statuses = [];
@@ -333,7 +333,7 @@ describe('FileServer', () => {
     ['br, zstd;q=0.2, GZIP;q=0.5', 'gzip'],
     ['identity, gzip;q=0.5', undefined],
     ['', undefined],
-  ])('chooses for Accept-Encoding %j the coding %s', async (accepted, coding) => {
+  ])('given Accept-Encoding %j, chooses the coding %s', async (accepted, coding) => {
     const { headers } = await server({ precompressed: 'br zstd gzip' })('/app.js', { 'Accept-Encoding': accepted });
     expect(headers.get('content-encoding')).toBe(coding);
   });
@@ -364,13 +364,13 @@ describe('FileServer', () => {
     expect((await etag()) === current).toBe(time !== 1);
   });
 
-  it('neither states nor compares the time that a reproducible build gave a file', async () => {
+  it('neither sends nor compares the timestamp that a reproducible build gave a file', async () => {
     put('built.txt', 'built', 1);
     const { status, headers } = await server()('/built.txt', { 'If-Modified-Since': 'Thu, 01 Jan 1970 00:00:01 GMT' });
     expect([status, headers.has('last-modified')]).toEqual([200, false]);
   });
 
-  it('compresses texts for clients that ask for it', async () => {
+  it('compresses text for clients that accept it', async () => {
     const ask = server({ compress: 'gzip' });
     const bench = new FilterBench(fileServer, { root, compress: 'gzip' });
     const run = bench.send('/app.js', { headers: HeaderList.of(['Accept-Encoding', 'gzip']) });
@@ -389,7 +389,7 @@ describe('FileServer', () => {
     expect(ages).toEqual(['public, max-age=60', 'public, max-age=3600', undefined]);
   });
 
-  it('serves a changed file a fifth of a second later, and keeps no more than it may', async () => {
+  it('serves a changed file a fifth of a second later, and keeps its cache within the limit', async () => {
     const kit = new TestKit(fileServer);
     const ask = server({ cache: { bufferPoolSize: 3000 } }, kit);
     put('news.txt', 'old');
@@ -398,14 +398,14 @@ describe('FileServer', () => {
     expect((await ask('/news.txt')).text).toBe('old');
     kit.clock.advance(201);
     expect((await ask('/news.txt')).text).toBe('newer');
-    // Both take its room.
+    // These two files evict it from the cache.
     await ask('/digits.txt');
     await ask('/');
     put('news.txt', 'newest');
     expect((await ask('/news.txt')).text).toBe('newest');
   });
 
-  it('follows a root that is a link, and says so if there is none', async () => {
+  it('follows a root that is a link, and reports a missing root', async () => {
     expect((await server({ root: path.join(folder, 'current') })('/digits.txt')).text).toBe(digits);
     const kit = new TestKit(fileServer);
     const warnings: string[] = [];
@@ -423,7 +423,7 @@ describe('FileServer', () => {
       /`root`: the folder .* may not be served; use one below/,
     );
     expect(() => server({}, only([]))).toThrow(/--file-roots/);
-    // What looks allowed leads elsewhere.
+    // A path that looks allowed leads outside.
     const answer = await server({ root: path.join(root, 'up') }, only([root]))('/outside.txt');
     expect([answer.status, answer.result]).toEqual([500, 'serverError']);
   });

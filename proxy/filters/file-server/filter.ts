@@ -1,5 +1,5 @@
-// FileServer: serves the files of a folder. Small files come from memory, others flow from the disk as fast as the client
-// takes them.
+// FileServer: serves the files of a folder. Small files come from memory; larger files stream from disk as fast as the
+// client reads.
 
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
@@ -135,7 +135,7 @@ class FileServer implements FilterInstance {
     else addVary(response.headers, 'Accept-Encoding');
   }
 
-  /** Returns false if the client's URL needs no further slash. */
+  /** Returns false if the client's URL needs no added slash. */
   private redirect(ctx: RequestContext, folder: FolderSpelling): boolean {
     const location = folderRedirect(ctx, folder, this.site.rewrite?.match ?? null);
     if (location !== null) answerWith(ctx, 301, '', HeaderList.of(['Location', location]));
@@ -151,7 +151,7 @@ class FileServer implements FilterInstance {
     return status < 400 ? '' : status < 500 ? 'clientError' : 'serverError';
   }
 
-  /** A RootError has the folder in its message, everything else is a fault of the disk or a lack of descriptors. */
+  /** A RootError names the folder in its message. Any other error is a disk failure or a lack of file descriptors. */
   private fail(ctx: RequestContext, error: unknown): string {
     const { name } = this.scope;
     if (!(error instanceof RootError) && !(error instanceof Error && 'syscall' in error)) throw error;

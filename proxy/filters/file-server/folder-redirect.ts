@@ -17,11 +17,12 @@ export function folderRedirect(ctx: RequestContext, spelling: FolderSpelling, re
   const path = decodedPathOf(sent);
   beginEffort();
   const name = sent.slice(sent.lastIndexOf('/'));
-  // The route of `/docs/` may protect that folder, so a request that names it is never served without the slash.
+  // The route for `/docs/` may protect that folder, so a request for it is never served without the slash.
   const namesFolder = spelling === 'bare' && decodedPathOf(ctx.request?.target ?? '').endsWith(decodedPathOf(name));
   if (!namesFolder && !takes(routePath, `${path}/`)) return null;
   if (spelling === 'slashed') {
-    // A rewrite has made the slash. It has either stripped a prefix, or it leads all paths below one to the same page.
+    // The slash comes from a rewrite, which has either stripped a prefix or maps all paths below a prefix to the same
+    // page.
     const parent = path.slice(0, path.lastIndexOf('/') + 1);
     const isTop = !takes(routePath, parent) || (rewrite?.test(`${path}/`) === true && !rewrite.test(parent));
     if (!isTop) return null;

@@ -1,6 +1,6 @@
-// The folder that a FileServer serves, and the only place that opens its files. What a path leads to is judged after
-// opening, by where the opened file really is: neither `..` nor a symbolic link leads out of the folder, not even one that
-// is replaced at the same moment.
+// The folder that a FileServer serves, and the only place that opens its files. A path is checked after opening,
+// against the real location of the opened file. Neither `..` nor a symbolic link can escape the folder, even if the
+// link is replaced concurrently.
 
 import { constants } from 'node:fs';
 import { type FileHandle, open, readlink, realpath } from 'node:fs/promises';
@@ -8,12 +8,15 @@ import path from 'node:path';
 
 export interface OpenFile {
   readonly handle: FileHandle;
-  /** Where it is on disk, without symbolic links. */
+  /** The real path on disk, with symbolic links resolved. */
   readonly place: string;
   readonly size: number;
-  /** Milliseconds since 1970; null if the file only has a placeholder. */
+  /** Milliseconds since 1970; null if the file only has a placeholder timestamp. */
   readonly modified: number | null;
-  /** Changes whenever the file is written or replaced, even if its time and size stay. It differs between machines. */
+  /**
+   * Changes whenever the file is written or replaced, even if its time and size stay the same. It differs between
+   * machines.
+   */
   readonly version: string;
 }
 
@@ -30,18 +33,18 @@ export class RootFolder {
   private readonly stated: string;
   private readonly allowed: readonly string[] | null;
 
-  /** `allowed`: folders that it has to be in; null = any. Throws a RootError. */
+  /** `allowed`: folders that the root must be inside; null allows any. Throws a RootError. */
   constructor(root: string, allowed: readonly string[] | null) {
     this.stated = path.resolve(root);
     this.allowed = allowed?.map((folder) => path.resolve(folder)) ?? null;
     if (this.allowed?.some((folder) => isWithin(folder, this.stated)) === false) throw forbidden(root);
   }
 
-  /** Where the folder is now. It may be a link that the next release replaces. */
+  /** The current real path of the folder. It may be a link that the next release replaces. */
   async locate(): Promise<string> {
     const real = await this.realPath(this.stated);
     if (this.allowed === null) return real;
-    // One that does not exist allows nothing.
+    // An allowed folder that does not exist is ignored.
     const folders = await Promise.allSettled(this.allowed.map((folder) => realpath(folder)));
     if (folders.some((found) => found.status === 'fulfilled' && isWithin(found.value, real))) return real;
     throw forbidden(this.stated);
@@ -88,12 +91,15 @@ export async function openFile(root: string, below: string): Promise<OpenFile | 
   }
 }
 
-/** Linux knows it of the open file. Elsewhere a link that is replaced just now could deceive. */
+/**
+ * Linux reports the real path of the open file. On other systems, a link that is replaced concurrently could give a
+ * wrong result.
+ */
 async function placeOf(handle: FileHandle, opened: string): Promise<string> {
   return process.platform === 'linux' ? readlink(`/proc/self/fd/${handle.fd}`) : realpath(opened);
 }
 
-/** Whatever else goes wrong, such as a disk that fails, is thrown. */
+/** Rethrows any other error, such as a disk failure. */
 function refusalOf(error: unknown): NoFile {
   const code = codeOf(error);
   if (code === 'ENOENT' || code === 'ENOTDIR' || code === 'ENAMETOOLONG' || code === 'ELOOP') return 'missing';

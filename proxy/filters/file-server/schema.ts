@@ -13,7 +13,7 @@ export interface FileCoding {
   readonly extension: string;
 }
 
-/** Coding by the name that `precompressed` has for it. */
+/** Codings by their name in `precompressed`. */
 export const codings: Readonly<Record<string, FileCoding>> = {
   br: { name: 'br', extension: '.br' },
   gzip: { name: 'gzip', extension: '.gz' },
@@ -130,7 +130,7 @@ export function rewriteOf(rule: string): { readonly match: string; readonly repl
     : { match: rule.slice(0, space), replacement: rule.slice(space + 1).trim() };
 }
 
-/** `=404 not found`; null for a path. */
+/** Parses an entry such as `=404 not found`. Returns null for a path. */
 export function responseOf(entry: string): { readonly status: number; readonly message: string } | null {
   const [, code = '', message = ''] = /^=([1-5]\d\d)(?: +(.*))?$/s.exec(entry.trim()) ?? [];
   return code === '' ? null : { status: Number(code), message: message === '' ? code : message };

@@ -16,7 +16,7 @@ import { isAsset, mediaTypeOf } from './media-types.ts';
 import { openFile, type NoFile, type OpenFile, type RootFolder } from './root-folder.ts';
 import { codings, type FileCoding, type FileServerSpec, responseOf, rewriteOf, wordsOf } from './schema.ts';
 
-/** Either the bytes are there, or the file is open and the receiver closes it. */
+/** Either the content is in memory, or the file is open and the receiver must close it. */
 export interface Served {
   readonly file: FoundFile;
   readonly data: Buffer | null;
@@ -93,8 +93,9 @@ export class Site {
   }
 
   /**
-   * Open pages still ask for the scripts of the previous release. They must get 404 and not HTML, which browsers cannot
-   * run and CDNs would cache. A route of the application may also end in `.js`, but browsers accept HTML for those.
+   * Pages that are still open request the scripts of the previous release. They must get 404 and not HTML, which
+   * browsers cannot run and CDNs would cache. A route of the application may also end in `.js`, but browsers accept
+   * HTML for such routes.
    */
   skipsAppPage(target: string, headers: HeaderList): boolean {
     return this.appPage !== undefined && isAsset(target) && headers.get('accept')?.includes('text/html') !== true;
@@ -114,7 +115,7 @@ export class Site {
       const folder = !isFolder || !/\{path\}\/?$/.test(entry) ? null : path.endsWith('/') ? 'slashed' : 'bare';
       for (const name of isFolder ? this.spec.index.map((index) => below + index) : [below]) {
         if (this.isHidden(root, name)) {
-          // A name that the client has not asked for, such as `/docs/.html` for `{path}.html`, is only skipped.
+          // A name that the client did not request, such as `/docs/.html` for `{path}.html`, is only skipped.
           if (name === below && entry.endsWith('{path}')) return hidden;
           if (this.isHidden(root, path)) return hidden;
           continue;
@@ -129,7 +130,10 @@ export class Site {
     return lastly;
   }
 
-  /** Those of `precompressed` that the client accepts, best first. Tools that send no Accept-Encoding rarely decompress. */
+  /**
+   * The codings in `precompressed` that the client accepts, best first. Tools that send no Accept-Encoding rarely
+   * decompress.
+   */
   acceptedCodings(headers: HeaderList): FileCoding[] {
     const { precompressed } = this;
     if (precompressed.length === 0) return [];
@@ -150,7 +154,7 @@ export class Site {
     }
     if (this.hiddenNames.some((glob) => names.some(glob))) return true;
     if (this.hiddenPaths.length === 0) return false;
-    // Easegress's patterns have the path on disk; people expect the one below the root.
+    // Easegress's patterns match the path on disk, but users expect the path relative to the root.
     const places = [path, (root === '/' ? '' : root) + path];
     return this.hiddenPaths.some(({ glob, prefix }) => places.some((place) => place.startsWith(prefix) || glob(place)));
   }
@@ -184,7 +188,7 @@ export class Site {
       let data = file?.data ?? null;
       if (file === null || data === null) {
         data = await handle.readFile();
-        // It may have grown since.
+        // The file may have grown since it was opened.
         file = { ...described(tagOf(data)), size: data.length, data, usedAt: 0 };
       }
       this.memory.keep(key, id, file);
@@ -214,7 +218,7 @@ export class Site {
 
 interface Wanted {
   readonly root: string;
-  /** Path below it. */
+  /** Path relative to `root`. */
   readonly name: string;
   readonly key: string;
   readonly accepted: readonly FileCoding[];
@@ -242,8 +246,8 @@ const unreadable: Readonly<Record<'outside' | 'denied', Refusal>> = {
 };
 
 /**
- * The router compares paths as they are, so `//private/a` and `/./private/a` are not below its rule for `/private`. Served
- * as that file they would pass it by.
+ * The router compares paths literally, so `//private/a` and `/./private/a` do not match its rule for `/private`.
+ * Serving the file for such paths would bypass the rule.
  */
 function isPlain(path: string): boolean {
   return !path.includes('\0') && !path.includes('//') && !/(?:^|\/)\.\.?(?:\/|$)/.test(path);
@@ -253,7 +257,7 @@ function isPage(name: string): boolean {
   return mediaTypeOf(name).startsWith('text/html');
 }
 
-/** The schema has checked them. */
+/** The schema has validated the patterns. */
 function globOf(pattern: string): Glob {
   return compileGlob(pattern) ?? (() => true);
 }

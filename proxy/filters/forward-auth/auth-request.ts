@@ -33,7 +33,7 @@ export const framingHeaders = [
   'upgrade',
 ];
 
-/** They are about another resource, and would make the server respond with 304, 412 or 416. */
+/** These headers refer to another resource, and would make the server respond with 304, 412 or 416. */
 const conditions = ['if-match', 'if-modified-since', 'if-none-match', 'if-range', 'if-unmodified-since', 'range'];
 
 export function compileAuthRequest(spec: ForwardAuthSpec): (variables: Variables) => UpstreamRequest {

@@ -1,10 +1,11 @@
-// The variables of a request with the URL that the client asked for. Authentication servers build their redirects from it.
+// The variables of a request, with the URL that the client requested. Authentication servers build their redirects from
+// it.
 
 import { PathError, settledPath } from '#proxy/primitives/path-readings.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
 import type { Variables } from '#proxy/variables/variables.ts';
 
-/** What gives a path several readings. */
+/** Patterns that make a path ambiguous. */
 const ambiguities = [/\/(?:\.|%2e){1,2}(?:\/|$)/i, /\/\//, /\\/, /;/, /%2f|%5c/i];
 
 /** Dot segments and backslashes. When a server normalises them, the segments after them change position. */

@@ -14,7 +14,7 @@ type Texts = Record<string, string>;
 
 const listOf = (headers: Texts): HeaderList => HeaderList.of(...Object.entries(headers));
 
-/** The server responds with `status`; with 0 it never does. */
+/** The server responds with `status`, or never if that is 0. */
 function setUp(fields: object, status = 200, headers: Texts = {}) {
   const kit = new TestKit(forwardAuth);
   const asked: UpstreamRequest[] = [];
@@ -61,14 +61,14 @@ describe('ForwardAuth', () => {
     'http://u:p@a/',
   ])('refuses the URL %s', (url) => expect(forwardAuth.schema.spec.safeParse({ url }).success).toBe(false));
 
-  it('replaces forged descriptions, and omits conditions', () => {
+  it('replaces forged headers that describe the request, and omits conditional headers', () => {
     const { send, asked } = setUp({});
     send({ X_Forwarded_Uri: 'forged', 'X-Forwarded-Uri': 'forged', 'If-None-Match': 'forged' }, '/a');
     expect(asked[0]?.headers.get('x-forwarded-uri')).toBe('/a');
     expect(asked[0]?.headers.values).not.toContain('forged');
   });
 
-  it('tells the normalised path, and shares no verdict between spellings', () => {
+  it('sends the normalised path, and shares no verdict between spellings', () => {
     const { send, asked } = setUp({ cache: { key: '$uri', durations: { '200': '1m' } } });
     for (const target of ['/a%20b', '/a%20b', '/admin/../a%20b']) send({ 'X-Normalized-Path': 'forged' }, target);
     expect(asked.map(({ headers }) => headers.getAll('x-normalized-path'))).toEqual([['/a%20b'], ['/a%20b']]);
@@ -88,7 +88,7 @@ describe('ForwardAuth', () => {
   it.each([
     [{}, 'shop.test', '/app/a?b'],
     [{ afterRewrites: true }, 'a.test', '/a?b'],
-  ])('behind a rewrite, with %j, describes and returns to %s%s', (fields, host, target) => {
+  ])('uses the right URL behind a rewrite with %j, and returns to %s%s', (fields, host, target) => {
     const { run, asked } = setUp({ ...fields, signIn: '/in?rd=$escaped_request_uri' }, 401);
     const { answer } = run(rewritten('/app/a?b', '/a?b'));
     expect(answer?.headers.get('location')).toBe(`http://${host}/in?rd=${encodeURIComponent(target)}`);
@@ -113,7 +113,7 @@ describe('ForwardAuth', () => {
     },
   );
 
-  it('behind a rewrite sets variables for later filters, and shares no verdict between hosts', () => {
+  it('sets variables for later filters behind a rewrite, and shares no verdict between hosts', () => {
     const { run, asked } = setUp({ variables: { user: 'ada' }, cache: { key: 'all', durations: { any: '1m' } } });
     const [ctx] = ['one.test', 'one.test', 'two.test'].map((host) => run(rewritten('/app/a', '/a', host)));
     expect([(ctx?.variables as Variables | undefined)?.get('user'), asked.length]).toEqual(['ada', 2]);
@@ -128,7 +128,7 @@ describe('ForwardAuth', () => {
     expect(send().answer?.headers.get('location')).toBe('http://a.test/in?1');
   });
 
-  it('discards the refusal of an alternative', () => {
+  it('discards the refusal of an earlier alternative', () => {
     const ctx = testContext();
     reject(ctx, rejection({ name: 'basic' }, 401, 'no password'));
     setUp({}).run(ctx);

@@ -1,4 +1,5 @@
-// ForwardAuth: asks a server about each request. Only a 2xx response admits it. The request body is not read meanwhile.
+// ForwardAuth: checks each request with an authentication server. Only a 2xx response admits it. The request body is
+// not read meanwhile.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';

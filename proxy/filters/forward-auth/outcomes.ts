@@ -14,7 +14,7 @@ import type { ForwardAuthSpec } from './schema.ts';
 export class Outcomes {
   private readonly spec: ForwardAuthSpec;
   private readonly scope: FilterScope;
-  /** Names as the spec has them, by their normal form. */
+  /** Header names as written in the spec, by their normalised form. */
   private readonly copied: ReadonlyMap<string, string>;
   private readonly assignments: readonly (readonly [name: string, value: Getter])[];
   private readonly signIn: Getter | null;
@@ -63,7 +63,7 @@ export class Outcomes {
     return 'denied';
   }
 
-  /** `identity` is null if the server was not asked. */
+  /** `identity` is null if the server was not called. */
   admit({ ctx, request: { headers } }: Variables, identity: HeaderList | null): string {
     const { copied } = this;
     if (copied.size > 0) {
@@ -84,7 +84,7 @@ export class Outcomes {
 
   private refuse(variables: Variables, head: ResponseHead): void {
     const { ctx, request, authority } = variables;
-    // After a 401 of an alternative, the client can still try that one.
+    // If an alternative filter responded with 401, the client can still try that alternative.
     const challengers = [ctx.response, head].filter((response) => response?.status === 401);
     if (challengers.length === 0) return answerWith(ctx, head.status);
     if (this.signIn !== null) {

@@ -74,7 +74,7 @@ export const forwardAuthSchema = defineFilterSchema({
   check: ({ mtls }) => checkMtls(mtls),
 });
 
-/** Null unless the origin is valid and constant, because a client must not choose the server that judges it. */
+/** Null unless the origin is valid and constant, because a client must not choose the server that authenticates it. */
 export function splitAuthUrl(url: string): { readonly origin: string; readonly target: string } | null {
   const [, origin = '', target = ''] = /^(\w+:\/\/[^/?#$]+)((?:[/?]|\$\{?(?:request_)?uri\b)[^\s#]*)?$/.exec(url) ?? [];
   return isServerUrl(origin) ? { origin, target } : null;

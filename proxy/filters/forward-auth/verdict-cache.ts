@@ -44,7 +44,7 @@ export class VerdictCache {
   keyOf(variables: Variables, { method, target, headers }: UpstreamRequest): string | null {
     const session = this.session(variables);
     if (session === '') return null;
-    // `$uri` in the key is only one reading of such a path.
+    // `$uri` in the key is only one interpretation of an ambiguous path.
     const path = rawPathOf(variables.request.target);
     const spelling = isAmbiguous(path) ? path : '';
     return digest([this.salt, session, variables.authority, spelling, method, target, headers.getAll('authorization')]);

@@ -1,4 +1,4 @@
-// Recognises requests that start or cancel an asynchronous call, and answers them.
+// Recognises requests that start or cancel an asynchronous call, and responds to them.
 
 import { randomUUID } from 'node:crypto';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -71,7 +71,7 @@ export function acceptCall(ctx: RequestContext, { gate, held }: Door, request: P
   return turn;
 }
 
-/** The URL as it is called, with dot segments resolved. */
+/** The URL that will be called, with dot segments resolved. */
 function allowedCallback(text: string, prefixes: readonly string[]): string | null {
   const url = URL.parse(text);
   // Servers disagree on whether an encoded slash separates segments.

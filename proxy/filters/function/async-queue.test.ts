@@ -8,7 +8,7 @@ import { allowAll, clusterConnectPolicy } from '#proxy/primitives/connect-policy
 import { FunctionBench, statusOf, withHeaders, type BenchSpec } from '#test/support/function-bench.ts';
 import { textBody } from '#test/support/upstream-call.ts';
 
-/** A receiver of results, and a function with an instance. */
+/** A receiver for results, and a function with one instance. */
 async function setUp(async: BenchSpec['async'] = {}, threads = 1, policy = allowAll) {
   const results: { path: string; headers: IncomingHttpHeaders; body: string }[] = [];
   const statuses: number[] = [];
@@ -34,7 +34,7 @@ async function setUp(async: BenchSpec['async'] = {}, threads = 1, policy = allow
 
 const idOf = (ctx: Context): string => ctx.answer?.headers.get('x-call-id') ?? '';
 
-it('answers 202, retries with growing pauses, and posts the result to the callback and onSuccess', async () => {
+it('responds with 202, retries with growing delays, and posts the result to the callback and onSuccess', async () => {
   const { bench, url, call, results, received } = await setUp();
   const ctx = call({ 'X-Callback-Url': `${url}/hooks/1?key=a`, Prefer: 'Respond-Async, return=minimal' });
   expect([statusOf(ctx), idOf(ctx)]).toEqual([202, expect.stringMatching(/^[\da-f-]{36}$/)]);
@@ -67,7 +67,7 @@ it('answers 202, retries with growing pauses, and posts the result to the callba
 it.each([
   [500, 2],
   [422, 1],
-])('gives up on status %i after %i attempts, and says so', async (status, attempts) => {
+])('gives up on status %i after %i attempts, and reports it', async (status, attempts) => {
   const { bench, call, results, received } = await setUp({ maxAttempts: 2 });
   call();
   for (let round = 0; round < 3; round++) {
@@ -93,7 +93,7 @@ it('uses up no attempts without an instance, and calls onFailure once after maxA
   expect([bench.calls, bench.counted('failed')]).toEqual([[], 1]);
 });
 
-it('bounds running and unfinished calls, and keeps them over an update', async () => {
+it('limits running and unfinished calls, and keeps them across an update', async () => {
   const { bench, spec, call } = await setUp({ queue: 3, parallel: 2 });
   expect([call(), call(), call(), call()].map(statusOf)).toEqual([202, 202, 202, 503]);
   await bench.wait(0);
@@ -105,7 +105,7 @@ it('bounds running and unfinished calls, and keeps them over an update', async (
   expect(bench.open.map(({ revision }) => revision)).toEqual(['hello-1', 'hello-2']);
 });
 
-it.each([0, 1])('cancels a waiting and a running call by a DELETE at thread %i', async (thread) => {
+it.each([0, 1])('cancels a waiting and a running call with a DELETE on thread %i', async (thread) => {
   const { bench, call } = await setUp({ parallel: 1, queue: 2 }, 2);
   const [running, waiting] = [call(), call()];
   await bench.wait(0);
@@ -170,7 +170,7 @@ it('finishes paused calls before a shutdown', async () => {
   expect([await flushed, results.map(({ path }) => path)]).toEqual([true, ['/success']]);
 });
 
-it('tells onFailure of calls whose function is removed', async () => {
+it('notifies onFailure of calls whose function is removed', async () => {
   const { bench, call, results, received } = await setUp({ parallel: 1 });
   await bench.scale('hello-1');
   call();
@@ -181,7 +181,7 @@ it('tells onFailure of calls whose function is removed', async () => {
   expect(results.map(({ path }) => path)).toEqual(['/failure', '/failure']);
 });
 
-it('is off by default: the request is an ordinary one', async () => {
+it('is off by default, so the request is handled normally', async () => {
   const { bench, call } = await setUp({ enabled: false });
   expect([statusOf(call()), bench.calls[0]?.headers.get('prefer')]).toEqual([null, 'respond-async']);
 });

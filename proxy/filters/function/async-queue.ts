@@ -15,24 +15,24 @@ import { liveGateOf, type Gate, type GateOwner } from './gate.ts';
 import { Places } from './places.ts';
 import { Turns, type Line } from './turns.ts';
 
-/** For all functions of a thread, and at most a quarter of its memory budget. One function may use half of it. */
+/** Limit for all functions of a thread, capped at a quarter of its memory budget. One function may use half of it. */
 export const mostAsyncBytes = 128 * 1024 * 1024;
 const bytesOfCall = 1024;
 const longestPauseMs = 300_000;
-/** A call that has not run uses up no attempt, and should start soon after the function is back. */
+/** A call that has not run does not use up an attempt, and should start soon after the function recovers. */
 const longestUnsentPauseMs = 5000;
 const pauseAtShutdownMs = 100;
 
 const cancelled = new ProxyError('UpstreamCancelled', 'the call was cancelled');
 
-/** Each unfinished call retains it. */
+/** Each unfinished call retains its owner. */
 export interface AsyncOwner extends GateOwner {
   retain(): void;
   release(): void;
 }
 
 interface AsyncCall extends AsyncRequest {
-  /** The settings that it last had, for when the function is removed. */
+  /** The call's most recent settings, used if the function is removed. */
   gate: Gate;
   readonly expiresAt: number;
   bytes: number;
@@ -53,13 +53,13 @@ export class AsyncQueue implements Line {
   private readonly state: FunctionState;
   private readonly running: Places;
   private readonly turns: Turns;
-  /** Those that can still be cancelled. */
+  /** The calls that can still be cancelled. */
   private readonly calls = new Map<string, AsyncCall>();
   private readonly ready = new Set<AsyncCall>();
-  /** With those whose callbacks are under way. */
+  /** Includes calls whose callbacks are in progress. */
   private unfinished = 0;
   private bytes = 0;
-  /** The part of `bytes` that results take. */
+  /** The part of `bytes` that is used by results. */
   private resultBytes = 0;
   private flushed: PromiseWithResolvers<void> | null = null;
 
@@ -72,7 +72,7 @@ export class AsyncQueue implements Line {
     this.turns = new Turns(`function ${title} async turns`, thread, this);
   }
 
-  /** Returns why there is no room, or null. */
+  /** Returns the reason if there is no room, otherwise null. */
   add(gate: Gate, request: AsyncRequest): string | null {
     const { queue, maxAge } = gate.spec.async;
     const { thread } = this.state;
@@ -183,7 +183,7 @@ export class AsyncQueue implements Line {
     if (!isUnsent) call.attempts++;
     const mayRepeat = isUnsent ? this.flushed === null : mayPass(status) && call.attempts < maxAttempts;
     if (!mayRepeat || liveGateOf(this.owner) === null) return this.finish(call, result);
-    // Its body is not kept, because a thousand paused calls could hold a gigabyte.
+    // The result body is dropped, because a thousand paused calls could hold a gigabyte.
     call.last = { ...result, headers: {}, body: Buffer.alloc(0) };
     if (gate.scope.now() >= call.expiresAt) return this.expire(call);
     if (!isUnsent) gate.count('retries');
@@ -192,7 +192,7 @@ export class AsyncQueue implements Line {
     call.cancelPause = gate.scope.timer(this.flushed === null ? ms : pauseAtShutdownMs, () => this.makeReady(call));
   }
 
-  /** An attempt that an instance works on may finish. */
+  /** An attempt that an instance is already processing is allowed to finish. */
   private expire(call: AsyncCall): void {
     if (call.run?.isSent === true) return;
     const { last, gate } = call;

@@ -8,7 +8,7 @@ import type { Failure } from './failures.ts';
 import type { Gate } from './gate.ts';
 import { Invocation } from './invocation.ts';
 
-/** Bytes of a request, and of a result. */
+/** Maximum size of a request body, and of a result, in bytes. */
 export const longestAsyncBody = 1024 * 1024;
 
 export interface AsyncRequest {
@@ -21,12 +21,12 @@ export interface AsyncRequest {
 
 export interface AsyncResult {
   readonly status: number;
-  /** Those that describe the body. */
+  /** Only the headers that describe the body. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Buffer;
-  /** Why this is not what the function returned, in a word for receivers; `` if it is. */
+  /** A one-word reason for receivers if this result did not come from the function, otherwise ``. */
   readonly fault: string;
-  /** The same for the log. */
+  /** The reason in more detail, for the log. */
   readonly detail: string;
   /** The function has not run. */
   readonly isUnsent: boolean;
@@ -93,5 +93,5 @@ export class AsyncRun extends Invocation {
   }
 }
 
-/** `ce-` are the attributes of a CloudEvent in binary mode. */
+/** `ce-` headers are the attributes of a CloudEvent in binary mode. */
 const describesBody = /^(?:content-(?:type|encoding|language)$|ce-)/i;

@@ -1,4 +1,4 @@
-// One request to one instance. It holds its permit until the response has ended, and says what the outcome means.
+// One request to one instance. It holds its permit until the response has ended, and classifies the outcome.
 
 import { coldStartHeader, failureHeader, revisionHeader } from '#proxy/contract/function-unit.ts';
 import type { ProxyError, ProxyErrorCode } from '#proxy/exchange/error.ts';
@@ -33,7 +33,7 @@ export class Attempt implements UpstreamCallbacks {
   readonly server: string | undefined;
   readonly upstream: Upstream;
   readonly startedAt: number;
-  /** Why a runner answered instead of the function. */
+  /** Why a runner responded instead of the function. */
   runnerFailure: string | undefined = undefined;
   /** The runner had to start a worker. */
   wasCold = false;
@@ -76,7 +76,7 @@ export class Attempt implements UpstreamCallbacks {
     this.release();
   }
 
-  /** The response is not wanted, because there will be another attempt. */
+  /** Discards the response, because there will be another attempt. */
   discard(body: Body | null): void {
     if (this.call !== null) discardAnswer(this.call, this.invocation.request, body);
   }

@@ -4,13 +4,13 @@ import type { AsyncResult } from './async-run.ts';
 import type { Gate } from './gate.ts';
 
 const timeoutMs = 10_000;
-/** Before each attempt. */
+/** The delay before each attempt. */
 const pausesMs = [0, 1000, 5000];
 
 export interface Delivery {
   readonly id: string;
   readonly result: AsyncResult;
-  /** Of the last attempt: its start as Unix time in milliseconds, and how long it took. */
+  /** Start (Unix time in milliseconds) and duration of the last attempt. */
   readonly startedAt: number;
   readonly durationMs: number;
   readonly attempts: number;

@@ -1,17 +1,17 @@
-// A client cancels an asynchronous call at any thread of any proxy, but only one has the call. The others publish the
-// cancellation for a moment in the fleet topic `cancels`.
+// A client may cancel an asynchronous call at any thread of any proxy, but only one thread has the call. Any other
+// thread briefly publishes the cancellation in the fleet topic `cancels`.
 
 import { fleetTopics } from '#proxy/contract/fleet-topics.ts';
 import type { DataThread, ThreadKit } from '#proxy/pipeline/data-thread.ts';
 
 const publishedMs = 2000;
 const batchMs = 10;
-/** So that the clients of one function cannot displace those of others. */
+/** Keeps the clients of one function from displacing those of other functions. */
 const mostPerFunction = 100;
 
 export class Cancellations {
   private readonly kit: ThreadKit;
-  /** Ids of calls by function. */
+  /** Call IDs by function. */
   private readonly published = new Map<string, Set<string>>();
   private size = 0;
   private isDue = false;
@@ -26,7 +26,7 @@ export class Cancellations {
     });
   }
 
-  /** False if there are too many at the moment. */
+  /** Returns false if too many cancellations are currently published. */
   publish(title: string, id: string): boolean {
     const ids = this.published.get(title) ?? new Set<string>();
     if (ids.has(id)) return true;

@@ -11,7 +11,7 @@ import {
 } from '#proxy/contract/function-demand.ts';
 import type { ThreadKit } from '#proxy/pipeline/data-thread.ts';
 
-/** Between two reports that waiting requests cause. */
+/** Minimum interval between reports that are triggered by waiting requests. */
 const urgentGapMs = 50;
 
 export class DemandReports {
@@ -73,7 +73,7 @@ export class Usage {
   readonly key: string;
   private readonly reports: DemandReports;
   private isListed = false;
-  /** Requests that run or wait. */
+  /** Requests that are running or waiting. */
   private active = 0;
   private changedAt = 0;
   /** Since the last roll: the integral of `active` over milliseconds, and the new requests. */
@@ -83,7 +83,7 @@ export class Usage {
   private rps = 0;
   private waiting = 0;
   private reportedWaiting = 0;
-  /** A request has found no instance since the last report. It may be gone by the next one. */
+  /** A request has found no instance since the last report. It may be gone by the next report. */
   private hasMissed = false;
 
   constructor(key: string, reports: DemandReports) {
@@ -139,7 +139,7 @@ export class Usage {
   }
 }
 
-/** Upwards, so that light use is not reported as none. */
+/** Rounds up, so that light use is not reported as zero. */
 function rounded(value: number): number {
   return Math.ceil(Math.max(0, value) * 100) / 100;
 }

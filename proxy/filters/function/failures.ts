@@ -1,4 +1,4 @@
-// The ways in which a call fails: what the client gets, what is counted, and what the log and live states say.
+// The ways in which a call can fail, each with its response, its metric, and its message for the log and live states.
 
 import { ProxyError } from '#proxy/exchange/error.ts';
 import type { Gate } from './gate.ts';
@@ -87,7 +87,7 @@ const ofRunners = new Map<string, readonly [FailureReason, Trouble, string]>([
   ['Overloaded', ['queue_full', 'overloaded', 'has a full queue in the runner; raise `concurrency` or `scale.max`']],
 ]);
 
-/** What a runner says in its `failureHeader`. Null for faults of the client, such as an invalid event. */
+/** Interprets a runner's `failureHeader`. Returns null for client errors, such as an invalid event. */
 export function runnerFailure(place: Place, name: string): Failure | null {
   if (name === 'Timeout') return failures.timeout(place);
   const known = ofRunners.get(name);

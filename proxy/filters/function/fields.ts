@@ -1,4 +1,5 @@
-// Fields that say how a function is called. A FunctionSpec states them, and compile copies them into the filter.
+// Fields that control how a function is called. They are set in a FunctionSpec, and compile copies them into the
+// filter.
 
 import { z } from 'zod';
 import { durationField, parseDuration } from '#proxy/primitives/duration.ts';
@@ -10,7 +11,7 @@ function limitedDuration(description: string, longest: string) {
   return durationField(description).refine(
     (text) => {
       const ms = parseDuration(text);
-      // The field itself reports what is no duration.
+      // The field itself reports invalid durations.
       return ms === null || ms < 0 || (ms > 0 && ms <= most);
     },
     { error: `a duration above 0 and up to ${longest}` },

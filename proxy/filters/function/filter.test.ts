@@ -68,7 +68,7 @@ describe('a warm function', () => {
 });
 
 describe('a cold start', () => {
-  it('holds as many requests as the queue has places over all threads, until its timeout', async () => {
+  it('holds as many requests as the queue has slots across all threads, until its timeout', async () => {
     const bench = new FunctionBench({ coldStart: { queue: 10, timeout: '2s' } }, 2);
     const sent = times(20, (i) => bench.send({}, i % 2));
     expect(sent.map(statusOf)).toEqual([...times(10, () => null), ...times(10, () => 503)]);
@@ -94,7 +94,7 @@ describe('a cold start', () => {
     expect([bench.counted('cold_starts'), bench.counted('cold_start_wait_seconds')]).toEqual([50, 25]);
   });
 
-  it('frees the place of a client that leaves', async () => {
+  it('frees the slot of a client that leaves', async () => {
     const bench = new FunctionBench({ coldStart: { queue: 1 } });
     bench.send().abort(new ProxyError('ClientAbort', 'gone'));
     expect(statusOf(bench.send())).toBeNull();
@@ -102,7 +102,7 @@ describe('a cold start', () => {
     expect(bench.calls).toHaveLength(1);
   });
 
-  it('holds requests that an instance refuses, and tries it with one at a time', async () => {
+  it('holds requests that an instance refuses, and retries them one at a time', async () => {
     const bench = await warm({});
     const sent = times(5, () => bench.send({ method: 'POST', body: textBody('order') }));
     for (const call of bench.open) call.fail('ConnectFailed');
@@ -150,7 +150,7 @@ describe('a cold start', () => {
 });
 
 describe('concurrency', () => {
-  it('holds for each instance over all threads, until the response has ended', async () => {
+  it('is enforced per instance across all threads, until the response has ended', async () => {
     const bench = new FunctionBench(oneAtATime, 2);
     times(6, (i) => bench.send({}, i % 2));
     await bench.scale('hello-1', 'a', 'b', 'c');
@@ -178,7 +178,7 @@ describe('concurrency', () => {
     expect(bench.calls.map(({ request }) => request.target)).toEqual(times(7, (i) => `/${i}`));
   });
 
-  it('frees the place of a call whose client leaves or whose connection breaks', async () => {
+  it('frees the slot of a call whose client leaves or whose connection breaks', async () => {
     const bench = await warm(oneAtATime);
     const [first] = times(3, () => bench.send());
     first?.abort(new ProxyError('ClientAbort', 'gone'));
@@ -225,13 +225,13 @@ describe('retry', () => {
 });
 
 describe('a runner', () => {
-  it('is told the revision of the pipeline, whatever the client says', async () => {
+  it('receives the revision from the pipeline, whatever the client sends', async () => {
     const bench = await warm({ runner: true });
     bench.send(withHeaders({ 'easegress-revision': 'bank/pay-1', 'Easegress-Revision': 'bank/pay-2' }));
     expect(bench.calls[0]?.headers.getAll('easegress-revision')).toEqual(['shop/hello-1']);
   });
 
-  it('is asked again for a revision that it does not have yet, and its reasons are counted', async () => {
+  it('is retried for a revision that it does not have yet, and its error reasons are counted', async () => {
     const bench = await warm({ runner: true });
     const ctx = bench.send();
     bench.open[0]?.answer(503, '', { 'Easegress-Function-Error': 'UnknownRevision' });
@@ -253,7 +253,7 @@ describe('demand', () => {
     expect(last(bench).revisions.get('shop/hello-1')).toMatchObject({ waiting: 1, load: 1 });
   });
 
-  it('is the average of a second, then idle, then left out beside the heartbeat', async () => {
+  it('is averaged over a second, then reported as idle, and then omitted so that only the heartbeat remains', async () => {
     const bench = await warm({});
     times(4, () => bench.send());
     await bench.wait(500);

@@ -62,7 +62,7 @@ class FunctionFilter implements FilterInstance, Door {
 
   retire(): void {
     this.gate.retire();
-    // After the whole change, as for waiting requests.
+    // Deferred until the whole change is applied, as for waiting requests.
     queueMicrotask(() => this.held.queue?.settingsChanged());
   }
 

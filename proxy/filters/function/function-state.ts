@@ -1,5 +1,5 @@
-// What the calls of one function share in a data thread, beyond one build of one filter. Several pipelines may call the same
-// function, and waiting requests outlive an update.
+// State that the calls of one function share in a data thread, across filters and rebuilds. Several pipelines may call
+// the same function, and waiting requests outlive an update.
 
 import type { LiveState } from '#proxy/contract/live-state.ts';
 import type { ThreadState } from './thread-state.ts';

@@ -1,4 +1,4 @@
-// One version of a function's settings, as one filter has them, and the choice of a revision.
+// One filter's version of a function's settings, and the selection of a revision.
 
 import { ProxyError } from '#proxy/exchange/error.ts';
 import type { FilterScope, Meter } from '#proxy/pipeline/filter.ts';
@@ -10,7 +10,9 @@ import type { ExpandedFunction } from './schema.ts';
 
 export interface GateOwner {
   readonly state: FunctionState;
-  /** Of all filters that call the function. They have the same settings. Empty if it was removed. */
+  /**
+   * The gates of all filters that call the function, which have the same settings. Empty if the function was removed.
+   */
   readonly liveGates: Set<Gate>;
 }
 
@@ -30,7 +32,7 @@ export class Gate {
   readonly tags: ReadonlyMap<string, Revision> | null;
   private readonly owner: GateOwner;
   private readonly fallback: Revision;
-  /** One entry for each percent; empty if one revision has all. */
+  /** One entry per percent of traffic; empty if one revision gets all traffic. */
   private readonly shares: readonly Revision[];
   private isRetired = false;
   private unwatch: readonly (() => void)[] = [];
@@ -61,7 +63,7 @@ export class Gate {
     return this.isRetired ? liveGateOf(this.owner) : this;
   }
 
-  /** As in Knative, an unknown tag counts as none. */
+  /** As in Knative, an unknown tag is ignored. */
   choose(tag: string | undefined): Revision {
     const tagged = tag === undefined ? undefined : this.tags?.get(tag);
     const { shares, fallback } = this;
@@ -73,7 +75,10 @@ export class Gate {
     this.meter.add(cellOf(counted), amount);
   }
 
-  /** Refusals come in bursts, and an error costs more than its response. `detail` must be one of a few texts. */
+  /**
+   * Rejections come in bursts, and creating an error costs more than its response. `detail` must be one of a few fixed
+   * strings.
+   */
   error(code: 'NoEndpoint' | 'PoolFull', detail: string): ProxyError {
     const error = this.errors?.get(detail) ?? new ProxyError(code, detail);
     (this.errors ??= new Map()).set(detail, error);
@@ -93,7 +98,7 @@ export class Gate {
     this.owner.liveGates.delete(this);
     this.state.thread.demand.addFilters(-1);
     for (const unwatch of this.unwatch) unwatch();
-    // After the whole change, when all pipelines of the function are new.
+    // Deferred until the whole change is applied, when all pipelines of the function have been replaced.
     queueMicrotask(() => {
       const waiters = this.revisions.flatMap((revision) => [...revision.waiters]);
       for (const waiter of waiters.toSorted((a, b) => a.waitsSince - b.waitsSince)) waiter.reconsider();
@@ -101,7 +106,7 @@ export class Gate {
   }
 }
 
-/** Splits of Knative count under the name of what they replace. A tag has only one. */
+/** Knative splits are counted under the name of the revision that they replace. A tag has only one split. */
 function targetsOf({ knative, ...stated }: ExpandedFunction['revisions'][number], index: number) {
   const at = `revisions[${index}]`;
   if (knative === undefined) return [{ ...stated, path: `${at}.pool` }];

@@ -1,11 +1,12 @@
-// One call of a function, from the choice of a revision to the end of the response. Subclasses say who gets the outcome.
+// One call of a function, from the selection of a revision to the end of the response. Subclasses decide who gets the
+// outcome.
 //
 //   admit ─┬─▶ attempt ─┬─▶ response ─▶ its end
 //     ▲    │      ▲     ├─▶ turned away unprocessed ─▶ admit, without using up an attempt
 //     │    └─▶ wait     └─▶ failure ─┬─▶ error
 //     └────────── pause ◀────────────┘
 //
-// A request for a warm function takes the top line, and has no timer of its own: the pool keeps the time limit.
+// A request for a warm function follows the top line and has no timer of its own: the pool enforces the timeout.
 
 import { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, RepeatableBody, ResponseHead } from '#proxy/exchange/exchange.ts';
@@ -29,12 +30,12 @@ export abstract class Invocation implements Waiter, AttemptOwner {
   waitsSince = 0;
   private readonly startedAt: number;
   private attempt: Attempt | null = null;
-  /** Those that an instance may have processed. */
+  /** Only counts attempts that an instance may have processed. */
   private attempts = 0;
-  /** When the first of them began. */
+  /** When the first such attempt began. */
   private sentAt = 0;
   private status = 0;
-  /** Of the wait, the pause or the time limit, of which there is one at a time. */
+  /** Cancels the timer of the wait, the pause or the timeout. Only one of them runs at a time. */
   private cancelTimer: (() => void) | null = null;
   private hasWaited = false;
   private isCold = false;
@@ -49,7 +50,7 @@ export abstract class Invocation implements Waiter, AttemptOwner {
 
   abstract get account(): BodyAccount | null;
   abstract inform(status: number, headers: HeaderList): void;
-  /** Whether `retry` of the function applies. */
+  /** Whether the function's `retry` setting applies. */
   protected abstract get retries(): boolean;
   protected abstract note(attempt: Attempt, status: number, error: ProxyError | null): void;
   protected abstract respond(head: ResponseHead, body: Body | null, failure: Failure | null): void;
@@ -65,7 +66,7 @@ export abstract class Invocation implements Waiter, AttemptOwner {
     this.admit(this.startedAt);
   }
 
-  /** Nobody wants the outcome. Only before respond() or fail(). */
+  /** Cancels the call because its outcome is no longer needed. Only allowed before respond() or fail(). */
   abandon(cause: ProxyError): void {
     if (this.isOver) return;
     this.stop(cause);
@@ -95,7 +96,7 @@ export abstract class Invocation implements Waiter, AttemptOwner {
     if (failure !== null) this.record(failure);
     this.countColdStart(attempt);
     this.status = status;
-    // A response of known length is complete in the function, and only waits for the client.
+    // If the length is known, the function has finished the response, and only the client remains to read it.
     this.respond(head, body === null || body.length >= 0 || status === 101 ? body : this.timed(body), failure);
   }
 
@@ -156,7 +157,7 @@ export abstract class Invocation implements Waiter, AttemptOwner {
     const { upstream } = this.revision;
     if (upstream === null) throw new Error('a revision without a pool has given a permit');
     if (this.attempts++ === 0) this.sentAt = now;
-    // The time limit of the pool starts again with each attempt, and while an upload makes progress.
+    // The pool's timeout restarts with each attempt, and while an upload makes progress.
     if (this.attempts > 1 || isLong(this.request.body)) this.startTimer(this.left(), () => this.expire());
     this.attempt = new Attempt(this, upstream, permit, now);
     this.attempt.send();
@@ -168,7 +169,7 @@ export abstract class Invocation implements Waiter, AttemptOwner {
     this.giveUp(failure);
   }
 
-  /** Arranges the next attempt, if there may be one. */
+  /** Schedules the next attempt, if one is allowed. */
   private repeats(attempt: Attempt, outcome: number | 'connect'): boolean {
     if (!canResend(this.request.body)) return false;
     const { scope, spec } = this.gate;
@@ -203,7 +204,7 @@ export abstract class Invocation implements Waiter, AttemptOwner {
     return timed;
   }
 
-  /** Milliseconds until the time limit. */
+  /** Milliseconds until the timeout. */
   private left(): number {
     return this.sentAt + this.gate.timeout - this.gate.scope.now();
   }

@@ -1,4 +1,4 @@
-// What is counted for each function, and in which cell.
+// The metrics of each function, and their counter cells.
 
 import type { FilterMetrics } from '#proxy/contract/filter-schema.ts';
 

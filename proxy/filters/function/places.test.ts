@@ -7,14 +7,14 @@ function threads() {
   return (index: number) => ({ index, count: 2, now, timer, shared, warn() {}, report() {} });
 }
 
-it('gets back the places of a crashed thread, and no others', () => {
+it('reclaims the slots of a crashed thread, and no others', () => {
   const thread = threads();
   const [crashing, other] = [new Places('a', thread(0)), new Places('a', thread(1))];
   expect([crashing.take(3), crashing.take(3), other.take(3), other.take(3)]).toEqual([true, true, true, false]);
   expect(new Places('a', thread(0)).taken).toBe(1);
 });
 
-it('does the same for the places of an instance', () => {
+it("reclaims a crashed thread's slots of an instance too", () => {
   const thread = threads();
   const [crashing, other] = [new InstancePlaces(thread(0)), new InstancePlaces(thread(1))];
   const take = (places: InstancePlaces): boolean => places.take(places.keyOf('pod'), 2) !== 0;

@@ -1,11 +1,11 @@
-// Bounds that hold for a whole proxy, in memory that its data threads share. Each thread also notes what it has taken. A
-// thread that replaces a crashed one gives that back when it first opens the counter.
+// Limits that apply to a whole proxy, in memory that its data threads share. Each thread also records its own usage, so
+// that the replacement of a crashed thread can release it when it first opens the counter.
 
 import { randomInt } from 'node:crypto';
 import type { ThreadKit } from '#proxy/pipeline/data-thread.ts';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 
-/** A counter with a limit. A thread must have only one object for a key. */
+/** A counter with a limit. A thread must have only one object per key. */
 export class Places {
   /** The total, then the share of each thread. */
   private readonly words: Int32Array;
@@ -43,7 +43,7 @@ const buckets = 512;
 const ways = 16;
 const word = { salt: 0, lock: 1, entries: 2 } as const;
 const field = { first: 0, second: 1, total: 2, threads: 3 } as const;
-/** A thread that was ended while it held the lock holds it for no longer than this. */
+/** Maximum time for which a terminated thread can keep holding the lock. */
 const lockPatienceMs = 100;
 
 /** Requests in progress at each instance that has a `concurrency`. An instance has an entry only while it is busy. */
@@ -56,7 +56,7 @@ export class InstancePlaces {
     this.entryWords = field.threads + count;
     this.own = field.threads + index;
     const words = (this.words = shared('function instances', word.entries + buckets * ways * this.entryWords));
-    // Nobody can choose names that fill the bucket of another tenant's instance.
+    // The salt prevents anyone from choosing names that fill the bucket of another tenant's instance.
     Atomics.compareExchange(words, word.salt, 0, randomInt(1, 2 ** 31));
     for (let entry: number = word.entries; entry < words.length; entry += this.entryWords) {
       if (words[entry + this.own] === 0) continue;
@@ -69,7 +69,7 @@ export class InstancePlaces {
     return [digest.readInt32LE(0), digest.readInt32LE(4)];
   }
 
-  /** Returns what release() needs, or 0 if the instance is at its limit. */
+  /** Returns the handle for release(), or 0 if the instance is at its limit. */
   take(key: InstanceKey, limit: number): number {
     const { words } = this;
     this.lock();

@@ -45,7 +45,7 @@ export class HeldFunction implements AsyncOwner {
     return (this.queue ??= new AsyncQueue(this));
   }
 
-  /** False if the call is not in this thread, and the others cannot be told at the moment. */
+  /** Returns false if the call is not in this thread and the other threads cannot be notified at the moment. */
   cancel(id: string): boolean {
     return this.queue?.cancel(id) === true || this.registry.cancellations.publish(this.state.title, id);
   }

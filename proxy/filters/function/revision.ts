@@ -1,7 +1,8 @@
-// One revision behind one filter: which of its instances can take a request now.
+// One revision behind one filter: tracks which of its instances can accept a request.
 //
-// Kubernetes lists an instance a moment longer than it listens, and a runner gets a revision a moment later than a proxy.
-// An instance that turns a request away unprocessed is therefore left alone briefly, and then tried by one request.
+// Kubernetes still lists an instance briefly after it stops listening, and a runner receives a revision slightly later
+// than a proxy.
+// An instance that rejects a request unprocessed is therefore skipped briefly, and then probed with one request.
 
 import { demandKey } from '#proxy/contract/function-demand.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
@@ -13,30 +14,30 @@ import type { Turns } from './turns.ts';
 const restMs = 50;
 const noServers: readonly string[] = [];
 
-/** The right to send one request. */
+/** Permission to send one request. */
 export interface Permit {
   /** Undefined = the pool chooses. */
   readonly server: string | undefined;
-  /** Of InstancePlaces; 0 = none. */
+  /** The handle from InstancePlaces; 0 = none. */
   readonly entry: number;
 }
 
 export interface Waiter {
   readonly waitsSince: number;
-  /** It no longer waits. */
+  /** Ends the wait. */
   proceed(permit: Permit): void;
-  /** The settings that it waits under were replaced. */
+  /** Called when the settings under which the request waits were replaced. */
   reconsider(): void;
 }
 
-/** What a revision needs of its function. */
+/** What a revision needs from its function. */
 interface RevisionOwner {
   readonly namespace: string;
   readonly thread: ThreadState;
   readonly room: { readonly turns: Turns };
 }
 
-/** How Knative is told which revision a request is for. */
+/** Identifies the target revision of a request to Knative. */
 export interface KnativeAddress {
   readonly host: string;
   readonly headers: readonly (readonly [name: string, value: string])[];
@@ -48,17 +49,17 @@ const anyServer: Permit = { server: undefined, entry: 0 };
 
 export class Revision {
   readonly name: string;
-  /** Null stands in for the revisions of a function that has none yet. */
+  /** Null in the placeholder revision of a function that has no revisions yet. */
   readonly upstream: Upstream | null;
   readonly concurrency: number;
   readonly knative: KnativeAddress | null;
   readonly usage: Usage;
   /** In order of arrival. */
   readonly waiters = new Set<Waiter>();
-  /** Why an instance last turned a request away, until one takes a request. */
+  /** Why an instance last rejected a request. Cleared when an instance accepts a request. */
   refusal = '';
   private readonly state: RevisionOwner;
-  /** Servers that have turned a request away, and whether they may be tried again. Null = none. */
+  /** Servers that have rejected a request, and whether they may be tried again. Null = none. */
   private resting: Map<Permit['server'], boolean> | null = null;
   private keyedServers = noServers;
   private keys: readonly InstanceKey[] = [];
@@ -76,7 +77,7 @@ export class Revision {
     return this.upstream?.readyServers ?? noServers;
   }
 
-  /** No instance takes requests, as opposed to all of them being busy. */
+  /** No instance accepts requests, as opposed to all instances being busy. */
   get isCold(): boolean {
     const { servers, resting } = this;
     if (servers.length === 0 || resting === null) return servers.length === 0;
@@ -131,7 +132,7 @@ export class Revision {
     });
   }
 
-  /** Begins at a random instance, so that proxies, which do not know each other's requests, spread theirs. */
+  /** Starts at a random instance to spread the load, because proxies do not know each other's requests. */
   private takeInstance(servers: readonly string[]): Permit | null {
     const { instances } = this.state.thread;
     if (servers !== this.keyedServers) {

@@ -13,7 +13,7 @@ import { functionMetrics } from './metrics.ts';
 /** Selects the revision with this tag. */
 export const tagHeader = 'Knative-Serving-Tag';
 
-/** A runner keeps the time limit too. It answers first, so that its connection stays open. */
+/** A runner enforces the timeout too. It should respond first, so that its connection stays open. */
 const runnerSlackMs = 100;
 
 const named = z.strictObject({
@@ -90,6 +90,6 @@ export const expandedFunctionSchema = defineFilterSchema({
 export const functionSchema = defineFilterSchema({
   ...common,
   spec: named,
-  // `pools` takes what the schema's own `spec` has parsed, which only compile can promise.
+  // `pools` expects the output of the schema's own `spec`, which only compile can guarantee.
   expandsTo: expandedFunctionSchema as unknown as FilterSchema,
 });

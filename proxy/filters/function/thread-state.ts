@@ -1,4 +1,4 @@
-// What all functions of a data thread share.
+// State that all functions of a data thread share.
 
 import type { ThreadKit } from '#proxy/pipeline/data-thread.ts';
 import { DemandReports } from './demand.ts';

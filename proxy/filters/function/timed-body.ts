@@ -1,4 +1,4 @@
-// A response body that is cut off when the time of its call is over.
+// A response body that is aborted when its call times out.
 
 import { BodyRelay } from '#proxy/exchange/body-relay.ts';
 import type { ProxyError } from '#proxy/exchange/error.ts';

@@ -1,4 +1,4 @@
-// Explains the failures of a function in the log, once a minute for each kind, and in live states, for a minute.
+// Reports the failures of a function in the log (once a minute for each kind) and in live states (for a minute).
 
 import type { LiveState } from '#proxy/contract/live-state.ts';
 import type { ThreadKit } from '#proxy/pipeline/data-thread.ts';

@@ -1,15 +1,15 @@
-// Lets data threads take turns at places that they share. A thread that frees a place would always be the first to take it
-// again, so that the requests of other threads starve. Each thread therefore publishes since when its oldest request has
-// waited, and steps back for a moment if another one's is older.
+// Fair access to slots that data threads share. A thread that frees a slot would always be the first to take it again,
+// starving the requests of other threads. Each thread therefore publishes when its oldest request started to wait, and
+// yields briefly if another thread has an older request.
 
 import type { ThreadKit } from '#proxy/pipeline/data-thread.ts';
 
-/** How long a thread steps back. The older request may be waiting for something else. */
+/** How long a thread yields. Limited, because the older request may be waiting for something else. */
 const stepBackMs = 3;
-/** In case a thread crashed between freeing a place and ringing. */
+/** In case a thread crashed between freeing a slot and waking the others. */
 const longestSleepMs = 1000;
 
-/** Wakes the threads that wait for a shared place of any function. */
+/** Wakes the threads that wait for a shared slot of any function. */
 export class Bell {
   private readonly words: Int32Array;
   private readonly listeners = new Set<() => void>();
@@ -19,7 +19,7 @@ export class Bell {
     this.words = shared('function bell', 1);
   }
 
-  /** Read it before looking for a place, and pass it to await(). */
+  /** Read this before looking for a slot, and pass it to await(). */
   get rings(): number {
     return Atomics.load(this.words, 0);
   }
@@ -29,7 +29,7 @@ export class Bell {
     Atomics.notify(this.words, 0);
   }
 
-  /** Calls `listener` once, when the bell has rung more often than `rings`. */
+  /** Calls `listener` once, when the ring count exceeds `rings`. */
   await(rings: number, listener: () => void): void {
     this.listeners.add(listener);
     if (this.isAsleep || !(this.words.buffer instanceof SharedArrayBuffer)) return;
@@ -46,16 +46,18 @@ export class Bell {
   }
 }
 
-/** What waits in this thread. */
+/** The requests that are waiting in this thread. */
 export interface Line {
-  /** Starts what can start. `mayGo` takes the time since when a request waits for a shared place. */
+  /**
+   * Starts all requests that can start. `mayGo` takes the time at which a request started to wait for a shared slot.
+   */
   advance(mayGo: (since: number) => boolean): void;
-  /** Since when the oldest request waits for a shared place; null if none does. */
+  /** When the oldest request started to wait for a shared slot; null if none is waiting. */
   oldest(): number | null;
 }
 
 export class Turns {
-  /** For each thread: that time in milliseconds, modulo 2^32; 0 = none. */
+  /** Per thread: when its oldest request started to wait, in milliseconds modulo 2^32; 0 = none. */
   private readonly words: Int32Array;
   private readonly kit: ThreadKit;
   private readonly bell: Bell;
@@ -71,7 +73,7 @@ export class Turns {
     Atomics.store(this.words, kit.index, 0);
   }
 
-  /** Whether a request of another thread waits. */
+  /** Whether a request is waiting in another thread. */
   get isContended(): boolean {
     return this.someOther(() => true);
   }
@@ -86,7 +88,7 @@ export class Turns {
     });
   };
 
-  /** This thread has freed a shared place. */
+  /** Called when this thread has freed a shared slot. */
   freed(): void {
     if (this.isContended) this.bell.ring();
     if (this.line.oldest() !== null) this.advanceSoon();
@@ -94,13 +96,13 @@ export class Turns {
 
   private advance(mayGo: (since: number) => boolean): void {
     const { words, kit, bell, line } = this;
-    // Published before the attempt, so that a thread which frees a place after it knows that it must ring.
+    // Published before the attempt, so that a thread that frees a slot afterwards knows that it must wake this thread.
     const before = Atomics.exchange(words, kit.index, stampOf(line.oldest()));
     const { rings } = bell;
     line.advance(mayGo);
     const stamp = stampOf(line.oldest());
     const during = Atomics.exchange(words, kit.index, stamp);
-    // Now it may be the turn of another thread.
+    // It may be another thread's turn.
     if ((during !== stamp || (before !== 0 && before !== stamp)) && this.isContended) bell.ring();
     if (stamp !== 0) bell.await(rings, this.advanceSoon);
   }

@@ -9,7 +9,7 @@ import { Turns, type Line } from './turns.ts';
 export class WaitingRoom implements Line {
   readonly turns: Turns;
   readonly places: Places;
-  /** Those that have waiters. */
+  /** The revisions that have waiters. */
   private readonly revisions = new Set<Revision>();
 
   constructor(title: string, thread: ThreadState) {
@@ -21,7 +21,7 @@ export class WaitingRoom implements Line {
     return this.revisions.size === 0;
   }
 
-  /** False if the room is full. */
+  /** Returns false if the queue is full. */
   enter(waiter: Waiter, revision: Revision, limit: number): boolean {
     const hasPlace = this.places.take(limit);
     if (hasPlace) {

@@ -17,7 +17,7 @@ function metadata(fields: Record<string, string>): Metadata {
   return found;
 }
 
-/** An object of Easegress, as it is written there. */
+/** An object in Easegress's own format. */
 function grpcServer(port: number) {
   const methods = [
     { method: '/test.Echo/Chat', backend: 'timed' },
@@ -78,7 +78,7 @@ afterAll(() => rest.disposeAsync());
 const traceOf = async (path: string): Promise<unknown> => (await world.logged(path))['easegress.trace'];
 
 describe('GRPCProxy behind a GRPCServer of Easegress', () => {
-  it('sends calls to the first pool that takes them', async () => {
+  it('sends calls to the first pool that matches them', async () => {
     for (const [tenant, server] of [
       ['ada', 'main'],
       ['bob', 'canary'],
@@ -88,7 +88,7 @@ describe('GRPCProxy behind a GRPCServer of Easegress', () => {
     }
   });
 
-  it('refuses calls that no method takes', async () => {
+  it('refuses calls that match no method', async () => {
     expect((await client.unary('', undefined, '/other.Service/Method')).code).toBe(status.NOT_FOUND);
     expect((await client.unary('', metadata({ 'x-tenant': 'eve' }))).code).toBe(status.NOT_FOUND);
   });
@@ -118,7 +118,7 @@ describe('GRPCProxy behind a GRPCServer of Easegress', () => {
     expect((await client.unary('', metadata({ 'x-server': 'canary' }))).code).toBe(status.INVALID_ARGUMENT);
   });
 
-  it('are UNAVAILABLE at once when the circuit breaker is open', async () => {
+  it('answers UNAVAILABLE at once if the circuit breaker is open', async () => {
     for (const call of ['First', 'Second']) {
       expect((await client.unary('', undefined, `/fuse/${call}`)).code).toBe(status.UNAVAILABLE);
     }

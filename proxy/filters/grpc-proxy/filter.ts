@@ -1,4 +1,4 @@
-// GRPCProxy: sends a gRPC call to a server of the first pool that takes it, and ends it when it takes too long.
+// GRPCProxy: sends a gRPC call to a server of the first matching pool, and ends the call when it times out.
 
 import { BodyRelay } from '#proxy/exchange/body-relay.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
@@ -67,7 +67,7 @@ export const grpcProxy = defineFilter({
 });
 
 interface GrpcPool extends CompiledPool {
-  /** Sends the call to the server that it names, or says why not. */
+  /** Directs the call to the server that it names, or returns an error. */
   readonly destination: ((request: PipelineRequest) => ProxyError | null) | null;
 }
 
@@ -102,7 +102,7 @@ class GrpcCall extends PoolCall {
     this.kit = scope;
   }
 
-  /** 0 = any time. */
+  /** 0 means no timeout. */
   beginWithin(ms: number, request: PipelineRequest): HandleResult {
     if (ms > 0) this.cancelTimer = this.kit.timer(ms, () => this.expire());
     return this.begin(request);
@@ -127,7 +127,7 @@ class GrpcCall extends PoolCall {
     return super.aborted(cause);
   }
 
-  /** Servers state a failure in `grpc-status`, mostly in the head, because they have sent no message. */
+  /** Servers report a failure in `grpc-status`, usually in the head, because they have sent no message. */
   protected override resultOf({ headers, status }: ResponseHead): string {
     const failed = status >= 500 || !['0', undefined].includes(headers.get('grpc-status'));
     return failed ? 'serverError' : '';
@@ -150,7 +150,7 @@ class GrpcCall extends PoolCall {
   }
 }
 
-/** The messages of a response, which end with DEADLINE_EXCEEDED when the time is over. */
+/** The messages of a response, which end with DEADLINE_EXCEEDED on timeout. */
 class TimedBody extends BodyRelay {
   private readonly done: () => void;
 

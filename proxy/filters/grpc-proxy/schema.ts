@@ -166,7 +166,7 @@ export const grpcProxySchema = defineFilterSchema({
   ],
 });
 
-/** Its servers are named by the calls. */
+/** Whether each call names its own server. */
 export function forwards({ loadBalance }: Pick<GrpcPool, 'loadBalance'>): boolean {
   return loadBalance.policy === 'forward';
 }
@@ -182,7 +182,7 @@ function checkForward({ loadBalance }: GrpcPool, path: string): PoolFinding[] {
   ];
 }
 
-/** What Proxy would say for it. */
+/** Converts the pool to the equivalent pool of a Proxy filter. */
 function asPool({ servers, filter, loadBalance, ...pool }: GrpcPool): Pool {
   const { policy, headerHashKey, hashKey, slowStart } = loadBalance;
   return poolSchema.parse({

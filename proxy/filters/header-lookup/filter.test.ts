@@ -16,7 +16,7 @@ const headerSetters = [
   { etcdKey: 'address', headerKey: 'X-Address' },
 ];
 
-/** Headers that the server gets, without that of the look-up. */
+/** The headers that the server gets, except for the lookup header. */
 function sent(spec: object, user: string | null, target = '/', more: [string, string][] = []): string[] {
   const bench = new FilterBench(headerLookup, { headerKey: 'X-User', headerSetters, ...spec });
   const headers = HeaderList.of(...(user === null ? [] : [['x-user', user] as const]), ...more);
@@ -27,16 +27,16 @@ function sent(spec: object, user: string | null, target = '/', more: [string, st
 }
 
 describe('HeaderLookup', () => {
-  it('sets what the entry has, as it is written', () => {
+  it('sets the values of the entry as they are written', () => {
     const city = Buffer.from('Zürich').toString('latin1');
     expect(sent({ data }, 'ada')).toEqual(['X-Plan: gold', 'X-Quota: 1.10', `X-City: ${city}`]);
   });
 
-  it('replaces what the client says', () => {
+  it('replaces headers that the client sent', () => {
     expect(sent({ data }, 'ada-orders', '/', [['x-plan', 'gold']])).toEqual(['x-plan: silver']);
   });
 
-  it.each([null, '', 'eve', 'constructor'])('leaves a request of %j as it is', (user) => {
+  it.each([null, '', 'eve', 'constructor'])('leaves a request from %j unchanged', (user) => {
     expect(sent({ data }, user, '/', [['X-Plan', 'free']])).toEqual(['X-Plan: free']);
   });
 
@@ -69,7 +69,7 @@ describe('HeaderLookup', () => {
     expect(found.map(([, text]) => text).join()).toContain(message);
   });
 
-  it('does not take data that would break the head of a request', () => {
+  it('rejects data that would corrupt the request head', () => {
     expect(() => sent({ data: '{ada: {plan: "a\\nb"}}' }, 'ada')).toThrow('whose `plan` has line breaks');
   });
 });
@@ -82,7 +82,7 @@ describe('custom data of Easegress', () => {
     ['/tenants/', 'tenants'],
     ['tenants', 'tenants'],
     ['tenants/eu-', 'tenants'],
-  ])('of the prefix %s are in the ConfigMap custom-data', (etcdPrefix, key) => {
+  ])('with the prefix %s is read from the ConfigMap custom-data', (etcdPrefix, key) => {
     const source = { configMapKeyRef: { name: 'custom-data', key } };
     expect(sourcesIn(schema, { etcdPrefix })).toEqual([{ path: ['etcdPrefix'], source, byText: true }]);
   });

@@ -1,4 +1,4 @@
-// Fields of the HeaderLookup filter, which adds what is known of a client or tenant to its requests.
+// Fields of the HeaderLookup filter, which adds data about a client or tenant to its requests.
 
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
@@ -9,7 +9,7 @@ import { fileText } from '../file-text.ts';
 import { headerName } from '../header-schema.ts';
 import { readTable } from './table.ts';
 
-/** Servers get to see the data, so it cannot come from a Secret. */
+/** The data is sent to servers, so it cannot come from a Secret. */
 export const sourceOfPrefix = (prefix: string) => customDataSource(prefix, 'configMapKeyRef');
 
 const spec = z.strictObject({

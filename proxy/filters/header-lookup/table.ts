@@ -14,7 +14,7 @@ const readOnce = parsedOnce((text): Table | CustomDataError => {
   }
 });
 
-/** Returns the table, or what is wrong with it as the end of a sentence. */
+/** Returns the table, or an error phrased as the end of a sentence. */
 export function readTable(text: string, setters: readonly { readonly etcdKey: string }[]): Table | string {
   const table = readOnce(text);
   if (table instanceof CustomDataError) return table.message;

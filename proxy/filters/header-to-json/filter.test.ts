@@ -43,7 +43,7 @@ describe('HeaderToJSON', () => {
     expect([run.result, bodyOf(run)]).toEqual(['', expected]);
   });
 
-  it('makes an array of several fields of one name, and finds names in any case', () => {
+  it('collects repeated fields into an array, and matches names in any case', () => {
     const run = post('{}', ['X-Group', 'a'], ['x-user', 'ada'], ['x-GROUP', 'b']);
     expect(JSON.parse(bodyOf(run))).toEqual({ user: 'ada', groups: ['a', 'b'] });
   });
@@ -62,7 +62,7 @@ describe('HeaderToJSON', () => {
     ['UTF-8', Buffer.from('Zoë "1"').toString('latin1'), 'Zoë "1"'],
     ['Latin-1', 'Zo\xeb', 'Zoë'],
     ['empty', '', ''],
-  ])('takes values that are %s', (_, value, expected) => {
+  ])('accepts values that are %s', (_, value, expected) => {
     expect(JSON.parse(bodyOf(post('', ['x-user', value])))).toEqual({ user: expected });
   });
 
@@ -76,7 +76,7 @@ describe('HeaderToJSON', () => {
     ['application/x-www-form-urlencoded', 'application/json'],
     ['application/json; charset=utf-8', 'application/json; charset=utf-8'],
     ['application/merge-patch+json', 'application/merge-patch+json'],
-  ])('makes the content type %s into %s and drops what described the former body', (type, expected) => {
+  ])('changes the content type %s to %s, and drops the headers that described the old body', (type, expected) => {
     const run = post(
       '{}',
       ada,
@@ -90,18 +90,18 @@ describe('HeaderToJSON', () => {
     expect(run.ctx.request?.body?.length).toBe('{"user":"ada"}'.length);
   });
 
-  it('leaves requests without any of the headers to stream, whatever they hold', () => {
+  it('lets requests without any of the headers stream, whatever they contain', () => {
     const body = new BodyProbe();
     const run = bench.send('/', { method: 'POST', body });
     expect([run.result, run.ctx.request?.body, body.calls]).toEqual(['', body, []]);
   });
 
-  it.each(['GET', 'HEAD', 'DELETE', 'OPTIONS'])('gives no body to a %s that has none', (method) => {
+  it.each(['GET', 'HEAD', 'DELETE', 'OPTIONS'])('adds no body to a %s that has none', (method) => {
     const run = bench.send('/', { method, headers: HeaderList.of(ada) });
     expect([run.result, run.ctx.request?.body, run.ctx.request?.headers.names]).toEqual(['', null, ['X-User']]);
   });
 
-  describe('turns away, and leaves as it is for a filter that its result leads to,', () => {
+  describe('rejects the request, and leaves it unchanged for the filter that the result leads to,', () => {
     it.each<[string, string | Buffer, number, RegExp]>([
       ['text', 'a=1', 400, /not JSON/],
       ['JSON that breaks off', '{"a":', 400, /not JSON/],
@@ -109,7 +109,7 @@ describe('HeaderToJSON', () => {
       ['a number', '5', 400, /neither a JSON object nor an array of objects/],
       ['an array with other items', '[{},5]', 400, /neither a JSON object nor an array of objects/],
       ['an array that the headers would blow up', `[${Array(600_000).fill('{}').join()}]`, 413, /too large/],
-    ])('%s', (_, body, status, reason) => {
+    ])('for %s', (_, body, status, reason) => {
       const run = post(body, ada);
       expect([run.result, run.end, run.response?.status]).toEqual(['jsonEncodeDecodeErr', 'ended', status]);
       expect(run.ctx.failure?.message).toMatch(/^filter it: /);
@@ -117,7 +117,7 @@ describe('HeaderToJSON', () => {
       expect(bodyOf(run)).toBe(body.toString());
     });
 
-    it('a body in a coding', () => {
+    it('for a body with a content coding', () => {
       const run = post('{}', ada, ['Content-Encoding', 'gzip']);
       expect([run.result, run.response?.status, bodyOf(run)]).toEqual(['jsonEncodeDecodeErr', 415, '{}']);
     });
@@ -126,7 +126,7 @@ describe('HeaderToJSON', () => {
   it.each<[string, (body: BodyProbe) => void, number]>([
     ['is over 4 MiB', (body) => body.sink?.chunk(Buffer.alloc(maxWholeBody + 1)), 413],
     ['breaks off', (body) => body.sink?.error(new ProxyError('BadRequest', 'bad chunk')), 400],
-  ])('says bodyReadErr of a body that %s', (_, end, status) => {
+  ])('returns bodyReadErr for a body that %s', (_, end, status) => {
     const body = new BodyProbe();
     const run = bench.send('/', { method: 'POST', headers: HeaderList.of(ada), body });
     expect(run.result).toBeNull();

@@ -1,5 +1,5 @@
-// HeaderToJSON: puts request headers as properties into the JSON body. Requests that have none of the headers are not
-// touched: their body streams.
+// HeaderToJSON: adds request headers as properties to the JSON body. Requests that have none of the headers are left
+// unchanged, and their body streams.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
@@ -36,12 +36,12 @@ export const headerToJson = defineFilter({
   },
 });
 
-/** Methods for which a body means nothing (RFC 9110 9.3): servers may refuse one that the client never sent. */
+/** Methods for which a body has no meaning (RFC 9110 9.3). Servers may reject a body that the client never sent. */
 const bodiless: ReadonlySet<string> = new Set(['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE']);
 
 type Fields = Readonly<Record<string, string | string[]>>;
 
-/** Null when the request has none of the headers. Fields of one name become an array. */
+/** Null when the request has none of the headers. Repeated fields become an array. */
 function fieldsOf(headers: HeaderList, entries: readonly { header: string; json: string }[]): Fields | null {
   const found: [string, string | string[]][] = [];
   for (const { header, json } of entries) {

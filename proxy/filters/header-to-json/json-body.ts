@@ -5,10 +5,10 @@ import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
 import { endOfString, jsonSize } from '#proxy/primitives/json-size.ts';
 import { isMapping } from '#proxy/primitives/mapping.ts';
 
-/** An array of many small objects grows by the members for each of them. */
+/** An array of many small objects grows by the added members once per object. */
 const maxResult = 2 * maxWholeBody;
 
-/** The message says what is wrong, and nothing of what the body holds. */
+/** The message describes the problem, but never quotes the body. */
 export class JsonBodyError extends Error {
   readonly status: number;
 
@@ -26,7 +26,7 @@ export function addToJson(data: Buffer, fields: Readonly<Record<string, unknown>
   const names = new Set(Object.keys(fields));
   let result = '';
   let at = 0;
-  // All that is outside of the objects to edit is brackets, commas and white space.
+  // Outside the objects to edit, there are only brackets, commas and white space.
   for (let open = text.indexOf('{'); open !== -1; open = text.indexOf('{', at)) {
     const object = membersOf(text, open + 1, names);
     result += `${text.slice(at, open)}{${object.kept}${object.kept === '' ? '' : ','}${added.slice(1)}`;
@@ -38,7 +38,7 @@ export function addToJson(data: Buffer, fields: Readonly<Record<string, unknown>
 
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
-/** JSON that is an object, or an array of nothing but objects. */
+/** Accepts only a JSON object, or an array that contains only objects. */
 function checkedText(data: Buffer, maxBytes: number): string {
   let text: string;
   let value: unknown;
@@ -54,7 +54,7 @@ function checkedText(data: Buffer, maxBytes: number): string {
   throw new JsonBodyError(400, 'the request body is neither a JSON object nor an array of objects');
 }
 
-/** Reads the members of an object from `start` on; `end` is behind its brace. */
+/** Reads the members of an object from `start`; `end` is the position after its closing brace. */
 function membersOf(text: string, start: number, dropped: ReadonlySet<string>): { kept: string; end: number } {
   let kept = '';
   let at = start;

@@ -4,7 +4,8 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 import { kafkaMqtt } from './filter.ts';
 import { recordBuilder } from './record.ts';
 
-// What needs a broker is in test/integration/mqtt-to-kafka.slow.test.ts. Here the clock stands still, so nothing is sent.
+// Tests that need a broker are in test/integration/mqtt-to-kafka.slow.test.ts. Here the clock is stopped, so nothing is
+// sent.
 
 const backend = ['127.0.0.1:9'];
 
@@ -19,7 +20,7 @@ function recordOf(spec: object, data: Record<string, unknown> = {}) {
 }
 
 describe('KafkaMQTT', () => {
-  it('makes a record with the client as its key', () => {
+  it('builds a record with the client as its key', () => {
     const headers = new Map(Object.entries({ clientID: 'car-1', username: 'ada', mqttTopic: 'speed', floor: '2' }));
     expect(recordOf({ mqtt: { headerKey: 'h' } }, { h: { floor: 2 } })).toEqual({
       topic: 'speed',
@@ -33,7 +34,7 @@ describe('KafkaMQTT', () => {
     [{ topic: { default: 'all' }, mqtt: { topicKey: 't' } }, { topic: 'mapped' }],
     [{ key: { dynamic: { header: 'X-To' } } }, { message: { key: Buffer.from('stated') } }],
     [{ mqtt: { payloadKey: 'p' } }, { message: { value: Buffer.from('{"a":1}') } }],
-  ])('follows %j', (spec, expected) => {
+  ])('builds the record according to %j', (spec, expected) => {
     expect(recordOf(spec, { t: 'mapped', p: { a: 1n } })).toMatchObject(expected);
   });
 
@@ -42,11 +43,11 @@ describe('KafkaMQTT', () => {
     [{ mqtt: { headerKey: 't' } }, 'not a map'],
     [{ mqtt: { topicKey: 't' } }, '"a/b" is not a valid Kafka topic'],
     [{ topic: { dynamic: { header: 'X-Absent' } } }, '"" is not a valid Kafka topic'],
-  ])('says why %j makes no record', (spec, reason) => {
+  ])('says why %j yields no record', (spec, reason) => {
     expect(recordOf(spec, { t: 'a/b' })).toContain(reason);
   });
 
-  it('refuses a message that makes no record', async () => {
+  it('refuses a message that yields no record', async () => {
     const hooks = await hooksOf([{ kind: 'KafkaMQTT', backend }]);
     expect(hooks.publish(device(), message('a/b'), false)).toEqual({ kind: 'refuse', reason: 'invalid' });
   });

@@ -57,7 +57,7 @@ export const kafkaMqtt = defineFilter({
   },
 });
 
-/** If the flow has jumped here because a server failed, that failure no longer refuses the message. */
+/** If the flow has jumped here because a server failed, that failure no longer causes the message to be rejected. */
 function succeed(ctx: RequestContext): string {
   if (ctx.response !== null && ctx.response.status >= 500) {
     ctx.response = null;

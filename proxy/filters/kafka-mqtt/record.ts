@@ -1,4 +1,4 @@
-// Makes the Kafka record of an MQTT message.
+// Builds the Kafka record for an MQTT message.
 
 import type { z } from 'zod';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
@@ -53,6 +53,6 @@ const { rawJSON } = JSON as JSON & { readonly rawJSON: (text: string) => unknown
 
 function textOf(value: unknown): string {
   if (typeof value === 'string') return value;
-  // Templates have integers as bigint.
+  // Templates represent integers as bigint.
   return JSON.stringify(value, (_, member: unknown) => (typeof member === 'bigint' ? rawJSON(String(member)) : member));
 }

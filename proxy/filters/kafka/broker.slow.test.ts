@@ -58,7 +58,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     expect(warnings).toEqual([]);
   }, 60_000);
 
-  it('gets thousands of messages at once, without anybody waiting', async () => {
+  it('gets thousands of messages at once, without making clients wait', async () => {
     const bench = await FilterBench.prepared(kafka, { backend: [broker.address], topic: { default: 'many' } }, kit);
     const count = 20_000;
     kit.counted.length = 0;
@@ -89,7 +89,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     }
   }, 60_000);
 
-  it('that takes no message of that size does not keep the others out', async () => {
+  it('still gets the other messages if it rejects one for its size', async () => {
     const bench = await FilterBench.prepared(
       kafka,
       { backend: [broker.address], topic: { default: 'sizes' }, sync: true },
@@ -105,7 +105,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     ['small', 1, 'max.message.bytes', '2000'],
     ['small-all', 'all', 'max.message.bytes', '2000'],
     ['compacted', 'all', 'cleanup.policy', 'compact'],
-  ])('refuses only the messages that the topic %s does not take', async (topic, acks, name, value) => {
+  ])('refuses only the messages that the topic %s does not accept', async (topic, acks, name, value) => {
     await admin.createTopics({ topics: [topic], partitions: 1, replicas: 1, configs: [{ name, value }] });
     const key = { dynamic: { header: 'X-Key' } };
     const spec = { backend: [broker.address], topic: { default: topic }, key, acks, sync: true };
@@ -124,7 +124,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
   const sasl = { mechanism: 'PLAIN', username: 'ada', password: { valueFrom: { file: 'password' } } };
   const trusting = () => ({ rootCertBase64: base64(broker.secure.authority.ca) });
 
-  /** The status, then the warnings. */
+  /** Returns the status, followed by the warnings. */
   async function sendSecurely(changes: object, outbound?: Outbound): Promise<string> {
     const own = new RealTimeKit(kafka);
     const reasons: string[] = [];
@@ -161,7 +161,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     await expect(sendSecurely({ tls: { rootCertBase64: base64('DER') } })).rejects.toThrow('not in PEM format');
   }, 60_000);
 
-  it('that gives a user no producer ID still gets the messages, and the log says so', async () => {
+  it('still gets the messages if it denies the user a producer ID, and the log reports that', async () => {
     expect(await sendSecurely({ acks: 'all' })).toBe('200');
     const denial = {
       principal: 'User:ada',
@@ -173,7 +173,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     await admin.createAcls({
       creations: [
         { ...denial, resourceType: CLUSTER, resourceName: 'kafka-cluster', operation: AclOperations.IDEMPOTENT_WRITE },
-        // Kafka also gives an ID to users who may write to some topic, which it finds out by trying this name.
+        // Kafka also gives an ID to users who may write to any topic, which it checks by trying this name.
         { ...denial, resourceType: TOPIC, resourceName: 'hardcode', operation: AclOperations.WRITE },
       ],
     });
@@ -181,7 +181,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     expect(await sendSecurely({ topic: { default: 'hardcode' } })).toMatch(/^500 TOPIC_AUTHORIZATION_FAILED/);
   });
 
-  it('that falls silent costs a client no more than some seconds', async () => {
+  it('delays a client by only a few seconds if it goes silent', async () => {
     const bench = await FilterBench.prepared(
       kafka,
       { backend: [broker.address], topic: { default: 'silent' }, sync: true },
@@ -203,7 +203,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
   }, 120_000);
 });
 
-describe('a broker that is of no use', () => {
+describe('an unusable broker', () => {
   const prepare = async (backend: string, outbound?: Outbound) => {
     const kit = new RealTimeKit(kafka);
     const warnings: string[] = [];
@@ -213,7 +213,7 @@ describe('a broker that is of no use', () => {
     return { kit, warnings, bench: await FilterBench.prepared(kafka, spec, kit) };
   };
 
-  it('means 500 for all who wait for it, and one line in the log', async () => {
+  it('causes a 500 for all waiting requests, and one log line', async () => {
     const { bench, kit, warnings } = await prepare(`127.0.0.1:${await reservePort()}`);
     const runs = [bench.send('/', { method: 'POST' }), bench.send('/', { method: 'POST' })];
     await expect.poll(() => runs.map(({ end }) => end), { timeout: 20_000 }).toEqual(['ended', 'ended']);
@@ -222,7 +222,7 @@ describe('a broker that is of no use', () => {
     expect(kit.counted).toEqual([1, 1]);
   }, 30_000);
 
-  it('is not connected to where the gateway may not connect to', async () => {
+  it('gets no connection if the connect policy forbids its address', async () => {
     await using server = await startEchoUpstream('broker');
     const address = `127.0.0.1:${server.port}`;
     const { bench, warnings } = await prepare(address, new Outbound(clusterConnectPolicy()));

@@ -48,7 +48,7 @@ describe.skipIf(reason !== '')(`three Kafka brokers${reason}`, () => {
     withAdmin(async (admin) => (await admin.metadata({ topics: [topic] })).topics.get(topic)?.partitions ?? []);
   const inSync = async () => (await partitionsOf('replicated')).map(({ isr }) => isr.length);
 
-  /** Knows only the first broker, and has to learn the others. */
+  /** The sender knows only the first broker, and has to discover the others. */
   async function senderOf(topic: string, more: object = { acks: 'all' }): Promise<(index: number) => FilterRun> {
     const key = { dynamic: { header: 'X-Key' } };
     const spec = { backend: cluster.addresses.slice(0, 1), topic: { default: topic }, key, sync: true, ...more };
@@ -59,7 +59,7 @@ describe.skipIf(reason !== '')(`three Kafka brokers${reason}`, () => {
     };
   }
 
-  it('lose and repeat no message while each is restarted, and then one is killed', async () => {
+  it('neither lose nor duplicate a message while each is restarted and one is then killed', async () => {
     const send = await senderOf('replicated');
     const acknowledged: number[] = [];
     const pending = new Map<number, FilterRun>();
@@ -99,7 +99,7 @@ describe.skipIf(reason !== '')(`three Kafka brokers${reason}`, () => {
       expect(ofKey).toEqual(ofKey.toSorted((a, b) => a - b));
   }, 900_000);
 
-  it('take the messages of other partitions while one has no leader', async () => {
+  it('accept the messages of other partitions while one has no leader', async () => {
     const sendAll = async (): Promise<FilterRun[]> => {
       const send = await senderOf('single');
       const runs = Array.from({ length: keys }, (_, index) => send(index));

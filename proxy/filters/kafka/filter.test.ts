@@ -11,7 +11,7 @@ import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
 import { Producer } from '../kafka-producer.ts';
 import { kafka } from './filter.ts';
 
-// What needs a broker is in broker.slow.test.ts.
+// Tests that need a broker are in broker.slow.test.ts.
 
 const prepare = async (spec: object = {}) => {
   const backend = [`127.0.0.1:${await reservePort()}`];
@@ -42,7 +42,7 @@ describe('Kafka', () => {
     ]);
   });
 
-  it('lets requests go on without waiting for the broker', async () => {
+  it('lets requests continue without waiting for the broker', async () => {
     const bench = await prepare();
     const run = bench.send('/', post());
     expect([run.result, run.response]).toEqual(['', null]);
@@ -52,7 +52,7 @@ describe('Kafka', () => {
     ['none', {}],
     ['one that Kafka does not allow', { 'X-Topic': 'a b' }],
     ['a path', { 'X-Topic': '..' }],
-  ])('refuses a request whose header states %s as the topic', async (_, headers) => {
+  ])('refuses a request whose header gives %s as the topic', async (_, headers) => {
     const bench = await prepare({ topic: { dynamic: { header: 'x-topic' } } });
     const run = bench.send('/', { ...post(), headers: HeaderList.of(...Object.entries(headers)) });
     expect([run.result, run.response?.status]).toEqual(['parseErr', 400]);
@@ -65,7 +65,7 @@ describe('Kafka', () => {
     expect([run.result, run.response?.status]).toEqual(['parseErr', 413]);
   });
 
-  it('refuses requests with 503 while too much waits for the broker', async () => {
+  it('refuses requests with 503 while too much data is queued for the broker', async () => {
     const bench = await prepare();
     const large = 'x'.repeat(4_000_000);
     const runs = Array.from({ length: 5 }, () => bench.send('/', post(large)));

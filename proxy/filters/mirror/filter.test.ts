@@ -9,21 +9,26 @@ it.each([
   [0.5, 0.004, ['/a?b']],
   [0.5, 0.005, []],
   [0, 0, []],
-])('with %d percent and the random number %d, copies %j and makes no response', async (percent, number, expected) => {
-  const kit = Object.assign(new TestKit(mirror), { random: () => number });
-  const copies: string[] = [];
-  kit.upstreams.set('shadow', {
-    name: 'shadow',
-    title: 'shadow#mirror',
-    send({ target }, callbacks) {
-      copies.push(target);
-      callbacks.head({ status: 500, reason: '', headers: new HeaderList() }, null);
-      return { endpoint: '', cancel() {} };
-    },
-  });
-  const spec = { pools: [{}], percent };
-  const filter = { name: 'shadow', kind: 'Mirror', spec, upstreams: { 'pools[0]': 'shadow' } };
-  const ctx = testContext(testRequest('/a?b'));
-  const end = await new Promise((resolve) => buildPipeline(pipelineText({ filters: [filter] }), kit).run(ctx, resolve));
-  expect([end, ctx.answer, copies]).toEqual(['passed', null, expected]);
-});
+])(
+  'with %d percent and the random number %d, copies %j and produces no response',
+  async (percent, number, expected) => {
+    const kit = Object.assign(new TestKit(mirror), { random: () => number });
+    const copies: string[] = [];
+    kit.upstreams.set('shadow', {
+      name: 'shadow',
+      title: 'shadow#mirror',
+      send({ target }, callbacks) {
+        copies.push(target);
+        callbacks.head({ status: 500, reason: '', headers: new HeaderList() }, null);
+        return { endpoint: '', cancel() {} };
+      },
+    });
+    const spec = { pools: [{}], percent };
+    const filter = { name: 'shadow', kind: 'Mirror', spec, upstreams: { 'pools[0]': 'shadow' } };
+    const ctx = testContext(testRequest('/a?b'));
+    const end = await new Promise((resolve) =>
+      buildPipeline(pipelineText({ filters: [filter] }), kit).run(ctx, resolve),
+    );
+    expect([end, ctx.answer, copies]).toEqual(['passed', null, expected]);
+  },
+);

@@ -1,4 +1,4 @@
-// Mirror: sends a copy of the request, as it is at this point of the flow, to a pool. The flow goes on at once.
+// Mirror: sends a copy of the request, as it is at this point of the flow, to a pool. The flow continues immediately.
 
 import { defineFilter } from '#proxy/pipeline/filter.ts';
 import { Mirror } from '../mirror-call.ts';

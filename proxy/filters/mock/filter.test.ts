@@ -21,7 +21,7 @@ describe('Mock', () => {
     expect(bench({ code: 204 }).send('/any').response?.status).toBe(204);
   });
 
-  it('takes its body from a ConfigMap, as it is now', () => {
+  it('takes its body from the current content of a ConfigMap', () => {
     const kit = new TestKit(mock);
     const body = { valueFrom: { configMapKeyRef: { name: 'pages', key: 'closed' } } };
     const spec = { rules: [{ match: {}, code: 503, body }] };
@@ -33,11 +33,11 @@ describe('Mock', () => {
     expect(it.send().text).toBe('Back at noon');
   });
 
-  it('has no body when the rule states none', () => {
+  it('sends no body if the rule has none', () => {
     expect(bench({ match: {}, code: 204 }).send().response?.body).toBeNull();
   });
 
-  it('answers each request for itself: a change to one answer is not seen by the next', () => {
+  it('creates a separate response for each request, so that changes do not leak into the next', () => {
     const it = bench({ match: {}, code: 200, headers: { a: '1' }, body: 'x' });
     it.send().response?.headers.set('a', '2');
     const second = it.send();
@@ -89,13 +89,13 @@ describe('Mock', () => {
     expect(run.result).toBe(fits ? 'mocked' : '');
   });
 
-  it('takes the first rule that fits', () => {
+  it('uses the first matching rule', () => {
     const it = bench({ match: { path: '/a' }, code: 201 }, { match: {}, code: 202 }, { match: {}, code: 203 });
     expect(it.send('/a').response?.status).toBe(201);
     expect(it.send('/b').response?.status).toBe(202);
   });
 
-  it('passes without a response when no rule fits', () => {
+  it('passes without a response if no rule matches', () => {
     const run = bench({ match: { path: '/a' }, code: 200 }).send('/b');
     expect([run.result, run.end, run.response]).toEqual(['', 'passed', null]);
   });
@@ -109,7 +109,7 @@ describe('Mock', () => {
     expect([run.result, run.response?.status]).toEqual(['mocked', 200]);
   });
 
-  it('forgets the delay of a client that is gone', () => {
+  it('cancels the delay if the client leaves', () => {
     const it = bench({ match: {}, code: 200, delay: '50ms' });
     const run = it.send();
     run.ctx.abort(new ProxyError('ClientAbort', 'gone'));
@@ -117,7 +117,7 @@ describe('Mock', () => {
   });
 
   it.each([{ 'a b': '1' }, { '': '1' }, { a: 'x\r\nSet-Cookie: y' }, { a: 'x\0' }])(
-    'refuses headers that would break the head: %j',
+    'refuses headers that would corrupt the response head: %j',
     (headers) => {
       expect(mock.schema.spec.safeParse({ rules: [{ match: {}, code: 200, headers }] }).success).toBe(false);
     },

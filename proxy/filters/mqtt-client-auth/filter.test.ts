@@ -25,12 +25,12 @@ describe('MQTTClientAuth', () => {
     ['no password', 'test', undefined, refused],
     ['the password of another user', 'other', Buffer.from('test'), refused],
     ['no user', undefined, Buffer.from('test'), refused],
-  ])('judges a client with %s', async (_, username, password, verdict) => {
+  ])('checks a client with %s', async (_, username, password, verdict) => {
     const hooks = await hooksOf([filter]);
     expect(hooks.connect(device({ username }), { password, cleanStart: true })).toEqual(verdict);
   });
 
-  it('refuses although the flow maps the failure to END', async () => {
+  it('refuses the client even if the flow maps the failure to END', async () => {
     const hooks = await hooksOf([filter], { flow: [{ filter: 'MQTTClientAuth', jumpIf: { AuthFail: 'END' } }] });
     expect(hooks.connect(device(), { password: undefined, cleanStart: true })).toEqual(refused);
   });
@@ -38,7 +38,7 @@ describe('MQTTClientAuth', () => {
   it.each([
     ['test', undefined],
     ['wrong', refused],
-  ])('judges the password %s as the alternative to another filter', async (password, verdict) => {
+  ])('checks the password %s as an alternative to another filter', async (password, verdict) => {
     const flow = [
       { filter: 'first', jumpIf: { AuthFail: 'MQTTClientAuth' } },
       { filter: 'END' },

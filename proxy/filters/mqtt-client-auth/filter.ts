@@ -10,13 +10,14 @@ export const mqttClientAuth = defineFilter({
   schema: mqttClientAuthSchema,
   create({ salt, auth }, scope) {
     const users = Map.groupBy(auth, ({ username }) => username);
-    // Not 401, which would be CONNACK 4. Easegress answers 5.
+    // Not 401, which would be CONNACK 4. Easegress responds with 5.
     const refused = rejection(scope, 403, 'unknown user or wrong password');
     return {
       handle(ctx) {
         const { type, username, password = '' } = packetOf(ctx);
         if (type !== 'Connect') return '';
-        // Easegress appends the salt, but the example in its manual has it in front. Unknown users take as long.
+        // Easegress appends the salt, but the example in its manual prepends it. Hashing first makes unknown users take
+        // equally long.
         const hashes = [sha256(password, salt), sha256(salt, password)];
         const isKnown = (users.get(username) ?? []).some(({ saltedSha256Pass }) =>
           hashes.some((hash) => timingSafeEqual(Buffer.from(saltedSha256Pass, 'hex'), hash)),
@@ -26,7 +27,7 @@ export const mqttClientAuth = defineFilter({
           reject(ctx, refused);
           return 'AuthFail';
         }
-        // Only a jump leads here after a refusal, so this filter is the alternative.
+        // After a rejection, only a jump can lead here, so this filter is an alternative to the one that rejected.
         if (ctx.failure?.code === 'FilterRejected') {
           ctx.response = null;
           ctx.fail(null);

@@ -18,8 +18,8 @@ const open = (spec?: Record<string, unknown>, outbound?: Outbound, pipeline?: st
 const statusOf = ({ result, response }: FilterRun): unknown[] => [result, response?.status ?? null];
 const passed = ['', null];
 
-describe('a person without a session', () => {
-  it('logs in, gets the page that was asked for, and the server learns who it is', async () => {
+describe('a user without a session', () => {
+  it('logs in and gets the requested page, and the server receives the identity', async () => {
     const browser = await open();
     const back = await browser.logIn();
     expect([...statusOf(back), locationOf(back)]).toEqual(['oidcFiltered', 302, `${site}/orders?page=2`]);
@@ -110,7 +110,7 @@ describe('a person without a session', () => {
     expect(locationOf(await (await open()).logIn(asked))).toBe(expected);
   });
 
-  it('gets 401 when it is a script, or whatever else cannot show a login page', async () => {
+  it('gets 401 if the client is a script or otherwise cannot show a login page', async () => {
     const browser = await open();
     await browser.ask('/');
     for (const mode of ['cors', 'no-cors', 'websocket']) {
@@ -122,7 +122,7 @@ describe('a person without a session', () => {
 });
 
 describe('a session', () => {
-  it('ends with its tokens, or after the stated time', async () => {
+  it('ends with its tokens, or after the configured time', async () => {
     const [short, long] = [await open(), await open({ ...specFor(login), sessionDuration: '2h' })];
     await short.logIn();
     await long.logIn();
@@ -138,7 +138,7 @@ describe('a session', () => {
     vi.restoreAllMocks();
   });
 
-  it('opens no other filter, whatever the two have in common', async () => {
+  it('is not valid for another filter, whatever the two have in common', async () => {
     const browser = await open();
     await browser.logIn();
     const [name = '', value = ''] = [...browser.cookies][0] ?? [];
@@ -156,7 +156,7 @@ describe('a session', () => {
     }
   });
 
-  it('from an earlier version stays valid, also when newer fields are added', async () => {
+  it('stays valid if it is from an earlier version, even when newer fields are added', async () => {
     const spec = {
       clientId: 'shop',
       clientSecret: 'secret',
@@ -173,7 +173,7 @@ describe('a session', () => {
     }
   });
 
-  it('that was changed means a new login', async () => {
+  it('requires a new login if it was tampered with', async () => {
     const browser = await open();
     await browser.logIn();
     const [name = '', value = ''] = [...browser.cookies][0] ?? [];
@@ -188,8 +188,8 @@ describe('a session', () => {
   });
 });
 
-describe('an answer of the provider', () => {
-  it('counts once, in the browser that began the login', async () => {
+describe('a response from the provider', () => {
+  it('is valid once, and only in the browser that began the login', async () => {
     const browser = await open();
     const answer = await login.logIn(locationOf(await browser.ask('/orders')));
     const other = await open();
@@ -215,7 +215,7 @@ describe('an answer of the provider', () => {
     ['of another provider', (answer: string) => answer.replace(/iss=[^&]*/, 'iss=https://evil.test'), 401],
     ['that fails', (answer: string) => answer.replace(/code=[^&]*/, 'error=temporarily_unavailable'), 503],
     ['that refuses', (answer: string) => answer.replace(/code=[^&]*/, 'error=access_denied'), 403],
-  ])('%s is no login', async (_, change, status) => {
+  ])('%s does not log the user in', async (_, change, status) => {
     const browser = await open();
     const answer = await login.logIn(locationOf(await browser.ask('/')));
     const run = await browser.get(change(answer));
@@ -225,7 +225,7 @@ describe('an answer of the provider', () => {
   });
 });
 
-describe('a provider that is of no use', () => {
+describe('an unusable provider', () => {
   it.each<[string, () => void, string]>([
     ['an error', () => login.answerWith(500, ''), 'responds with 500'],
     [
@@ -238,7 +238,7 @@ describe('a provider that is of no use', () => {
     ],
     ['nonsense', () => login.answerWith(200, '<html>'), 'not JSON'],
     ['half of what is needed', () => login.answerWith(200, `{"issuer":"${login.issuer}"}`), '`authorization_endpoint`'],
-  ])('lets nobody in while it answers with %s, and the log says so once', async (_, fail, reason) => {
+  ])('blocks all logins while it responds with %s, which is logged once', async (_, fail, reason) => {
     fail();
     const browser = await open();
     const runs = [await browser.get('/'), await browser.get('/')];
@@ -251,7 +251,7 @@ describe('a provider that is of no use', () => {
     expect(runs[0]?.response?.headers.get('retry-after')).toBe('1');
   });
 
-  it('ends a login with 503 when it has gone meanwhile, and sessions go on', async () => {
+  it('fails a login with 503 if it goes down midway, while sessions continue', async () => {
     const [browser, other] = [await open(), await open()];
     await other.logIn();
     const answer = await login.logIn(locationOf(await browser.ask('/')));
@@ -266,7 +266,7 @@ describe('a provider that is of no use', () => {
     expect(statusOf(await other.get('/'))).toEqual(passed);
   });
 
-  it('is not asked where the gateway may not connect to', async () => {
+  it('is not contacted if the connect policy forbids its address', async () => {
     login.asked.length = 0;
     const browser = await open(specFor(login), new Outbound(clusterConnectPolicy()));
     expect(statusOf(await browser.get('/'))).toEqual(['oidcFiltered', 503]);
@@ -275,8 +275,8 @@ describe('a provider that is of no use', () => {
   });
 });
 
-describe('a provider that only knows OAuth 2', () => {
-  it('is asked who has logged in', async () => {
+describe('a provider that only supports OAuth 2', () => {
+  it('is queried for the identity of the user', async () => {
     const { discovery: _, ...client } = specFor(login);
     const browser = await open({
       ...client,

@@ -1,8 +1,8 @@
-// OIDCAdaptor: lets people with a session pass, and sends others to the login page of a provider.
+// OIDCAdaptor: admits users with a session, and redirects others to the login page of a provider.
 //
 //   GET /orders ──▶ 302 login page ──▶ GET /callback?code ──▶ tokens from the provider ──▶ 302 /orders, with a session
 //
-// URLs are those of the browser, whatever rewrites come before this filter.
+// URLs are those that the browser sees, regardless of rewrites before this filter.
 
 import { randomBytes } from 'node:crypto';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -19,9 +19,9 @@ import { type Login, newState, SessionCookies, setCookies } from './session-cook
 import type { Session } from './session.ts';
 import { userInfoOf } from './user-claims.ts';
 
-/** The `state` of a first attempt. A second one has a suffix, so that a browser without cookies does not loop. */
+/** The `state` of a first attempt. A second attempt has a suffix, so that a browser without cookies does not loop. */
 const firstAttempt = /^[\w-]{43}$/;
-/** A change of any other field ends all sessions. The secret is a part of the cookie key by its value. */
+/** Changing any other field ends all sessions. The secret enters the cookie key separately, by its value. */
 const fieldsOutsideKey: ReadonlySet<string> = new Set([
   'clientAuthMethod',
   'clientSecret',
@@ -80,7 +80,7 @@ export const oidcAdaptor = defineFilter({
       'the login cookie is missing or older than 10 minutes; logins must start on the scheme and host of `redirectURI`',
     );
 
-    /** A session that is too long loses the claims of UserInfo, and then its refresh token. */
+    /** If a session is too long, this drops its UserInfo claims, and then its refresh token. */
     function keep(whole: Session): Kept | null {
       const plain = whole.idToken === '' ? whole : { ...whole, userInfo: userInfoOf(whole.idToken) };
       const { refresh: _, ...short } = plain;
@@ -126,12 +126,13 @@ export const oidcAdaptor = defineFilter({
       try {
         kept = keep(await provider.session(query, login, redirectOf(ctx)));
       } catch (error) {
-        // Anyone can bring an invalid code. Other error codes of the provider point to the settings of the client.
+        // Anyone can send an invalid code. Other error codes from the provider indicate a problem with the client
+        // settings.
         if (!(error instanceof LoginRefused) || !['', 'invalid_grant'].includes(error.code)) trouble(error);
         return refuse(ctx, error instanceof LoginRefused ? rejection(scope, 401, error.message) : unavailable);
       }
       if (kept === null) return refuse(ctx, tooLong);
-      // With the host, so that a path that begins with two slashes leads nowhere else.
+      // Includes the host, so that a path that begins with two slashes cannot redirect to another site.
       return send(ctx, originOf(ctx) + login.target, [...kept.cookies, ...ended]);
     }
 
@@ -204,12 +205,15 @@ function randomText(): string {
   return randomBytes(32).toString('base64url');
 }
 
-/** Scripts and images cannot follow a redirect to a login page. Old browsers and other programs do not say what they load. */
+/**
+ * Scripts and images cannot follow a redirect to a login page. Old browsers and other programs do not indicate what
+ * they are loading.
+ */
 function isNavigation({ headers }: PipelineRequest): boolean {
   return (headers.get('sec-fetch-mode') ?? 'navigate') === 'navigate';
 }
 
-/** Where a person goes after the login: browsers come back with GET and without a body. */
+/** Where the user is sent after the login. Browsers return with GET and without a body. */
 function targetOf({ sentTarget }: RequestContext, { method }: PipelineRequest): string {
   return (method === 'GET' || method === 'HEAD') && sentTarget.startsWith('/') ? sentTarget : '/';
 }

@@ -1,5 +1,6 @@
 // Sends the requests of `openid-client` through the connect policy, and repairs harmless deviations in the responses,
-// which the library would reject. It also tells a refusal, which ends a login or session, from an outage, which does not.
+// which the library would reject. It also distinguishes a refusal, which ends a login or session, from an outage, which
+// does not.
 
 import { withoutEmptyMembers } from '#proxy/jwt/keys.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
@@ -49,7 +50,7 @@ export class ProviderRequests {
     const { body, headers, signal = AbortSignal.timeout(timeoutMs) } = request;
     const call = { url, headers, signal };
     if (body instanceof URLSearchParams) {
-      // It must exactly match what the login page received, but the library derives it from the callback URL.
+      // This must exactly match what the login page received, but the library derives it from the callback URL.
       if (body.has('redirect_uri') && !this.redirectURI.startsWith('/')) body.set('redirect_uri', this.redirectURI);
       const takesPost = endpoints.token_endpoint_auth_methods_supported?.includes('client_secret_post') ?? true;
       const answer = await this.client.post(call, body, takesPost ? 'client_secret_post' : 'client_secret_basic');
@@ -106,7 +107,7 @@ function keysIn(text: string): Mapping {
   return { keys: keys.filter(isMapping).map((key) => ({ ...withoutEmptyMembers(key), kid: key['kid'] })) };
 }
 
-/** Codes of the library for answers that are wrong, not missing. */
+/** The library's error codes for responses that are invalid, as opposed to missing. */
 const wrongAnswers: ReadonlySet<unknown> = new Set([
   'OAUTH_INVALID_RESPONSE',
   'OAUTH_JSON_ATTRIBUTE_COMPARISON_FAILED',

@@ -13,15 +13,15 @@ import { addedClaimsOf, idClaimsOf, userInfoOf } from './user-claims.ts';
 
 /** How often the discovery document is fetched. */
 const discoveryMs = 600_000;
-/** How long after a login tokens are refreshed, without `sessionDuration`. */
+/** How long after a login tokens are still refreshed, if `sessionDuration` is not set. */
 const refreshableMs = 7 * 86_400_000;
-/** So that a token does not expire on its way to the server. */
+/** Refreshing early keeps a token from expiring on its way to the server. */
 const refreshAheadMs = 30_000;
-/** Concurrent requests for tokens, and likewise for UserInfo. */
+/** Maximum concurrent token requests, and separately UserInfo requests. */
 const maxRequests = 64;
 /** Lifetime of a session whose tokens have no expiry. */
 const defaultSeconds = 3600;
-/** In the issuer or the logout URL. */
+/** Matched against the issuer or the logout URL. */
 const cognito = /cognito-idp\.|\.amazoncognito\.com\//;
 
 export interface Provider {
@@ -62,7 +62,7 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     const configuration = new client.Configuration(value, spec.clientId, secret, client.None());
     configuration[client.customFetch] = (url, request) => requests.fetch(value, url, request);
     configuration.timeout = timeoutMs / 1000;
-    // Whether a provider without TLS is good enough was decided with its URL.
+    // The configured URL decides whether a provider without TLS is acceptable.
     const stated = spec.discovery ?? value.token_endpoint ?? '';
     if (stated.startsWith('http:')) client.allowInsecureRequests(configuration);
     // The library only verifies public-key signatures. Tokens straight from the token endpoint need no such check
@@ -112,7 +112,7 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     return { ...session, idToken };
   }
 
-  /** For providers without ID tokens. Nothing else says who the user is, so a failure fails the login. */
+  /** For providers without ID tokens. Nothing else identifies the user, so a failure here fails the login. */
   async function askWho(accessToken: string): Promise<string> {
     const url = metadata.value?.userinfo_endpoint;
     if (url === undefined) return btoa('{}');
@@ -121,7 +121,7 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     return Buffer.from(JSON.stringify(JSON.parse(body.trimStart()))).toString('base64');
   }
 
-  /** Adds the claims of UserInfo (OpenID Connect Core 5.3). During an outage, those of `former` stay. */
+  /** Adds the UserInfo claims (OpenID Connect Core 5.3). During an outage, the claims of `former` are kept. */
   async function withClaims(session: Session, former?: Session): Promise<Session> {
     const { accessToken, idToken } = session;
     if (idToken === '') return session;
@@ -166,7 +166,8 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
           ...(next === undefined ? {} : { post_logout_redirect_uri: next }),
         }).href;
       }
-      // Cognito has its own parameters, and needs a next page. Its login page will do: the unknown state restarts the login.
+      // Cognito has its own parameters, and requires a page to go to next. Its login page will do: the unknown state
+      // restarts the login.
       const again = { response_type: 'code', redirect_uri: redirectURI, scope: scopes.join(' '), state: newState(0) };
       return client.buildEndSessionUrl(required(), next === undefined ? again : { logout_uri: next }).href;
     },

@@ -1,4 +1,4 @@
-// Logins at providers that deviate from the usual, imitated by changing the responses of a real one.
+// Logins with unusual providers, which are simulated by editing the responses of a real one.
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
@@ -118,7 +118,7 @@ describe('responses', () => {
     expect(statusOf(await browser.get('/logout'))).toBeLessThan(400);
   });
 
-  it('without keys are an outage, and those with other keys a refusal', async () => {
+  it('count as an outage if they have no keys, and as a refusal if they have other keys', async () => {
     login.edit('/jwks', () => ({ message: 'maintenance' }));
     expect(statusOf(await (await open()).logIn())).toBe(503);
     login.edit('/jwks', ({ keys }) => ({ keys: (keys as object[]).map((key) => ({ ...key, n: `w${noise(340)}Q` })) }));
@@ -138,7 +138,7 @@ describe('UserInfo', () => {
     expect([(await claimsOf(browser))['groups'], callsOf('/me')]).toEqual([['guests'], 2]);
   });
 
-  it('is not asked with skipUserInfo', async () => {
+  it('is not requested with skipUserInfo', async () => {
     expect([(await claimsOf(await loggedIn({ skipUserInfo: true })))['groups'], callsOf('/me')]).toEqual([
       undefined,
       0,
@@ -150,7 +150,7 @@ describe('UserInfo', () => {
     [200, '<html>', ['admins']],
     [401, { error: 'invalid_token' }, undefined],
     [200, { sub: 'eve', groups: ['root'] }, undefined],
-  ])('fails no login with %i %j, and a refresh keeps %j', async (status, body, groups) => {
+  ])('does not fail the login with %i %j, and a refresh keeps %j', async (status, body, groups) => {
     const before = await loggedIn();
     login.fail('/me', status, body);
     const during = await loggedIn();
@@ -190,7 +190,7 @@ describe('long tokens', () => {
   });
 });
 
-describe('the URL that a person asked for', () => {
+describe('the URL that the user requested', () => {
   it.each([1500, 2040, 2050, 10_000])('is kept with a query of %i characters', async (length) => {
     const browser = await open();
     const target = `/search?q=${noise(length)}`;
@@ -200,14 +200,14 @@ describe('the URL that a person asked for', () => {
     expect([...browser.cookies.keys()].filter((name) => name.includes('target'))).toEqual([]);
   });
 
-  it('is not mixed up with the long one of another tab', async () => {
+  it('is not mixed up with the long URL of another tab', async () => {
     const browser = await open();
     const first = locationOf(await browser.ask(`/first?${noise(3000)}`));
     await browser.get(`/second?${noise(3000)}`);
     expect(locationOf(await browser.get(await login.logIn(first)))).toBe(`${site}/first`);
   });
 
-  it('counts instead of the rewritten path and host', async () => {
+  it('is used instead of the rewritten path and host', async () => {
     const browser = await open({ redirectURI: '/callback', logoutPath: '/app/logout' });
     browser.before = (ctx) => {
       ctx.sentAuthority = 'shop.test';

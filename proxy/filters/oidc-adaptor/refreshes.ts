@@ -4,7 +4,7 @@
 import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
 import type { Session } from './session.ts';
 
-/** A session and its values of `Set-Cookie`. */
+/** A session and its `Set-Cookie` values. */
 export interface Kept {
   readonly session: Session;
   readonly cookies: readonly string[];
@@ -21,7 +21,7 @@ interface Entry {
 const retryMs = 5000;
 /** The new cookie only arrives with a response, which may be slow. */
 const rememberMs = 60_000;
-/** Of the former tokens. An outcome takes a few times as much. */
+/** Limit on the total length of the old tokens. An outcome uses a few times as much memory. */
 const maxCharacters = 1024 * 1024;
 
 export class Refreshes {

@@ -1,4 +1,4 @@
-// Fields of the OIDCAdaptor, which sends people to a login page.
+// Fields of the OIDCAdaptor, which redirects users to a login page.
 
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';

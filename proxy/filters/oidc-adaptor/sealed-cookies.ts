@@ -23,14 +23,14 @@ export class CookieSeal {
     this.mark = derive('cookie name', 4).toString('hex');
   }
 
-  /** The result is made of characters that cookies may have. */
+  /** The result only contains characters that are valid in cookies. */
   seal(purpose: string, content: string | Buffer): string {
     const iv = randomBytes(ivLength);
     const cipher = createCipheriv('aes-256-gcm', this.key, iv).setAAD(Buffer.from(purpose));
     return Buffer.concat([iv, cipher.update(content), cipher.final(), cipher.getAuthTag()]).toString('base64url');
   }
 
-  /** Null when it was made elsewhere, for something else, or changed. */
+  /** Null if the value was sealed by another filter, sealed for another purpose, or modified. */
   open(purpose: string, sealed: string): Buffer | null {
     const bytes = Buffer.from(sealed, 'base64url');
     if (bytes.length < ivLength + tagLength) return null;

@@ -16,7 +16,7 @@ export interface Login {
   readonly state: string;
   readonly nonce: string;
   readonly verifier: string;
-  /** Path and query that the person wanted. */
+  /** Path and query that the user originally requested. */
   readonly target: string;
   readonly until: number;
 }
@@ -30,18 +30,18 @@ export interface CookieOptions {
 }
 
 const loginMs = 600_000;
-/** Browsers take 4,096 bytes with name and attributes. */
+/** Browsers accept 4,096 bytes, including name and attributes. */
 const longestCookie = 3800;
 const mostCookies = 4;
-/** Characters in the cookies of a session, or of a long URL. */
+/** Maximum characters in the cookies of a session, or of a long URL. */
 export const maxSealedLength = mostCookies * longestCookie;
-/** Characters of the tokens and claims of a session before compression. Servers get them with each request. */
+/** Maximum characters of a session's tokens and claims before compression. Servers receive them with each request. */
 export const maxSessionLength = 64 * 1024;
-/** Bytes of a URL in the login cookie itself. */
+/** Maximum size in bytes of a URL that is stored in the login cookie itself. */
 const maxInlineTarget = 2048;
-/** Logins that one browser can have under way. */
+/** Maximum concurrent logins per browser. */
 const loginSlots = 8;
-/** Characters of sessions that were read lately. */
+/** Size of the cache of recently read sessions, in characters. */
 const remembered = 4 * 1024 * 1024;
 
 export class SessionCookies {
@@ -58,7 +58,7 @@ export class SessionCookies {
     this.loginPath = loginPath;
   }
 
-  /** Null unless it is valid or can be refreshed. */
+  /** Null unless the session is valid or can be refreshed. */
   session(headers: HeaderList): Session | null {
     const text = joined(headers, this.name);
     if (text === '') return null;
@@ -78,7 +78,10 @@ export class SessionCookies {
     return packed === null ? null : unpackSession(packed);
   }
 
-  /** Values of `Set-Cookie`; null if the session is too long. Older proxies cannot read a packed one, so it comes last. */
+  /**
+   * Returns the `Set-Cookie` values, or null if the session is too long. Older proxies cannot read a packed session, so
+   * that form is tried last.
+   */
   keep(session: Session): string[] | null {
     const json = JSON.stringify(session);
     if (json.length > maxSessionLength) return null;
@@ -89,7 +92,7 @@ export class SessionCookies {
     );
   }
 
-  /** Values of `Set-Cookie` that delete the session. */
+  /** The `Set-Cookie` values that delete the session. */
   clear(): string[] {
     return deletions(this.name, '/');
   }
@@ -106,7 +109,7 @@ export class SessionCookies {
     return [cookie, ...(split(this.targetName, sealed, attributes) ?? [])];
   }
 
-  /** The login that `state` belongs to; null when this browser has not begun it, or too long ago. */
+  /** The login that `state` belongs to; null if this browser did not start it, or if it has expired. */
   login(headers: HeaderList, state: string): Login | null {
     const opened = this.seal.open('login', cookieOf(headers, this.loginName(state)));
     const login = opened === null ? null : (JSON.parse(opened.toString()) as Login);
@@ -131,7 +134,7 @@ export class SessionCookies {
     return `${this.name}-login-${(state.codePointAt(0) ?? 0) % loginSlots}`;
   }
 
-  /** Servers have no use for these cookies, and some take no long headers. */
+  /** Servers have no use for these cookies, and some reject long headers. */
   remove(headers: HeaderList): void {
     const fields = headers.getAll('cookie');
     if (!fields.some((field) => field.includes(this.name))) return;
@@ -151,7 +154,7 @@ export function newState(turn: number): string {
   return String.fromCodePoint(0x61 + ((turn >>> 0) % loginSlots)) + randomBytes(32).toString('base64url').slice(1);
 }
 
-/** Spreads a text over cookies; null if it is too long. `3.AAAA` in the first one says that there are two more. */
+/** Splits a text across cookies; null if it is too long. `3.AAAA` in the first cookie means that two more follow. */
 function split(name: string, text: string, attributes: string): string[] | null {
   if (text.length > maxSealedLength) return null;
   const count = Math.ceil(text.length / longestCookie);
@@ -176,7 +179,7 @@ function endOf({ until, refresh }: Session): number {
   return Math.max(until, refresh?.until ?? 0);
 }
 
-/** Adds values from SessionCookies to a response of `origin`, which no cache may store then. */
+/** Adds values from SessionCookies to a response from `origin`, and makes the response uncacheable. */
 export function setCookies(headers: HeaderList, values: readonly string[], origin: string): void {
   const attributes = `; HttpOnly; SameSite=Lax${origin.startsWith('https:') ? '; Secure' : ''}`;
   forbidStoring(headers);

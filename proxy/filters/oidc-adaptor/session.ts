@@ -5,11 +5,11 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 
 export interface Session {
   readonly accessToken: string;
-  /** `` from providers that only know OAuth 2. */
+  /** `` for providers that only support OAuth 2. */
   readonly idToken: string;
   /** JSON in base64. */
   readonly userInfo: string;
-  /** When it ends without a refresh, in milliseconds since 1970. */
+  /** When the session expires unless it is refreshed, in milliseconds since 1970. */
   readonly until: number;
   /** The tokens are refreshed by the first request between `at` and `until`. */
   readonly refresh?: { readonly token: string; readonly at: number; readonly until: number };

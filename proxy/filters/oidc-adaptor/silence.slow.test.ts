@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { locationOf, LoginBrowser } from '#test/support/login-browser.ts';
 import { LoginServer } from '#test/support/login-server.ts';
 
-it('a provider that falls silent while somebody logs in is given up after some seconds', async () => {
+it('gives up after a few seconds on a provider that goes silent during a login', async () => {
   await using login = await LoginServer.start();
   const browser = await LoginBrowser.open(login);
   const answer = await login.logIn(locationOf(await browser.ask('/')));

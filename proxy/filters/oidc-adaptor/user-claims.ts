@@ -1,4 +1,4 @@
-// The claims that servers get in `X-User-Info`: those of the ID token, followed by those that only UserInfo has.
+// The claims that servers receive in `X-User-Info`: the ID token's claims, followed by those found only in UserInfo.
 
 import type { Mapping } from '#proxy/primitives/mapping.ts';
 import { jsonObjectIn } from '../oauth-client.ts';

@@ -1,19 +1,19 @@
-// Reads what `opa build -t wasm` writes: a tar archive, packed with gzip, that holds the compiled policy and its data.
+// Reads the output of `opa build -t wasm`: a gzipped tar archive with the compiled policy and its data.
 
 import { gunzipSync } from 'node:zlib';
 
 export interface Bundle {
   readonly module: Buffer;
-  /** JSON; null without any. */
+  /** JSON; null if the bundle has no data. */
   readonly data: Buffer | null;
 }
 
 export class BundleError extends Error {}
 
-/** Bytes, unpacked. */
+/** Maximum unpacked size in bytes. */
 const longest = 32 * 1024 * 1024;
 
-/** Takes a bundle, or a compiled policy alone. */
+/** Accepts a bundle, or a bare compiled policy. */
 export function readBundle(bytes: Buffer): Bundle {
   if (isModule(bytes)) return { module: bytes, data: null };
   const files = filesIn(unpack(bytes));

@@ -22,7 +22,7 @@ function prepare(spec: object, bytes: Buffer = bundle, kit = new TestKit(opaFilt
 const statusOf = ({ result, response }: FilterRun): unknown[] => [result, response?.status ?? null];
 
 describe('OPAFilter', () => {
-  it('tells the policy what Easegress tells it', async () => {
+  it('gives the policy the same input as Easegress does', async () => {
     const bench = await prepare({ includedHeaders: 'x-user, X-GROUP,,Absent', readBody: true });
     const headers = HeaderList.of(['X-User', 'ada'], ['x-group', 'a'], ['X-Group', 'b'], ['Cookie', 'c=1']);
     const expected = {
@@ -46,7 +46,7 @@ describe('OPAFilter', () => {
     expect(statusOf(send({ ...expected, realIP: '192.0.2.2' }))).toEqual(['opaDenied', 403]);
   });
 
-  it('refuses without a body what the policy refuses', async () => {
+  it('responds without a body if the policy denies a request', async () => {
     const run = (await prepare({ defaultStatus: 404 })).send('/denied');
     expect([...statusOf(run), run.text]).toEqual(['opaDenied', 404, '']);
     expect(run.response?.headers.has('x-eg-opa-error')).toBe(false);
@@ -83,7 +83,7 @@ describe('OPAFilter', () => {
     expect(statusOf(run)).toEqual(['opaDenied', 413]);
   });
 
-  it('leaves the body to stream when the policy does not read it', async () => {
+  it('lets the body stream if the policy does not read it', async () => {
     const body = new BodyProbe();
     const run = (await prepare({})).send('/formatted', { method: 'POST', body });
     expect([run.result, run.ctx.request?.body, body.calls]).toEqual(['', body, []]);
@@ -100,7 +100,7 @@ describe('OPAFilter', () => {
     await expect(prepare({}, bytes)).rejects.toThrow(reason);
   });
 
-  it('is not built from a policy that needs what a gateway does not offer', async () => {
+  it('is not built from a policy that needs features that a gateway does not offer', async () => {
     const { module } = readBundle(bundle);
     const other = Buffer.from(module.toString('latin1').replaceAll('sprintf', 'lookups'), 'latin1');
     const archive = gzipSync(Buffer.concat([header('policy.wasm', other.length), other, Buffer.alloc(1024)]));
@@ -108,7 +108,7 @@ describe('OPAFilter', () => {
   });
 });
 
-/** Of a file in a tar archive. */
+/** The header of a file in a tar archive. */
 function header(name: string, size: number): Buffer {
   const block = Buffer.alloc(512);
   block.write(name, 0);

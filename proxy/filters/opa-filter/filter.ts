@@ -1,4 +1,4 @@
-// OPAFilter: asks a policy about each request. Whatever goes wrong with the policy, the request is refused.
+// OPAFilter: evaluates a policy for each request. If the policy fails in any way, the request is rejected.
 
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';

@@ -136,7 +136,7 @@ const documents = [
 ];
 
 describe.skipIf(reason !== '')(`like OPA${reason}`, () => {
-  it('is what all host functions are tested to be', () => {
+  it('every host function is covered by these tests', () => {
     const source = readFileSync(import.meta.filename, 'utf8');
     for (const name of hostFunctions.keys()) expect(source).toContain(`${name}(`);
   });
@@ -162,7 +162,7 @@ describe.skipIf(reason !== '')(`like OPA${reason}`, () => {
     expect(await compare('io.jwt.verify_hs256(a, b)', calls)).toEqual([]);
   });
 
-  it('sprintf prints', async () => {
+  it('sprintf formats values', async () => {
     const values = [...numbers, ...notUtf8, '"é\\n"', 'null', 'true', '{"b": [1.0, "\\u0001"], "a": {}}'];
     const formats = ['%v', '%s', '%d', '%x', '%05d', '%q', '%.2f', '%6.2s|', '%T', '%[1]v%[1]v', '%v %v', '%', '%%'];
     const calls = formats.flatMap((format) => values.map((value): Call => [bytes(format), value]));
@@ -272,7 +272,7 @@ describe.skipIf(reason !== '')(`like OPA${reason}`, () => {
     expect(failed.length).toBeLessThan(100);
   });
 
-  it('json.is_valid judges, for the early versions of OPA that ask the host', () => {
+  it('json.is_valid validates, for early versions of OPA that call the host', () => {
     const values = [1, null, '', '{} x', '[1,]', '1e999', '01', '"\\ud800"', '\ufeff1', ' [9223372036854775808] '];
     const ours = values.map((value) => hostFunctions.get('json.is_valid')?.([parseValue(JSON.stringify(value))], 0));
     expect(ours).toEqual(evaluated('', '[json.is_valid(x) | some x in input]', JSON.stringify(values)));

@@ -1,6 +1,6 @@
-// Built-in functions of Rego that a compiled policy expects from its host. Each answers as OPA's own does in Go, or throws.
-// It returns undefined only where OPA does, because an undefined call skips its rule, and that may be a rule that denies.
-// Their cost is linear in the size of arguments and result, which the policy pays for in steps.
+// Built-in functions of Rego that a compiled policy expects from its host. Each returns the same result as OPA's Go
+// implementation, or throws. It returns undefined only where OPA does, because an undefined call skips its rule, which
+// may be a deny rule. Their cost is linear in the size of arguments and result, which the policy pays for in steps.
 
 import { createHmac, hash, timingSafeEqual } from 'node:crypto';
 import { jsonSize } from '#proxy/primitives/json-size.ts';
@@ -21,7 +21,7 @@ export const hostFunctions: ReadonlyMap<string, RegoFunction> = new Map<string, 
   ['crypto.sha256', ofStrings((text) => hash('sha256', bytesOfText(text)))],
   ['io.jwt.decode', ofStrings(decodeToken)],
   ['io.jwt.verify_hs256', ofStrings(verifyToken)],
-  // Only early versions of OPA leave this one to the host.
+  // Only early versions of OPA leave this function to the host.
   ['json.is_valid', ([text]) => typeof text === 'string' && isJson(text)],
   [
     'sprintf',

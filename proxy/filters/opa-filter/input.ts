@@ -1,4 +1,4 @@
-// What a policy knows of a request, as `input.request`.
+// The request data that a policy sees as `input.request`.
 
 import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf, escapeAt } from '#proxy/primitives/decoded-path.ts';
@@ -8,7 +8,7 @@ import { validText } from './values.ts';
 
 type ReadInput = (request: PipelineRequest, ctx: Pick<RequestContext, 'realIp' | 'sentTarget'>, body: string) => object;
 
-/** `included` are names of headers with commas between. The policy finds them as Go writes them: `X-User-Id`. */
+/** `included` is a comma-separated list of header names. The policy sees them in Go's canonical form: `X-User-Id`. */
 export function inputReader(included: string): ReadInput {
   const names = included
     .split(',')
@@ -52,7 +52,7 @@ function textOf(bytes: string): string {
   return /[\x80-\xff]/.test(bytes) ? validText(Buffer.from(bytes, 'latin1')) : bytes;
 }
 
-/** Go drops a parameter with `;` or an invalid escape. Servers may read it, so the policy gets to see it. */
+/** Go drops a parameter with `;` or an invalid escape. Servers may still read it, so it is passed to the policy. */
 function valuesOf(query: string): Record<string, string[]> {
   const values = new Map<string, string[]>();
   const decode = (part: string): string => (/[%+]/.test(part) ? validText(queryBytes(part)) : textOf(part));

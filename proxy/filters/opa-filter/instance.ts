@@ -7,9 +7,9 @@ import { parseValue, printValue, type Value } from './values.ts';
 
 /** In pages of 64 KiB. */
 const memory = { initial: 5, maximum: 1024 };
-/** Steps of a decision: a small policy takes a thousand, and five million take some 50 ms. */
+/** Maximum steps per decision. A small policy takes a thousand, and five million take about 50 ms. */
 export const fuel = 5_000_000;
-/** More for each byte that the policy has to read. */
+/** Additional steps for each byte that the policy has to read. */
 const fuelPerByte = 20;
 
 /** The parts of WebAssembly that are used here, which Node's types lack. */
@@ -90,7 +90,7 @@ export class PolicyInstance {
     return value;
   }
 
-  /** The ABI only makes strings of UTF-8. So this makes one of the same length, and overwrites it. */
+  /** The ABI only creates UTF-8 strings, so this creates a string of the same length and overwrites it. */
   private loadBytes(bytes: Buffer): number {
     const blank = Buffer.alloc(bytes.length, '?');
     const value = this.load(Buffer.from(`"${blank.toString()}"`));

@@ -8,19 +8,22 @@ import { printValue, Unsupported, type Value } from './values.ts';
 
 const entrypoint = 'http/allow';
 
-/** What `data.http.allow` is for that input; undefined when the policy does not define it. Throws when it fails. */
+/**
+ * Returns the value of `data.http.allow` for the input, or undefined if the policy does not define it. Throws if the
+ * evaluation fails.
+ */
 export type Policy = (input: object) => unknown;
 
 /** Rejects with a BundleError when the bundle is not a usable policy. */
 export async function loadPolicy(bytes: Buffer): Promise<Policy> {
   const { module, data } = readBundle(bytes);
-  // The name of an export.
+  // Searches for the name of an export.
   if (!module.includes('opa_wasm_abi_version')) {
     throw new BundleError('the WebAssembly module is not an OPA policy; build one with `opa build -t wasm`');
   }
   try {
     const compiled = await engine.compile(withFuel(module, fuel));
-    // `opa build` keeps the names of the functions that are used. A module without names may use any.
+    // `opa build` keeps the names of the functions that are used. A module without names may use any function.
     const usesRegex = module.includes('opa_regex_') || !module.includes('opa_json_parse_token');
     const evaluator = new Evaluator(() => new PolicyInstance(compiled, data ?? Buffer.from('{}')), usesRegex);
     return (input) => evaluator.decide(jsonOf(input));
@@ -42,11 +45,11 @@ function jsonOf(input: object): Buffer {
 
 interface Run {
   readonly input: Buffer;
-  /** Milliseconds since 1970. As in OPA, the time stands still during a decision. */
+  /** Milliseconds since 1970. As in OPA, the time is fixed during a decision. */
   readonly now: number;
   /** Whether a host function has returned bytes that are not UTF-8. */
   hasInvalidBytes: boolean;
-  /** Whether the policy gets U+FFFD for them. */
+  /** Whether such bytes are replaced with U+FFFD for the policy. */
   readonly replacesBytes: boolean;
 }
 
@@ -89,14 +92,14 @@ class Evaluator {
 
   private evaluate(run: Run): unknown {
     const instance = this.idle ?? this.open();
-    // An instance that fails is not used again.
+    // An instance that fails is not reused.
     this.idle = null;
     const failures: unknown[] = [];
     const decision = instance.evaluate(entrypoint, run.input, (name, args) => {
       try {
         return failures.length === 0 ? callHost(name, args, run) : undefined;
       } catch (error) {
-        // The policy runs to its end, so that a client cannot make each request cost a new instance.
+        // The policy runs to completion, so that a client cannot force a new instance for each request.
         failures.push(error);
         return undefined;
       }

@@ -1,4 +1,4 @@
-// Fields of the OPAFilter, which asks a policy written in Rego.
+// Fields of the OPAFilter, which evaluates a policy written in Rego.
 
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';

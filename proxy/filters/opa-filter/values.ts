@@ -7,7 +7,10 @@ import { compareTexts, JsonNumber } from '#proxy/template/values.ts';
 /** Sets and objects that parseValue() returns are in Rego's order. */
 export type Value = null | boolean | JsonNumber | string | Value[] | Map<Value, Value> | Set<Value>;
 
-/** The function cannot be sure to answer as OPA does. The evaluation fails, because no answer would skip a rule. */
+/**
+ * The function cannot guarantee the same result as OPA. The evaluation fails, because returning undefined would skip a
+ * rule.
+ */
 export class Unsupported extends Error {}
 
 const token = /[\s,:]*("[^"\\]*(?:\\.[^"\\]*)*"|set\(\)|[[\]{}]|[\w.+-]+)\s*/y;
@@ -71,7 +74,7 @@ export function isInteger({ text }: JsonNumber): boolean {
   return /^-?\d{1,1000}$/.test(text);
 }
 
-/** The value as a literal of Rego. */
+/** The value as a Rego literal. */
 export function printValue(value: Value, quote: (text: string) => string): string {
   if (typeof value === 'string') return quote(value);
   if (value === null || typeof value === 'boolean') return String(value);

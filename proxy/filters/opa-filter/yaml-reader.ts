@@ -1,5 +1,5 @@
-// `yaml.unmarshal`. OPA reads YAML 1.1 with Go's yaml.v2, in which `yes` is true and `010` is 8, and converts it to JSON. The
-// parser here is one for YAML 1.2, so this refuses the syntax on which the two differ.
+// `yaml.unmarshal`. OPA reads YAML 1.1 with Go's yaml.v2, in which `yes` is true and `010` is 8, and converts it to
+// JSON. The parser here implements YAML 1.2, so this rejects the syntax on which the two differ.
 
 import { COLLECTION_STYLE, EVENT_ID, getScalarValue, SCALAR_STYLE, YAMLException } from 'js-yaml';
 import { readInt } from '#proxy/template/constants.ts';
@@ -19,7 +19,9 @@ const unusualSyntax: readonly (readonly [RegExp, string])[] = [
   [/^(?:%|\.\.\.| +(?:---|\.\.\.)(?!\S))/m, 'a directive or a misplaced document marker'],
 ];
 
-/** Errors that Go finds too. It takes much else that is invalid, and stops reading after the first complete node. */
+/**
+ * Errors that Go also reports. Go accepts much other invalid input, and stops reading after the first complete node.
+ */
 const sureErrors = /^(?:unexpected end of the stream|bad indentation|missed comma|can not read a block mapping)/;
 const castsDoubt = /[|>!&*?\t]|\S#|[:-][,[\]{}]|^---/m;
 

@@ -48,7 +48,7 @@ function keyText(key: Value): string {
   return text;
 }
 
-/** Letters come last, and numbers are in their numeric order. */
+/** Letters sort last, and numbers sort numerically. */
 function compareKeys(a: string, b: string): number {
   let at = 0;
   while (at < a.length && a[at] === b[at]) at++;

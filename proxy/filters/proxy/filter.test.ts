@@ -27,7 +27,7 @@ afterEach(async () => {
   for (const cleanUp of cleanUps.splice(0).reverse()) await cleanUp();
 });
 
-/** An origin that answers everything with `text`. */
+/** An origin that responds to everything with `text`. */
 async function origin(text: string): Promise<RawOrigin> {
   const raw = await startRawOrigin((connection) => connection.onRequest(() => connection.send(text)));
   cleanUps.push(() => raw.close());
@@ -35,7 +35,7 @@ async function origin(text: string): Promise<RawOrigin> {
 }
 
 interface Setting {
-  /** By pool path; a port stands for an upstream with that one server. */
+  /** Key: the pool path. A port stands for an upstream with that one server. */
   readonly upstreams: Readonly<Record<string, Upstream | number>>;
   readonly spec?: Readonly<Record<string, unknown>>;
   readonly content?: Partial<UpstreamContent>;
@@ -89,7 +89,7 @@ function start(setting: Setting, request: PipelineRequest | null = testRequest()
   return { ctx, done: promise, kit };
 }
 
-/** Whatever a Proxy says, the next node runs. */
+/** Makes the next node run, whatever result a Proxy returns. */
 function jumpsFrom(filter: string, next: string | undefined, index: number): Record<string, string> {
   if (filter !== 'proxy' || next === undefined) return {};
   return Object.fromEntries(proxy.schema.results.map((result) => [result, `${next}${index}`]));
@@ -141,7 +141,7 @@ function outcome(ctx: Context): [status: number | undefined, node: string | unde
 }
 
 describe('the outcome', () => {
-  it('is the answer of the origin, with its body still to flow', async () => {
+  it('is the response of the origin, with its body still streaming', async () => {
     const raw = await origin(answer('hello', 'HTTP/1.1 203 Odd\r\nX-A: 1'));
     const ctx = await run({ upstreams: { 'pools[0]': raw.port } });
     expect(outcome(ctx)).toEqual([203, 'proxy0()']);
@@ -171,7 +171,7 @@ describe('the outcome', () => {
     ['Internal', 500, 'internalError'],
     ['ClientAbort', 499, 'clientError'],
     ['PayloadTooLarge', 413, 'clientError'],
-  ] as const)('of %s is %i, %s', async (code, status, result) => {
+  ] as const)('for %s is %i, %s', async (code, status, result) => {
     const ctx = await run({ upstreams: { 'pools[0]': failing(code) } });
     expect(outcome(ctx)).toEqual([status, `proxy0(${result})`]);
     expect(ctx.failure?.code).toBe(code);
@@ -179,18 +179,18 @@ describe('the outcome', () => {
     expect(ctx.answer?.body).toBe(null);
   });
 
-  it('of an origin that is down is 503 serverError', async () => {
+  it('is 503 serverError if the origin is down', async () => {
     const raw = await origin('');
     await raw.close();
     expect(outcome(await run({ upstreams: { 'pools[0]': raw.port } }))).toEqual([503, 'proxy0(serverError)']);
   });
 
-  it('of an origin that talks garbage is 502 serverError', async () => {
+  it('is 502 serverError if the origin sends garbage', async () => {
     const raw = await origin('garbage\r\n\r\n');
     expect(outcome(await run({ upstreams: { 'pools[0]': raw.port } }))).toEqual([502, 'proxy0(serverError)']);
   });
 
-  it('of an origin that is slow is 504 timeout', async () => {
+  it('is 504 timeout if the origin is slow', async () => {
     const raw = await origin('');
     const { ctx, done, kit } = start({ upstreams: { 'pools[0]': raw.port }, content: { timeout: 100 } });
     await raw.waitForRequests(1);
@@ -199,13 +199,13 @@ describe('the outcome', () => {
     expect(outcome(ctx)).toEqual([504, 'proxy0(timeout)']);
   });
 
-  it('of an origin that sends too much is 500 internalError', async () => {
+  it('is 500 internalError if the origin sends too much', async () => {
     const raw = await origin(answer('12345'));
     const ctx = await run({ upstreams: { 'pools[0]': raw.port }, content: { serverMaxBodySize: 4 } });
     expect(outcome(ctx)).toEqual([500, 'proxy0(internalError)']);
   });
 
-  it('passes HEAD with the length that the origin states, also over the limit', async () => {
+  it("passes HEAD with the origin's declared length, even above the limit", async () => {
     const raw = await origin('HTTP/1.1 200 OK\r\nContent-Length: 12345\r\n\r\n');
     const ctx = await run(
       { upstreams: { 'pools[0]': raw.port }, content: { serverMaxBodySize: 4 } },
@@ -215,7 +215,7 @@ describe('the outcome', () => {
     expect(ctx.answer?.headers.getAll('content-length')).toEqual(['12345']);
   });
 
-  it('without a request in the namespace is 500 internalError', async () => {
+  it('is 500 internalError if the namespace has no request', async () => {
     expect(outcome(await run({ upstreams: { 'pools[0]': answering(200) } }, null))).toEqual([
       500,
       'proxy0(internalError)',
@@ -230,7 +230,7 @@ describe('failure codes', () => {
     [[], 599, 'failureCode'],
     [[404, 503], 404, 'failureCode'],
     [[404, 503], 500, ''],
-  ])('%j and status %i give %j, the answer unchanged', async (failureCodes, status, result) => {
+  ])('%j and status %i give %j, and leave the response unchanged', async (failureCodes, status, result) => {
     const ctx = await run({
       upstreams: { 'pools[0]': answering(status, ['X-A', '1']) },
       spec: { pools: [{ failureCodes }] },
@@ -277,16 +277,16 @@ describe('the choice of a pool', () => {
       'main',
     ],
     ['by both', { ...both, urls: [{ url: { prefix: '/a' } }] }, withHeaders(['X-A', '1']), 'candidate'],
-  ] as const)('general: %s', async (_title, filter, request, expected) => {
+  ] as const)('follows a general filter: %s', async (_title, filter, request, expected) => {
     expect(await chosen(filter, request)).toBe(expected);
   });
 
-  it('by a share of addresses: 192.0.2.1 hashes to 590', async () => {
+  it('follows a share of addresses: 192.0.2.1 hashes to 590', async () => {
     expect(await chosen({ policy: 'ipHash', permil: 590 })).toBe('main');
     expect(await chosen({ policy: 'ipHash', permil: 591 })).toBe('candidate');
   });
 
-  it('by a share of header values: u1 hashes to 223, no value to 261', async () => {
+  it('follows a share of header values: u1 hashes to 223, no value to 261', async () => {
     const filter = { policy: 'headerHash', headerHashKey: 'X-User', permil: 224 };
     expect(await chosen(filter, withHeaders(['x-user', 'u1']))).toBe('candidate');
     expect(await chosen({ ...filter, permil: 223 }, withHeaders(['x-user', 'u1']))).toBe('main');
@@ -294,12 +294,12 @@ describe('the choice of a pool', () => {
     expect(await chosen({ ...filter, permil: 261 })).toBe('main');
   });
 
-  it('by chance', async () => {
+  it('can be random', async () => {
     expect(await chosen({ policy: 'random', permil: 500 }, testRequest(), () => 0.499)).toBe('candidate');
     expect(await chosen({ policy: 'random', permil: 500 }, testRequest(), () => 0.5)).toBe('main');
   });
 
-  it('takes the first candidate that fits, wherever the main pool stands', async () => {
+  it('takes the first matching candidate, wherever the main pool is listed', async () => {
     const filter = { headers: { 'X-A': { empty: true } } };
     const ctx = await run({
       upstreams: { 'pools[0]': answering(201), 'pools[1]': answering(200), 'pools[2]': answering(202) },
@@ -309,7 +309,7 @@ describe('the choice of a pool', () => {
   });
 });
 
-describe('a response that was there before', () => {
+describe('an existing response', () => {
   const earlier: Script = (ctx) => {
     const headers = HeaderList.of(
       ['Access-Control-Allow-Origin', '*'],
@@ -321,7 +321,7 @@ describe('a response that was there before', () => {
     return '';
   };
 
-  it('lends its headers: Access-Control is replaced, others are added, never two lengths', async () => {
+  it('contributes its headers: Access-Control is replaced, others are added, and the length is never duplicated', async () => {
     const ctx = await run({
       upstreams: {
         'pools[0]': answering(200, ['access-control-allow-origin', 'b'], ['Content-Length', '0'], ['X-A', 'new']),
@@ -340,7 +340,7 @@ describe('a response that was there before', () => {
     );
   });
 
-  it('keeps headers and body under a failure, with another status', async () => {
+  it('keeps its headers and body after a failure, with a different status', async () => {
     const ctx = await run({
       upstreams: { 'pools[0]': failing('ConnectFailed') },
       scripts: { earlier },
@@ -349,7 +349,7 @@ describe('a response that was there before', () => {
     expect([ctx.answer?.status, ctx.answer?.body?.length, ctx.answer?.headers.get('x-a')]).toEqual([503, 3, 'old']);
   });
 
-  it('is not the answer of an earlier attempt: two Proxies do not pile up headers', async () => {
+  it('is ignored if it comes from an earlier attempt, so two Proxies do not accumulate headers', async () => {
     const answers = [500, 200];
     const upstream = new FakeUpstream((callbacks) =>
       callbacks.head(
@@ -369,7 +369,7 @@ describe('a response that was there before', () => {
 });
 
 describe('the request', () => {
-  it('goes out with target, headers and body', async () => {
+  it('is sent with its target, headers and body', async () => {
     const raw = await origin(answer('ok'));
     const headers = HeaderList.of(['X-A', '1'], ['Authorization', 'Bearer x'], ['Proxy-Authorization', 'x']);
     await run(
@@ -441,8 +441,8 @@ describe('the request', () => {
   });
 });
 
-describe('a client that goes away', () => {
-  it('cancels the call: 499, clientError, and a note that it was given up', async () => {
+describe('a client that disconnects', () => {
+  it('cancels the call with 499, clientError, and a note that it was abandoned', async () => {
     const upstream = new FakeUpstream();
     const { ctx, done } = start({ upstreams: { 'pools[0]': upstream } });
     const cause = new ProxyError('ClientAbort', 'gone');
@@ -453,7 +453,7 @@ describe('a client that goes away', () => {
     expect(ctx.upstreamNotes).toMatchObject([{ upstream: 'upstream/fake', status: 0, error: 'ClientAbort' }]);
   });
 
-  it('is noted with the endpoint that it waited for', async () => {
+  it('is recorded with the endpoint that it waited for', async () => {
     const raw = await origin('');
     const { ctx, done } = start({ upstreams: { 'pools[0]': raw.port } });
     await raw.waitForRequests(1);
@@ -462,7 +462,7 @@ describe('a client that goes away', () => {
     expect(ctx.upstreamNotes).toMatchObject([{ endpoint: `127.0.0.1:${raw.port}`, error: 'ClientAbort' }]);
   });
 
-  it('is nothing to the next 64 requests', async () => {
+  it('does not affect the next 64 requests', async () => {
     let quick = false;
     const raw = await startRawOrigin((connection) =>
       connection.onRequest(() => {

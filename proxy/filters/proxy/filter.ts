@@ -1,4 +1,4 @@
-// Proxy: sends the request to a server of the first pool that takes it.
+// Proxy: sends the request to a server of the first matching pool.
 
 import { CacheOffer } from '#proxy/cache/offer.ts';
 import { PoolCache } from '#proxy/cache/pool-cache.ts';
@@ -45,7 +45,7 @@ export const proxy = defineFilter({
   },
 });
 
-/** A class, because there are as many as routes: a closure for each would be several times as large. */
+/** A class, because there is one instance per route, and a closure would be several times as large. */
 class ProxyFilter implements FilterInstance {
   private readonly pools: Pools<ProxyPool>;
   private readonly mirror: Mirror | undefined;

@@ -1,4 +1,4 @@
-// Tells the clients of a limit apart.
+// Identifies the clients of a limit.
 
 import { cookieOf } from '#proxy/exchange/cookies.ts';
 import { claimsOfVerified, claimValues } from '#proxy/jwt/claims.ts';
@@ -8,7 +8,7 @@ import type { LimitBy } from './schema.ts';
 
 export type ClientOf = (ctx: RequestContext, request: PipelineRequest) => string;
 
-/** Addresses and values start with different letters, so that no header can name somebody else's address. */
+/** Addresses and values start with different letters, so that a header cannot impersonate another client's address. */
 export function clientBy(limitBy: LimitBy, scope: FilterScope): ClientOf {
   const valueOf = readerOf(limitBy);
   if (valueOf === null) return byAddress;

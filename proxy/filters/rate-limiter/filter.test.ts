@@ -31,7 +31,7 @@ describe('RateLimiter', () => {
     expect(it.send().result).toBe('');
   });
 
-  it('states Retry-After in whole seconds, rounded up', () => {
+  it('sends Retry-After in whole seconds, rounded up', () => {
     const it = bench({ ...all, policies: [{ ...twoPerSecond, limitRefreshPeriod: '90s' }] });
     it.send();
     it.send();
@@ -54,7 +54,7 @@ describe('RateLimiter', () => {
     expect(sent).toEqual(expected);
   });
 
-  it('states any name and period in a valid RateLimit-Policy', () => {
+  it('produces a valid RateLimit-Policy for any name and period', () => {
     const name = 'ü"\r\n';
     const policies = [{ ...twoPerSecond, name, limitForPeriod: 1, limitRefreshPeriod: '10ms' }];
     const it = bench({ ...all, defaultPolicyRef: name, policies });
@@ -75,7 +75,7 @@ describe('RateLimiter', () => {
     expect(() => bench({ ...all, policies: [{ ...twoPerSecond, scope: 'fleet', ...more }] })).toThrow('scope: fleet');
   });
 
-  it('changes a response that is there already and keeps its body and headers', () => {
+  it('changes an existing response, and keeps its body and headers', () => {
     const it = bench(all);
     it.send();
     it.send();
@@ -99,7 +99,7 @@ describe('RateLimiter', () => {
     expect([run.result, run.end]).toEqual(['', 'passed']);
   });
 
-  it('gives a client that leaves while it waits the empty result, and arms no timer for it', () => {
+  it('returns the empty result if a waiting client leaves, and leaves no timer for it', () => {
     const it = bench({ ...all, policies: [{ ...twoPerSecond, timeoutDuration: '1s' }] });
     it.send();
     it.send();
@@ -108,7 +108,7 @@ describe('RateLimiter', () => {
     expect([run.result, run.end, run.response, it.kit.clock.pending]).toEqual(['', 'aborted', null, 0]);
   });
 
-  it("takes Easegress's defaults: 50 in 10 ms, and 100 ms to wait", () => {
+  it("uses Easegress's defaults: 50 requests in 10 ms, and a wait of 100 ms", () => {
     const it = bench({ ...all, policies: [{ name: 'p' }] });
     const ends = Array.from({ length: 551 }, () => it.send());
     expect(ends.filter(({ end }) => end === 'passed')).toHaveLength(50);
@@ -117,13 +117,13 @@ describe('RateLimiter', () => {
   });
 
   describe('the entries of urls', () => {
-    it('own a limiter each, though they share a policy', () => {
+    it('each have their own limiter, even if they share a policy', () => {
       const it = bench({ urls: [{ url: { exact: '/a' } }, { url: { exact: '/b' } }] });
       const results = ['/a', '/a', '/a', '/b', '/b', '/b'].map((target) => it.send(target).result);
       expect(results).toEqual(['', '', 'rateLimited', '', '', 'rateLimited']);
     });
 
-    it('decide by the first that fits, by method and path', () => {
+    it('use the first entry that matches by method and path', () => {
       const it = bench({
         policies: [twoPerSecond, { ...twoPerSecond, name: 'one', limitForPeriod: 1 }],
         urls: [{ methods: ['POST'], url: { prefix: '/a' }, policyRef: 'one' }, { url: { prefix: '/a' } }],
@@ -138,12 +138,12 @@ describe('RateLimiter', () => {
       ]);
     });
 
-    it('let pass what none of them fits', () => {
+    it('let a request pass if none of them matches', () => {
       const it = bench({ urls: [{ url: { exact: '/a' } }] });
       for (let i = 0; i < 10; i++) expect(it.send('/b').result).toBe('');
     });
 
-    it('read the path as the router does, so that no spelling of it is free', () => {
+    it('normalise the path as the router does, so that no spelling escapes the limit', () => {
       const it = bench({ urls: [{ url: { exact: '/a' } }] });
       const results = ['/%61', '/a?x', '/a', '/%61'].map((target) => it.send(target).result);
       expect(results).toEqual(['', '', 'rateLimited', 'rateLimited']);
@@ -188,7 +188,7 @@ describe('RateLimiter', () => {
     });
 
     it.each([{}, { clientAddress: true, header: 'X-Key' }, { clientAddress: false }, { header: 'a b' }])(
-      'is not defined by %j',
+      'cannot be defined by %j',
       (limitBy) => expect(() => by(limitBy)).toThrow(),
     );
   });
@@ -201,7 +201,7 @@ describe('RateLimiter', () => {
     });
     const [a, b] = [{ url: { exact: '/a' } }, { url: { exact: '/b' } }];
 
-    it('keeps the counter of an entry that stays, wherever it stands now', () => {
+    it('keeps the counter of an unchanged entry, even if it has moved', () => {
       const it = bench({ urls: [a] });
       it.send('/a');
       it.send('/a');
@@ -210,7 +210,7 @@ describe('RateLimiter', () => {
       expect(it.send('/b').result).toBe('');
     });
 
-    it('starts anew when the policy of the entry has changed', () => {
+    it('resets the counter if the policy of the entry has changed', () => {
       const it = bench({ urls: [a] });
       it.send('/a');
       it.send('/a');
@@ -218,7 +218,7 @@ describe('RateLimiter', () => {
       expect([it.send('/a').result, it.send('/a').result]).toEqual(['', 'rateLimited']);
     });
 
-    it('starts anew when the entry has changed', () => {
+    it('resets the counter if the entry has changed', () => {
       const it = bench({ urls: [a] });
       it.send('/a');
       it.send('/a');

@@ -1,5 +1,5 @@
-// RateLimiter: the first entry of `urls` that matches a request decides whether it continues at once, waits for its
-// permission, or is refused. The counting is in proxy/limits.
+// RateLimiter: the first entry of `urls` that matches a request decides whether it continues immediately, waits for a
+// permit, or is rejected. The counting is in proxy/limits.
 
 import type { LiveState } from '#proxy/contract/live-state.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';

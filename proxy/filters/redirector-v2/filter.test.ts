@@ -18,7 +18,7 @@ function prefix(replacePrefixMatch: string): Record<string, unknown> {
 }
 
 describe('RedirectorV2', () => {
-  it('answers 302, or as it is told', () => {
+  it('responds with 302, or with the configured status', () => {
     const answer = run({ hostname: 'new.test' });
     expect([answer.result, answer.end, answer.response?.status, answer.text]).toEqual([
       'redirected',

@@ -1,4 +1,4 @@
-// Fields of the RedirectorV2 filter, which are those of the redirect filter of the Gateway API.
+// Fields of the RedirectorV2 filter, which match those of the Gateway API's redirect filter.
 
 import { z } from 'zod';
 import { flag, integer, text } from '#proxy/primitives/fields.ts';

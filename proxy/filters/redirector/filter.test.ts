@@ -34,7 +34,7 @@ describe('Redirector', () => {
     expect(location({ match, replacement: '$1' }, target)).toBe(expected);
   });
 
-  it('lets a URL pass that stays as it is', () => {
+  it('lets a URL pass if it would stay unchanged', () => {
     const { result, end, response } = run({ match: '^/a', replacement: '/b' }, '/c');
     expect([result, end, response]).toEqual(['', 'passed', null]);
   });
@@ -68,7 +68,7 @@ describe('Redirector', () => {
     });
   });
 
-  it('gives up a path that is too long for its expression', () => {
+  it('refuses a path that is too long for its expression', () => {
     const { response, ctx } = run({ match: '(a|b|c|_)x?', replacement: '-' }, `/${'_'.repeat(8000)}`);
     expect([response?.status, ctx.failure?.code]).toEqual([414, 'UriTooLong']);
   });

@@ -44,14 +44,16 @@ export const redirector = defineFilter({
 
 type Url = Pick<PipelineRequest, 'target' | 'scheme' | 'authority'>;
 
-/** A request must not go on if the server could read it as one that is redirected. Throws PathError. */
+/**
+ * A request must not continue if the server could interpret its path as a path that is redirected. Throws PathError.
+ */
 function locationOfSpelling(request: PipelineRequest, locationOf: (request: Url) => string | null): string | null {
   const query = rawQueryOf(request.target);
   const locate = (path: string): string | null => locationOf({ ...request, target: path + query });
   const path = settledPath(rawPathOf(request.target), (all) => all.every((one) => locate(escapePath(one)) === null));
   if (path === null) throw new PathError(aboveRoot);
   request.target = path + query;
-  // Escapes of letters, digits and `-._~` mean nothing else than these (RFC 3986 2.3).
+  // Escapes of letters, digits and `-._~` are equivalent to the characters themselves (RFC 3986 2.3).
   return locate(path.replaceAll(/%[2-7][\da-f]/gi, (escape) => /[\w.~-]/.exec(decodeEscapes(escape))?.[0] ?? escape));
 }
 

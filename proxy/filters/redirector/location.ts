@@ -31,7 +31,7 @@ export function compileLocation(replacement: string, whole: boolean): ToLocation
 /** Checks the host of a URL against `host` of the replacement. Groups in it may only insert parts of a host name. */
 function hostFitter(start: string, host: string): ToLocation {
   const parts = host.split(/(\$(?:\w+|\{\w+\}))/);
-  // The host is nothing but a group: it is meant to come from the request.
+  // The host consists only of a group, so it is meant to come from the request.
   if (parts.length === 3 && parts[0] === '' && parts[2] === '') return (url) => url;
   // A group at the end inserts the path: `https://new.test$1`.
   const names = parts.length > 1 && parts.at(-1) === '' ? parts.slice(0, -2) : parts;

@@ -31,7 +31,7 @@ async function serve(listener: RequestListener): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}/filter`;
 }
 
-/** A server that returns what `change` makes of a message. */
+/** A server that responds with the result of applying `change` to the message. */
 function changing(change: (sent: Sent) => unknown, status = 200): Promise<string> {
   return serve((request, response) => {
     void buffer(request).then((data) => {
@@ -93,7 +93,7 @@ describe('RemoteFilter', () => {
     expect(ctx.request?.target).toBe('/a/..%2Fb%3B?c');
   });
 
-  it('changes the request as the server says', async () => {
+  it('changes the request as the server instructs', async () => {
     const url = await changing(({ request }) => ({
       request: {
         ...request,
@@ -151,14 +151,14 @@ describe('RemoteFilter', () => {
     expect(warnings).toEqual([expect.objectContaining({ reason: expect.stringMatching(reason) as string })]);
   });
 
-  it('answers 503 if the server is silent or away', async () => {
+  it('answers 503 if the server is silent or down', async () => {
     const silent = await run({ url: await serve(() => {}), timeout: '50ms' });
     expect([silent.result, silent.response?.status, warnings.length]).toEqual(['failed', 503, 1]);
     const away = await run({ url: `http://127.0.0.1:${await reservePort()}/` });
     expect([away.result, away.response?.status, warnings.length]).toEqual(['failed', 503, 1]);
   });
 
-  it('answers 503 to bodies over 64 KiB, which is no fault of the server', async () => {
+  it('answers 503 to bodies over 64 KiB, and does not blame the server', async () => {
     const { ctx, response } = await run({ url: await changing((sent) => sent) }, post('x'.repeat(65_537)));
     expect([response?.status, warnings]).toEqual([503, []]);
     expect(ctx.failure?.message).toMatch(/the request cannot be sent to the server: body is larger than 65536 bytes/);

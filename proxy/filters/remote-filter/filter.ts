@@ -1,5 +1,5 @@
-// RemoteFilter: sends request and response to a server, which returns them as they are to be. Without a valid reply in time
-// the client gets 503, because the server may be what protects the ones behind it.
+// RemoteFilter: sends the request and response to a server, which returns their modified versions. Without a valid
+// reply in time, the client gets 503, because that server may be protecting the backends.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
@@ -92,7 +92,7 @@ class Remote {
   private fail(ctx: RequestContext, error: unknown): string {
     if (ctx.aborted !== null) return '';
     const message = error instanceof Error ? error.message : String(error);
-    // A body that is too long is no fault of the server.
+    // A body that is too long is not the server's fault.
     if (!(error instanceof BodyError)) this.trouble(error);
     reject(ctx, rejection(this.scope, 503, message));
     return 'failed';

@@ -86,7 +86,7 @@ const replySchema = z.object({
 
 export type Reply = z.infer<typeof replySchema>;
 
-/** Throws for everything else than a reply. The message names the place, and nothing of the content. */
+/** Throws if the text is not a valid reply. The message names the location, but never quotes the content. */
 export function readReply(text: string): Reply {
   const parsed = replySchema.safeParse(parseJson(text));
   if (parsed.success) return parsed.data;
@@ -113,7 +113,7 @@ export function applyReply(ctx: RequestContext, { request, responseBody }: Messa
   // Keeps the client's escapes: decoded, `..%2F` or `%3B` would mean something else.
   const isSame = path === decodedPathOf(request.target).toWellFormed();
   request.target = isSame ? rawPathOf(request.target) : escapePath(path);
-  // A fragment has no place in a request.
+  // A request target must not contain a fragment.
   if ((query ?? '') !== '') request.target += `?${escapeUrl(query ?? '').replaceAll('#', '%23')}`;
   request.headers = listOf(header);
   for (const value of former.getAll('host')) request.headers.append('Host', value);
@@ -128,13 +128,13 @@ export function applyReply(ctx: RequestContext, { request, responseBody }: Messa
   const { statusCode: status, header: fields, body: content } = reply.response;
   const { response } = ctx;
   if (status === 101) return;
-  // The message has no place for trailers, which hold the status of a gRPC call.
+  // The message cannot carry trailers, which hold the status of a gRPC call.
   const isUnchanged = response !== null && (content ?? '') === responseBody.toString('base64');
   const kept = isUnchanged && response.status !== 101 ? response.body : bodyOf(content);
   ctx.response = { status, reason: '', headers: listOf(fields), body: kept };
 }
 
-/** The sender of a message states its length, and how it is framed. */
+/** The sender of a message sets its length and framing. */
 const notTaken = new Set([
   'host',
   'content-length',

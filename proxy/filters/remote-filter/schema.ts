@@ -1,4 +1,4 @@
-// Fields of the RemoteFilter, which lets a server of yours change requests and responses.
+// Fields of the RemoteFilter, which lets an external server change requests and responses.
 
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';

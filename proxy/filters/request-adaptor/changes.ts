@@ -13,7 +13,7 @@ import { settlePath } from '../path-match.ts';
 import type { RequestChangesSpec } from './schema.ts';
 
 export interface RequestChanges {
-  /** Empty = unchanged; the same for `host`. */
+  /** Empty means unchanged, as for `host`. */
   readonly method: string;
   readonly host: string;
   readonly path: PathEdit | null;
@@ -22,7 +22,7 @@ export interface RequestChanges {
 }
 
 interface PathEdit {
-  /** Whether it applies to a decoded path; absent if it applies to all. */
+  /** Whether the edit applies to a decoded path; absent if it applies to all paths. */
   readonly matches?: (path: string) => boolean;
   /** Maps the raw path to a new one. Null if that would leave its prefix. */
   readonly apply: (path: string) => string | null;
@@ -71,7 +71,7 @@ function editPath(ctx: RequestContext, request: PipelineRequest, { matches, appl
   const path = rawPathOf(request.target);
   let edited = apply(path);
   if (edited === null) {
-    // `/old/../old/a` only leaves the new prefix as it is spelt.
+    // `/old/../old/a` escapes the new prefix only as written, not once it is normalised.
     const normal = settledPath(path, () => false);
     edited = normal === null || matches?.(decodedPathOf(normal)) === false ? null : apply(normal);
   }

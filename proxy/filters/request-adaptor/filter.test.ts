@@ -38,8 +38,8 @@ async function ended(message: FilterRun): Promise<FilterRun> {
   return message;
 }
 
-describe('RequestAdaptor changes', () => {
-  it('method, host and headers, in the order del, set, add', () => {
+describe('RequestAdaptor', () => {
+  it('changes the method, host and headers, in the order del, set, add', () => {
     const header = { del: ['X-GONE'], set: { 'x-a': 'new', 'X-B': 'ö' }, add: { 'X-A': 'more' } };
     const headers = HeaderList.of(['X-A', '1'], ['X-Gone', '2'], ['x-a', '3'], ['X-Kept', '4']);
     const message = run({ method: 'PUT', host: 'b.test:81', header }, '/', { headers });
@@ -54,7 +54,7 @@ describe('RequestAdaptor changes', () => {
     expect(request.headers.values).toEqual(['new', '4', Buffer.from('ö').toString('latin1'), 'more']);
   });
 
-  it('the host also by its header', () => {
+  it('also changes the host through its header', () => {
     expect(sent(run({ header: { set: { host: 'b.test' } } })).authority).toBe('b.test');
   });
 
@@ -69,11 +69,11 @@ describe('RequestAdaptor changes', () => {
     [{ regexpReplace: { regexp: 'x', replace: 'y' } }, '/a%2Fb', '/a%2Fb'],
     [{ replace: '/one', addPrefix: '/two' }, '/a', '/one'],
     [{ replace: '', addPrefix: '/two' }, '/a', '/two/a'],
-  ])('the path by %j: %s', (path, target, expected) => {
+  ])('changes the path with %j: %s', (path, target, expected) => {
     expect(sent(run({ path }, target)).target).toBe(expected);
   });
 
-  it('the body, with what described the former one', async () => {
+  it('replaces the body, and drops the headers that described the old one', async () => {
     const former = new BodyProbe();
     const headers = HeaderList.of(['Content-Encoding', 'br'], ['Content-Length', '9'], ['Content-Type', 'a/b']);
     const message = run({ body: 'größer' }, '/', { body: former, headers });
@@ -82,8 +82,8 @@ describe('RequestAdaptor changes', () => {
   });
 });
 
-describe('RequestAdaptor compresses', () => {
-  it('bodies that are not compressed', async () => {
+describe('compression in RequestAdaptor', () => {
+  it('compresses uncompressed bodies', async () => {
     const message = run({ compress: 'gzip' }, '/', { method: 'POST', body: new BufferBody(Buffer.from('abc')) });
     expect(gunzipSync((await bodyOf(message)) as Buffer).toString()).toBe('abc');
     expect(sent(message).headers.get('content-encoding')).toBe('gzip');
@@ -92,25 +92,25 @@ describe('RequestAdaptor compresses', () => {
   it.each<[string, Partial<PipelineRequest>]>([
     ['no body', {}],
     ['another coding', coded(Buffer.from('abc'), 'br')],
-  ])('nothing of a request with %s', (_, request) => {
+  ])('skips a request with %s', (_, request) => {
     const { headers, body } = sent(run({ compress: 'gzip' }, '/', request));
     expect([headers, body]).toEqual([request.headers ?? testRequest().headers, request.body ?? null]);
   });
 });
 
-describe('RequestAdaptor decompresses', () => {
+describe('decompression in RequestAdaptor', () => {
   const text = Buffer.from('abc'.repeat(1000));
 
   it.each([
     ['checked as a whole', limit],
     ['while it streams, where bodies may be large', -1],
-  ])('gzip: %s', async (_, maxBodySize) => {
+  ])('decodes gzip: %s', async (_, maxBodySize) => {
     const message = await ended(run({ decompress: 'gzip' }, '/', coded(gzipSync(text)), maxBodySize));
     expect([message.result, sent(message).headers.length]).toEqual(['', 0]);
     expect(text.equals((await bodyOf(message)) as Buffer)).toBe(true);
   });
 
-  it('nothing else', async () => {
+  it('decodes no other coding', async () => {
     const message = run({ decompress: 'gzip' }, '/', coded(text, 'br'));
     expect([message.result, sent(message).headers.get('content-encoding')]).toEqual(['', 'br']);
     expect(text.equals((await bodyOf(message)) as Buffer)).toBe(true);
@@ -121,12 +121,12 @@ describe('RequestAdaptor decompresses', () => {
     ['is cut short', gzipSync(text).subarray(0, 20), limit, 400],
     ['has something else behind it', Buffer.concat([gzipSync(text), Buffer.from('abcdefghijklmnopqrst')]), limit, 400],
     ['is larger than the limit', gzipSync(Buffer.alloc(1_000_001)), 1_000_000, 413],
-  ])('says decompressFailed of a body that %s', async (_, data, maxBodySize, status) => {
+  ])('returns decompressFailed for a body that %s', async (_, data, maxBodySize, status) => {
     const message = await ended(run({ decompress: 'gzip' }, '/', coded(data), maxBodySize));
     expect([message.result, message.end, message.response?.status]).toEqual(['decompressFailed', 'ended', status]);
   });
 
-  it('cuts off what grows beyond the limit while it streams', async () => {
+  it('cuts off a streamed body that grows beyond the limit', async () => {
     const message = run({ decompress: 'gzip' }, '/', coded(gzipSync(Buffer.alloc(5_000_001))), 5_000_000);
     const { body } = sent(message);
     const outcome = new Promise((resolve) => {
@@ -136,12 +136,12 @@ describe('RequestAdaptor decompresses', () => {
   });
 });
 
-describe('RequestAdaptor signs', () => {
+describe('signing in RequestAdaptor', () => {
   const sign = { accessKeyId: 'id', accessKeySecret: 'secret', apiProvider: 'aws4', scopes: ['eu-1', 'es'] };
   const authorization = /^AWS4-HMAC-SHA256 Credential=id\/\d{8}\/eu-1\/es\/aws4_request, SignedHeaders=host;/;
   const hash = 'ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad';
 
-  it('what the other changes have made of the request', async () => {
+  it('covers the request as the other changes left it', async () => {
     const message = run({ sign, body: 'abc', header: { set: { 'X-A': '1' } } }, '/', { method: 'POST' });
     const { headers } = sent(message);
     expect(headers.get('authorization')).toMatch(authorization);
@@ -150,26 +150,26 @@ describe('RequestAdaptor signs', () => {
     expect(String(await bodyOf(message))).toBe('abc');
   });
 
-  it('a body that it has decompressed before', async () => {
+  it('covers the body after decompression', async () => {
     const message = await ended(run({ sign, decompress: 'gzip' }, '/', coded(gzipSync(Buffer.from('abc')))));
     expect(sent(message).headers.get('x-amz-content-sha256')).toBe(hash);
   });
 
-  it('without a body that it need not read', () => {
+  it('does not read a body that is excluded', () => {
     const body = new BodyProbe();
     const message = run({ sign: { ...sign, apiProvider: '', excludeBody: true } }, '/', { method: 'POST', body });
     expect([message.result, body.calls]).toEqual(['', []]);
     expect(sent(message).headers.get('x-content-sha256')).toBe('UNSIGNED-PAYLOAD');
   });
 
-  it('says signFailed of a body that is too large to be read', () => {
+  it('returns signFailed for a body that is too large to read', () => {
     const message = run({ sign }, '/', { method: 'POST', body: new BodyProbe(limit + 1) }, -1);
     expect([message.result, message.response?.status]).toEqual(['signFailed', 413]);
   });
 });
 
 describe('RequestAdaptor with a template', () => {
-  it('takes from it what it states, and the rest from the spec', () => {
+  it('takes what the template sets, and the rest from the spec', () => {
     const template =
       'path: {addPrefix: "/{{ .req.Method | lower }}"}\nheader: {set: {X-Path: "{{ .req.URL.Path }}"}}\nbody:';
     const { method, target, headers } = sent(run({ template, method: 'PUT', header: { set: { 'X-B': '1' } } }, '/a'));
@@ -192,7 +192,7 @@ describe('RequestAdaptor with a template', () => {
     ['header: {set: {"a b": c}}', '`header.set.a b`'],
     ['header: {set: {a: {{ .req.URL.Query.Get "q" | toJson }}}}', '`header.set.a`'],
     ['{{ fail "no" }}', 'no'],
-  ])('says buildErr of %s', (template, reason) => {
+  ])('returns buildErr for %s', (template, reason) => {
     const message = run({ template }, '/?q=%0d%0aX-Evil:%201');
     expect([message.result, message.response?.status]).toEqual(['buildErr', 503]);
     expect(message.ctx.failure?.message).toContain(reason);

@@ -36,7 +36,7 @@ const pathSchema = z.strictObject({
     .optional(),
 });
 
-/** The fields that a template may state too. */
+/** The fields that a template may also set. */
 const changes = {
   method: z
     .enum(['', 'GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'])
@@ -48,7 +48,7 @@ const changes = {
   body: text('New body.', 1_048_576).optional(),
 };
 
-/** What a template describes. */
+/** The output of a template. */
 export const requestChangesSchema = z.object(changes);
 export type RequestChangesSpec = z.infer<typeof requestChangesSchema>;
 

@@ -18,7 +18,7 @@ function bodyOf(request: PipelineRequest | null | undefined): string {
 const post = (body: string): Partial<PipelineRequest> => ({ method: 'POST', body: new BufferBody(Buffer.from(body)) });
 
 describe('RequestBuilder', () => {
-  it('makes a request of method, URL, headers and body', () => {
+  it('builds a request from a method, URL, headers and body', () => {
     const template = `
       method: put
       url: https://b.test:8443/new/{{ .req.URL.Path | base }}?from={{ .req.Header.Get "x-user" }}
@@ -39,7 +39,7 @@ describe('RequestBuilder', () => {
     expect(bodyOf(request)).toBe('12345678901234567890');
   });
 
-  it('is GET / when nothing is stated', () => {
+  it('defaults to GET /', () => {
     expect(build('{{ "" }}').ctx.request).toMatchObject({ method: 'GET', target: '/', authority: '', body: null });
   });
 
@@ -56,7 +56,7 @@ describe('RequestBuilder', () => {
     ]);
   });
 
-  it('escapes text in a URL that would end it', () => {
+  it('escapes text that would terminate the URL', () => {
     const { ctx } = build(
       'url: "/find/{{ .req.URL.Path | base }}?q={{ .req.FormValue "q" }}"',
       '/a%20b?q=1%202%20HTTP',
@@ -73,7 +73,7 @@ describe('RequestBuilder', () => {
     },
   );
 
-  it('copies a request with its body, and leaves both to be sent', () => {
+  it('copies a request with its body, so that both can be sent', () => {
     const bench = new FilterBench(requestBuilder, { sourceNamespace: 'DEFAULT' });
     const run = bench.send('/a', post('text'), (ctx) => (ctx.namespace = 'DEFAULT'));
     expect([run.result, bodyOf(run.ctx.request)]).toEqual(['', 'text']);

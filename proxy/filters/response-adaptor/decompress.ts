@@ -1,5 +1,5 @@
-// Decompresses a response. Up to 4 MiB of a known length are decompressed before the flow continues, so that errors can be
-// handled. Larger bodies, and those of unknown length, are decompressed while they stream.
+// Decompresses a response. Bodies with a known length of up to 4 MiB are decompressed before the flow continues, so
+// that errors can be handled. Larger bodies, and those of unknown length, are decompressed while they stream.
 
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { keepBuilt, refusalToKeep } from '#proxy/pipeline/built-memory.ts';

@@ -50,7 +50,7 @@ describe('ResponseAdaptor', () => {
     expect([message.response?.headers.values, former.cancels]).toEqual([['3', '4'], 1]);
   });
 
-  it('says so when there is no response', () => {
+  it('reports when there is no response', () => {
     const message = new FilterBench(responseAdaptor, {}).send();
     expect([message.result, message.end]).toEqual(['responseNotFound', 'ended']);
   });
@@ -61,15 +61,15 @@ describe('ResponseAdaptor', () => {
     expect([message.result, message.text, fieldsOf(message)]).toEqual(['', 'abc!', { 'X-Status': '200' }]);
   });
 
-  it('sends nothing of a response that its template could not change', () => {
+  it('sends no part of a response that its template could not change', () => {
     const message = run({ template: 'header: {set: {"a b": c}}' });
     expect([message.result, message.response?.status, message.text]).toEqual(['buildErr', 503, '']);
   });
 });
 
-describe('ResponseAdaptor compresses', () => {
+describe('compression in ResponseAdaptor', () => {
   it.each([undefined, 'gzip', 'br, GZIP;q=0.5', '*', 'identity;q=0, *;q=0.1'])(
-    'for a client that accepts %s',
+    'compresses for a client that accepts %s',
     async (accepts) => {
       const fields = { 'Content-Length': '3', ETag: '"1"' };
       const message = run({ compress: 'gzip' }, { fields, ...(accepts === undefined ? {} : { accepts }) });
@@ -79,7 +79,7 @@ describe('ResponseAdaptor compresses', () => {
   );
 
   it.each(['', 'br', 'gzip;q=0, *', 'gzip; q=0.000', '*;q=0', 'gzipped'])(
-    'not for one that accepts "%s"',
+    'does not compress for a client that accepts "%s"',
     (accepts) => {
       const message = run({ compress: 'gzip' }, { accepts });
       expect([message.text, fieldsOf(message)]).toEqual(['abc', { Vary: 'Accept-Encoding' }]);
@@ -90,12 +90,12 @@ describe('ResponseAdaptor compresses', () => {
     ['compressed already', { 'Content-Encoding': 'br' }],
     ['not to be changed on its way', { 'Cache-Control': 'public, no-transform' }],
     ['a call of gRPC', { 'Content-Type': 'application/grpc+proto' }],
-  ])('nothing that is %s', (_, fields) => {
+  ])('skips a response that is %s', (_, fields) => {
     const message = run({ compress: 'gzip' }, { fields });
     expect([message.text, fieldsOf(message)]).toEqual(['abc', fields]);
   });
 
-  it('each event of a stream at once', async () => {
+  it('flushes each event of a stream at once', async () => {
     const source = new BodyProbe();
     const message = new FilterBench(responseAdaptor, { compress: 'gzip' }).send('/', {}, (ctx) => {
       ctx.response = { status: 200, reason: '', headers: new HeaderList(), body: source };
@@ -109,7 +109,7 @@ describe('ResponseAdaptor compresses', () => {
   });
 });
 
-describe('ResponseAdaptor decompresses', () => {
+describe('decompression in ResponseAdaptor', () => {
   const gzipped = { 'Content-Encoding': 'gzip', ETag: '"1"' };
 
   async function ended(message: FilterRun): Promise<FilterRun> {
@@ -117,18 +117,18 @@ describe('ResponseAdaptor decompresses', () => {
     return message;
   }
 
-  it('gzip', async () => {
+  it('decodes gzip', async () => {
     const message = await ended(run({ decompress: 'gzip' }, { body: gzipSync(Buffer.from('abc')), fields: gzipped }));
     expect([message.result, message.text, fieldsOf(message)]).toEqual(['', 'abc', { ETag: 'W/"1"' }]);
   });
 
-  it('nothing else', () => {
+  it('decodes no other coding', () => {
     const fields = { 'Content-Encoding': 'br, gzip' };
     const message = run({ decompress: 'gzip' }, { fields });
     expect([message.result, message.text, fieldsOf(message)]).toEqual(['', 'abc', fields]);
   });
 
-  it('into the memory for clients, and while it streams if that is used up', async () => {
+  it('buffers in the memory for clients, and streams if that is used up', async () => {
     const plain = Buffer.alloc(100_000, 'a');
     const send = () => ended(run({ decompress: 'gzip' }, { body: gzipSync(plain), fields: gzipped }));
     const [before, { limit }] = [keptBytes(), memoryBudget];
@@ -141,7 +141,7 @@ describe('ResponseAdaptor decompresses', () => {
     expect(keptBytes()).toBe(before);
   });
 
-  it('what is too large to be kept, while it streams', async () => {
+  it('streams a body that is too large to buffer', async () => {
     const large = Buffer.alloc(maxWholeBody + 1, 'a');
     const message = await ended(run({ decompress: 'gzip' }, { body: gzipSync(large), fields: gzipped }));
     expect([message.result, fieldsOf(message)]).toEqual(['', { ETag: 'W/"1"' }]);
@@ -151,13 +151,13 @@ describe('ResponseAdaptor decompresses', () => {
   it.each([
     ['is no gzip', Buffer.from('abc')],
     ['is cut short', gzipSync(Buffer.from('abc')).subarray(0, 20)],
-  ])('says decompressFailed of a body that %s, and leaves the response as it was', async (_, body) => {
+  ])('returns decompressFailed for a body that %s, and leaves the response unchanged', async (_, body) => {
     const message = await ended(run({ decompress: 'gzip' }, { body, fields: gzipped }));
     expect([message.result, message.end, fieldsOf(message)]).toEqual(['decompressFailed', 'ended', gzipped]);
     expect((await bodyOf(message)).equals(body)).toBe(true);
   });
 
-  it('a body of unknown length until it breaks off', async () => {
+  it('decodes a body of unknown length until it is cut off', async () => {
     const source = new BodyProbe();
     const message = new FilterBench(responseAdaptor, { decompress: 'gzip' }).send('/', {}, (ctx) => {
       ctx.response = { status: 200, reason: '', headers: HeaderList.of(['Content-Encoding', 'gzip']), body: source };

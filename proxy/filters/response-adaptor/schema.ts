@@ -7,13 +7,13 @@ import { codingFields, checkCoding } from '../coding-schema.ts';
 import { headerEditSchema } from '../header-edit-schema.ts';
 import { checkTemplate, namespacesRead, templateFields } from '../template-schema.ts';
 
-/** The fields that a template may state too. */
+/** The fields that a template may also set. */
 const changes = {
   header: headerEditSchema.optional(),
   body: text('New body.', 1_048_576).optional(),
 };
 
-/** What a template describes. */
+/** The output of a template. */
 export const responseChangesSchema = z.object(changes);
 export type ResponseChangesSpec = z.infer<typeof responseChangesSchema>;
 

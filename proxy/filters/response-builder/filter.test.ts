@@ -11,7 +11,7 @@ function response(text: string, status = 200): PipelineResponse {
   return { status, reason: '', headers: HeaderList.of(['X-From', 'server']), body: new BufferBody(Buffer.from(text)) };
 }
 
-/** Runs the filter when `answers` stand in their namespaces. */
+/** Runs the filter with `answers` as the responses of their namespaces. */
 function build(spec: Record<string, string>, answers: Readonly<Record<string, PipelineResponse>> = {}): FilterRun {
   return new FilterBench(responseBuilder, spec).send('/', {}, (ctx) => {
     for (const [namespace, answer] of Object.entries(answers)) {
@@ -23,7 +23,7 @@ function build(spec: Record<string, string>, answers: Readonly<Record<string, Pi
 }
 
 describe('ResponseBuilder', () => {
-  it('makes a response of status, headers and body', () => {
+  it('builds a response from a status, headers and body', () => {
     const template =
       'statusCode: 201\nheaders:\n  X-A: [1, "b"]\n  Content-Length: ["5"]\nbody: |\n  {{ .req.Method }}\n';
     const run = build({ template });
@@ -32,18 +32,18 @@ describe('ResponseBuilder', () => {
     expect(run.response?.headers.has('content-length')).toBe(false);
   });
 
-  it('is 200 without a body when nothing is stated', () => {
+  it('defaults to 200 without a body', () => {
     const run = build({ template: '{{/* nothing */}}' });
     expect([run.result, run.response?.status, run.response?.body]).toEqual(['', 200, null]);
   });
 
-  it('joins what servers have answered', () => {
+  it('combines the responses of servers', () => {
     const template = `body: '[{{ range $i, $r := .responses }}{{ if ne $i "a" }}, {{ end }}{{ $r.Body }}{{ end }}]'`;
     const run = build({ template }, { b: response('{"b":2}'), a: response('{"a":1}') });
     expect(run.text).toBe('[{"a":1}, {"b":2}]');
   });
 
-  it('takes the response of another namespace while its body still comes', () => {
+  it('takes the response of another namespace while its body is still arriving', () => {
     const body = new BodyProbe();
     const run = build({ sourceNamespace: 'a' }, { a: { ...response('', 203), body } });
     expect([run.result, run.response?.status]).toEqual(['', 203]);
@@ -57,7 +57,7 @@ describe('ResponseBuilder', () => {
     ['a header name that is none', 'headers: {"X A": [b]}', /invalid header name/],
     ['what is no YAML', 'body: [', /invalid YAML/],
     ['a body that is no text', 'body: {a: b}', /`body` must be a string/],
-  ])('refuses %s, and what a server answered does not go out', (_, template, reason) => {
+  ])("refuses %s, and does not send the server's response", (_, template, reason) => {
     const run = build({ template }, { DEFAULT: response('secret') });
     expect([run.result, run.response?.status, run.text]).toEqual(['buildErr', 503, '']);
     expect(run.ctx.failure?.message).toMatch(reason);

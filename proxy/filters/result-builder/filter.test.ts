@@ -14,11 +14,11 @@ describe('ResultBuilder', () => {
     ['result10', 'unknown'],
     ['buildErr', 'unknown'],
     ['something else', 'unknown'],
-  ])('makes of %j the result %j', (printed, result) => {
+  ])('turns %j into the result %j', (printed, result) => {
     expect(byHeader.send('/', { headers: HeaderList.of(['x-want', printed]) }).result).toBe(result);
   });
 
-  it('says buildErr when the template fails', () => {
+  it('returns buildErr if the template fails', () => {
     const run = new FilterBench(resultBuilder, { template: '{{ fail "no" }}' }).send();
     expect([run.result, run.end, run.response?.status]).toEqual(['buildErr', 'ended', 503]);
     expect(run.ctx.failure?.message).toBe('filter it: line 1, column 4: no');

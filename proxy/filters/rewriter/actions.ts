@@ -13,7 +13,7 @@ import { replacement, requestEdit, responseEdit, type ResponseEdit } from './hea
 import type { Run } from './run.ts';
 import type { Action } from './schema.ts';
 
-/** Returns the result of the filter if the action ends it. */
+/** Returns the filter's result if the action ends the filter. */
 export type Effect = (run: Run) => string | void;
 
 export function compileAction(action: Action): Effect {
@@ -56,7 +56,8 @@ function assignment(name: string, text: string): Effect {
 
 function newPath(text: string): Effect {
   const value = compileText(text);
-  // A group such as that of `^/api(.*)` can cut `..` out of a name, and the backend would leave the folder that `text` names.
+  // A group, as in `^/api(.*)`, can extract `..` from a name, which would take the backend out of the folder that
+  // `text` names.
   const mayAscend = hasParentSegment(text);
   const refuse = response({ status: 400, reason: 'the rewritten path has the segment `..`' });
   return (run) => {

@@ -60,12 +60,12 @@ describe('Rewriter', () => {
     ['/public/$1', '/a..%5Cadmin', 'responded'],
     ['/public/$1', '/a/..b/c..', ''],
     ['/public/../$1', '/a/b', ''],
-  ])('keeps groups from leading out of %s: %s', (path, target, expected) => {
+  ])('keeps groups from escaping %s: %s', (path, target, expected) => {
     const { result, response } = run(below({ path }), target);
     expect([result, response?.status]).toEqual([expected, expected === '' ? undefined : 400]);
   });
 
-  it('keeps text of the client from ending a header, leaving the host or becoming markup', () => {
+  it('keeps client-supplied text from ending a header, leaving the host or becoming markup', () => {
     const { ctx } = run(below({ requestHeader: { name: 'X-Rest', value: '$1' } }), '/a/x%0d%0aY:1');
     expect(ctx.request?.headers.get('x-rest')).toBe('x%0D%0AY:1');
     const { response } = run(
@@ -77,7 +77,7 @@ describe('Rewriter', () => {
     expect(page.text).toBe('<p>&#60;b');
   });
 
-  it('takes all values before it changes request headers, and leaves the framing alone', () => {
+  it('reads all values before it changes request headers, and leaves the framing alone', () => {
     const edits = Object.entries({ A: '', B: '$http_a', '*_*': '', 'Content-Length': '9' });
     const actions = edits.map(([name, value]) => ({ requestHeader: { name, value } }));
     const { ctx } = run(below(...actions), '/a', { A: '1', X_Y: '2' });

@@ -60,7 +60,7 @@ function allHold(tests: readonly Test[], run: Run): boolean {
   return true;
 }
 
-/** Compiled steps have no state, and thousands of routes have the same few. */
+/** Compiled steps have no state, and thousands of routes share the same few steps. */
 const recent = new Map<string, CompiledStep>();
 const mostRecent = 512;
 

@@ -82,7 +82,7 @@ function headerValue(text: string): Getter {
   return (variables) => fieldValue(value(variables));
 }
 
-/** Without white space at its ends. trim() would also remove the byte 0xA0, which is part of UTF-8 characters. */
+/** Trims white space. trim() would also remove the byte 0xA0, which is part of UTF-8 characters. */
 function fieldValue(bytes: string): string {
   let start = 0;
   let end = bytes.length;
@@ -104,7 +104,7 @@ function writerOf(name: string, append: boolean): (headers: HeaderList, value: s
   };
 }
 
-/** `parts`: the texts between the stars of a name. */
+/** `parts`: the strings between the stars of a name. */
 function removerOf(parts: readonly string[]): (headers: HeaderList) => void {
   const hasLetters = /[a-z]/.test(parts.join(''));
   const required = hasLetters ? '' : (parts.find((part) => part !== '') ?? '');

@@ -27,7 +27,7 @@ export class Run {
   finish(): void {
     const { variables, requestEdits, responseEdits } = this;
     if (requestEdits !== null) {
-      // All values are taken first, so that a header can be copied and removed in any order.
+      // All values are evaluated first, so that a header can be copied and removed in any order.
       const values = requestEdits.map(({ value }) => value(variables));
       for (let i = 0; i < values.length; i++) requestEdits[i]?.apply(variables.request, values[i] ?? '');
     }

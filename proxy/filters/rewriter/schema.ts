@@ -15,7 +15,10 @@ import {
 import { headerName, headerToken } from '../header-schema.ts';
 
 const longestText = 16_384;
-/** So many that the size of a pipeline is the limit. One directive of a snippet can give several steps or actions. */
+/**
+ * High enough that the size of a pipeline is the effective limit. One snippet directive can produce several steps or
+ * actions.
+ */
 const maxSteps = 32_768;
 
 const condition = z

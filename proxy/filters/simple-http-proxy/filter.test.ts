@@ -15,7 +15,7 @@ let port = 0;
 let site = 0;
 let echo = 0;
 let closed = 0;
-/** Not in the list. */
+/** The port of a server that is not in the list. */
 let foreign = 0;
 
 async function listen(listener: Server | ReturnType<typeof createTcpServer>): Promise<number> {
@@ -60,7 +60,7 @@ interface Answer {
   readonly body: string;
 }
 
-/** As clients ask a forward proxy. */
+/** Sends a request as clients do to a forward proxy. */
 async function get(url: string, headers: Record<string, string> = {}, proxy = port): Promise<Answer> {
   const sent = ask({
     host: '127.0.0.1',
@@ -73,7 +73,7 @@ async function get(url: string, headers: Record<string, string> = {}, proxy = po
   return { status: response.statusCode ?? 0, body: await text(response) };
 }
 
-/** The first line of the answer, and the connection behind it. */
+/** Returns the first line of the response, and the connection after it. */
 async function tunnel(to: string): Promise<{ readonly line: string; readonly socket: Socket }> {
   const socket = connect(port, '127.0.0.1');
   rest.defer(() => {
@@ -97,7 +97,7 @@ describe('SimpleHTTPProxy', () => {
       `${host}:${site}`,
       '1',
     ]);
-    // Nothing about the client goes out.
+    // No information about the client is forwarded.
     expect(Object.keys(sent.headers).filter((name) => /forward|proxy|real-ip|request-id/.test(name))).toEqual([]);
   });
 
@@ -126,7 +126,7 @@ describe('SimpleHTTPProxy', () => {
     expect((await tunnel(to)).line).toMatch(/ 400 /);
   });
 
-  it('refuses a pipeline without a list in a cluster, and addresses of the machine', async () => {
+  it("refuses a pipeline without a list in a cluster, and the machine's own addresses", async () => {
     const own = await reservePort();
     const manifests = {
       'a.yaml': manifest(
@@ -169,7 +169,7 @@ describe('the list of servers', () => {
 });
 
 describe('retryPolicy', () => {
-  it('repeats failed requests, follows edits of the policy, and may be unknown', async () => {
+  it('retries failed requests, follows edits of the policy, and may name an unknown policy', async () => {
     let attempts = 0;
     const failing = await listen(createServer((_, response) => response.writeHead(503).end(String(++attempts))));
     await using own = await startWorld({ manifests: {}, via: 'in-process', threads: 1 });

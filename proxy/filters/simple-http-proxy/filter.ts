@@ -1,5 +1,6 @@
-// SimpleHTTPProxy: a forward proxy. Requests with a whole URL go to the server in it, and CONNECT gets a connection to its
-// server, if the list allows the server and the process may connect to its address.
+// SimpleHTTPProxy: a forward proxy. Requests with an absolute URL go to the server in that URL, and CONNECT opens a
+// connection to its target. The allow list must permit the server, and the process must be allowed to connect to its
+// address.
 
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';

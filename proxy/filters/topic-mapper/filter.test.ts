@@ -36,7 +36,7 @@ describe('TopicMapper', () => {
   it.each([
     [{}, { kind: 'refuse', reason: 'notAuthorized' }],
     [{ MQTTTopicMapFailed: 'END' }, undefined],
-  ])('judges an unmapped message with the jumps %j', async (jumpIf, verdict) => {
+  ])('handles an unmapped message according to the jumps %j', async (jumpIf, verdict) => {
     const hooks = await hooksOf([{ kind: 'TopicMapper', ...spec }], { flow: [{ filter: 'TopicMapper', jumpIf }] });
     expect(hooks.publish(device(), message('unknown'), false)).toEqual(verdict);
   });

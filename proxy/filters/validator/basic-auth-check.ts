@@ -47,7 +47,7 @@ export class BasicAuthCheck implements Check {
       // A colon would end the name in Authorization.
       const refusal = isGood && !name.includes(':') ? this.admit(request, name) : this.wrong;
       if (refusal !== null || name === user) return refusal;
-      // Templates, limits and servers also take the name from here.
+      // Templates, limits and servers also read the name from this header.
       const renamed = Buffer.concat([Buffer.from(name), bytes.subarray(colon)]);
       request.headers.set('Authorization', `Basic ${renamed.toString('base64')}`);
       renameUser(ctx, request.headers, name);

@@ -1,10 +1,10 @@
-// Where requests have their credentials.
+// Extracts credentials from requests.
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 
 /**
- * What follows `scheme` (lower case) in Authorization; null without it. Also null when there are two such headers: the server
- * might read the one that nobody has checked.
+ * The text after `scheme` (lower case) in Authorization, or null if there is none. Also null if there are two such
+ * headers, because the server might read the unchecked one.
  */
 export function credentialsOf(headers: HeaderList, scheme: string): string | null {
   const at = headers.indexOf('authorization');
@@ -16,7 +16,7 @@ export function credentialsOf(headers: HeaderList, scheme: string): string | nul
 
 const space = 0x20;
 
-/** As the value of a header, which has one character for each byte; null when it would break the head. */
+/** Encodes text as a header value, with one character per byte. Null if it is not valid in a header. */
 export function headerValueOf(text: string): string | null {
   // oxlint-disable-next-line no-control-regex -- they are what must not be there (RFC 9110 5.5)
   return /[\0-\x1f\x7f]/.test(text) ? null : Buffer.from(text).toString('latin1');

@@ -35,7 +35,7 @@ class Gateway {
     return run;
   }
 
-  /** Status of the response, or the user that the server gets to know. */
+  /** Returns the status of the response, or the user that is passed to the server. */
   async logIn(user: string, password: string): Promise<unknown> {
     const { response, ctx } = await this.send(user, password);
     return response?.status ?? Buffer.from(ctx.request?.headers.get('x-auth-user') ?? '', 'latin1').toString();
@@ -62,7 +62,7 @@ describe.skipIf(reason !== '')(`users in an LDAP directory${reason}`, () => {
     ['another name', () => ({ host: '127.0.0.1', port: directory.port, serverName: 'localhost', rootCertBase64 })],
     ['any certificate', () => ({ host: '127.0.0.1', port: directory.securePort, useSSL: true, insecure: true })],
     ['no TLS', () => ({ host: '127.0.0.1', port: directory.port, skipTLS: true })],
-  ])('are asked for by %s', async (_, ldap) => {
+  ])('are looked up with %s', async (_, ldap) => {
     const gateway = new Gateway(ldap());
     expect(await gateway.logIn('ada', 'open sesame')).toBe('ada');
     expect(await gateway.logIn('bob, the builder', 'a:b')).toBe('bob, the builder');
@@ -84,14 +84,14 @@ describe.skipIf(reason !== '')(`users in an LDAP directory${reason}`, () => {
     ['ou=people,dc=other', ['does not exist']],
     ['people.test', ['is not a valid name']],
     ['ou=people,dc=test', []],
-  ])('who fail to log in under %s cause the warnings %j', async (baseDN, problems) => {
+  ])('cause warnings when their login fails under %s: %j', async (baseDN, problems) => {
     const gateway = new Gateway({ host: 'localhost', port: directory.port, rootCertBase64, baseDN });
     expect([await gateway.logIn('ada', 'a'), await gateway.logIn('eve', 'b')]).toEqual([401, 401]);
     expect(gateway.warnings).toEqual(problems.map((text): unknown => expect.stringContaining(`"${baseDN}" ${text}`)));
   });
 
   it.each([false, true])(
-    'never get their password to a server with a strange certificate (useSSL: %s)',
+    'never have their password sent to a server with an untrusted certificate (useSSL: %s)',
     async (useSSL) => {
       const port = useSSL ? directory.securePort : directory.port;
       const strange = new Gateway({ host: 'localhost', port, useSSL });
@@ -113,7 +113,7 @@ describe.skipIf(reason !== '')(`the name that is passed on${reason}`, () => {
     ['its entry', [], ['Ada', 'Zoë, B']],
     ['"Who am I?"', [hidden], ['Ada', 'Zoë, B']],
     ['nothing', [hidden, 'restrict extended=1.3.6.1.4.1.4203.1.11.3'], ['ada', 'zoë, b']],
-  ])('is the same for all spellings if the directory tells a user %s', async (_, settings, [ada, zoe]) => {
+  ])('is the same for all spellings if the directory shows a user %s', async (_, settings, [ada, zoe]) => {
     await using directory = await startDirectory(folder, users, { settings });
     const gateway = new Gateway({ host: '127.0.0.1', port: directory.port, skipTLS: true });
     // The last answer comes from the cache.
@@ -125,7 +125,7 @@ describe.skipIf(reason !== '')(`the name that is passed on${reason}`, () => {
     expect(gateway.warnings).toEqual([]);
   });
 
-  it('counts in later filters and for the connection of an MQTT client', async () => {
+  it('is used in later filters and for the connection of an MQTT client', async () => {
     await using directory = await startDirectory(folder, users);
     const ldap = { host: '127.0.0.1', port: directory.port, skipTLS: true, baseDN: 'ou=people,dc=test' };
     const { connect } = await hooksOf([
@@ -173,7 +173,7 @@ describe.skipIf(reason !== '')(`a search for the user${reason}`, () => {
   });
   afterAll(() => directory?.[Symbol.asyncDispose]());
 
-  it('finds the one account, whose own name is passed on', async () => {
+  it('finds the single matching account, and passes on its own name', async () => {
     const gateway = gatewayWith({ ...account, otherAttributes: ['mail'] });
     for (const name of ['Ada', 'ADA', 'Ada@Example.test']) expect(await gateway.logIn(name, 'pw'), name).toBe('Ada');
     expect([await gateway.logIn('two', 'pw'), await gateway.logIn('one', 'pw')]).toEqual(['one', 'one']);
@@ -185,7 +185,7 @@ describe.skipIf(reason !== '')(`a search for the user${reason}`, () => {
     expect(gateway.warnings).toEqual([]);
   });
 
-  it('admits only those who match the filter', async () => {
+  it('admits only users that match the filter', async () => {
     const gateway = gatewayWith({ ...account, filter: '(&(employeeType=staff)(!(cn:caseExactMatch:=Odd)))' });
     expect([await gateway.logIn('ada', 'pw'), await gateway.logIn('one', 'pw')]).toEqual(['Ada', 401]);
   });
@@ -210,8 +210,8 @@ describe.skipIf(reason !== '')(`a search for the user${reason}`, () => {
   });
 });
 
-describe('a directory that is of no use', () => {
-  it.each([false, true])('lets nobody in, and the log says so once (useSSL: %s)', async (useSSL) => {
+describe('an unusable directory', () => {
+  it.each([false, true])('blocks all logins, which is logged once (useSSL: %s)', async (useSSL) => {
     const gateway = new Gateway({ host: '127.0.0.1', port: await reservePort(), useSSL });
     expect([await gateway.logIn('a', 'b'), await gateway.logIn('c', 'd')]).toEqual([503, 503]);
     expect(gateway.warnings).toHaveLength(1);
@@ -239,14 +239,14 @@ describe('a directory that is of no use', () => {
     expect([await gateway.logIn('a', 'b'), gateway.warnings]).toEqual([status, warnings]);
   });
 
-  it('is given up after a time', async () => {
+  it('times out', async () => {
     await using deaf = await startDeafPort();
     const gateway = new Gateway({ host: '127.0.0.1', port: deaf.port });
     expect(await gateway.logIn('a', 'b')).toBe(503);
     expect(gateway.warnings).toEqual(['no answer within 5 s']);
   });
 
-  it('is not asked where the gateway may not connect to', async () => {
+  it('is not contacted if the connect policy forbids its address', async () => {
     const gateway = new Gateway({ host: 'localhost', port: 389 }, new Outbound(clusterConnectPolicy()));
     expect(await gateway.logIn('a', 'b')).toBe(503);
     expect(gateway.warnings.join()).toContain('is a forbidden address');

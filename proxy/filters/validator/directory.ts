@@ -1,7 +1,7 @@
-// Checks passwords by binding to an LDAP directory as the user (RFC 4513 5.1.3), whose entry is either named after the user
-// or searched first. Each check has its own connection, because a bind changes the identity of the connection. Referrals are
-// never followed: they would send passwords to a server that the object does not name. This is the only module that imports
-// `ldapts`, on first use.
+// Checks passwords by binding to an LDAP directory as the user (RFC 4513 5.1.3), whose entry is either named after the
+// user or found by a search. Each check has its own connection, because a bind changes the identity of the connection.
+// Referrals are never followed: they would send passwords to a server that the object does not name. This is the only
+// module that imports `ldapts`, on first use.
 
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls, createSecureContext } from 'node:tls';
@@ -19,7 +19,7 @@ const baseCheckIntervalMs = 60_000;
 const baseCheckTimeoutMs = 2000;
 /** The operation "Who am I?" (RFC 4532). */
 const whoAmI = '1.3.6.1.4.1.4203.1.11.3';
-/** Asks for no attributes (RFC 4511 4.5.1.8). */
+/** Requests no attributes (RFC 4511 4.5.1.8). */
 const noAttributes = ['1.1'];
 
 export class Directory {
@@ -31,7 +31,7 @@ export class Directory {
   private readonly refusal: (error: unknown) => void;
   private readonly bindPassword: string;
   private asking = 0;
-  /** Infinite once `baseDN` is known to be right. */
+  /** Infinity once `baseDN` is known to be correct. */
   private nextBaseCheck = 0;
 
   /** Throws when its certificates or its password cannot be used. */
@@ -47,7 +47,7 @@ export class Directory {
       throw new Error('`basicAuth.ldap.search.bindPassword` is empty; set it to the password of `bindDN`');
     }
     this.tls = {
-      // The name in the certificate; as SNI only names are allowed.
+      // The name expected in the certificate. SNI only allows host names, not addresses.
       host: serverName,
       ...(isIP(serverName) === 0 ? { servername: serverName } : {}),
       rejectUnauthorized: !insecure,
@@ -55,7 +55,10 @@ export class Directory {
     };
   }
 
-  /** Resolves to the directory's own name of the user. False if it refuses the user, null if it cannot tell. */
+  /**
+   * Resolves to the user name as the directory stores it. False if the directory rejects the user, null if the result
+   * is unknown.
+   */
   async logIn(user: string, password: string): Promise<string | false | null> {
     // A bind without a password would succeed anonymously (RFC 4513 5.1.2).
     if (user === '' || password === '') return false;
@@ -126,7 +129,7 @@ export class Directory {
     const own = await client.search(dn, { scope: 'base', attributes: noAttributes }).catch(unlessOutage);
     const stored = nameInDn(own?.searchEntries[0]?.dn ?? '');
     if (stored !== null) return stored;
-    // Users may have no right to read their own entry.
+    // Users may lack permission to read their own entry.
     const { value = '' } = (await client.exop(whoAmI).catch(unlessOutage)) ?? {};
     return nameInDn(value.replace(/^dn:/, ''), uid) ?? foldedName(user);
   }
@@ -181,13 +184,16 @@ export class Directory {
       return true;
     } catch (error) {
       if (!isUserError(error)) throw error;
-      // A directory may also be unwilling to let anybody log in.
+      // This code can also mean that the directory refuses all logins.
       if (resultCode(error) === 53) this.refusal(explainedLdap(error));
       return false;
     }
   }
 
-  /** Directories answer a wrong base like a wrong password. After a failed bind the connection is anonymous. */
+  /**
+   * Directories respond to a wrong base DN as they do to a wrong password. After a failed bind, the connection is
+   * anonymous.
+   */
   private async checkBase(client: Client, tcp: Socket): Promise<void> {
     if (performance.now() < this.nextBaseCheck || !client.isConnected) return;
     this.nextBaseCheck = performance.now() + baseCheckIntervalMs;
@@ -228,7 +234,7 @@ function contextOf(spec: LdapSpec, scope: FilterScope): ReturnType<typeof create
   return createSecureContext({ ...(cert === '' ? {} : { cert, key }), ...(ca === '' ? {} : { ca }) });
 }
 
-/** A directory may refuse a question. If it is busy, unavailable or silent, the login fails. */
+/** A directory may refuse a query. If it is busy, unavailable or unresponsive, the login fails. */
 function unlessOutage(error: unknown): null {
   const code = resultCode(error);
   if (code === null || code === 51 || code === 52) throw error;

@@ -22,7 +22,7 @@ const refused = ['invalid', 401];
 
 afterEach(() => vi.useRealTimers());
 
-/** Some checks end later. */
+/** Some checks finish asynchronously. */
 async function ended(run: FilterRun): Promise<FilterRun> {
   await expect.poll(() => run.end).not.toBeNull();
   return run;
@@ -39,7 +39,7 @@ describe('Validator, for headers,', () => {
     ['a value in UTF-8', { 'X-Kind': Buffer.from('ü').toString('latin1'), 'X-Tenant': 't' }, passed],
     ['another value', { 'X-Kind': 'b', 'X-Tenant': 't' }, ['invalid', 400]],
     ['one of them missing', { 'X-Kind': 'a' }, ['invalid', 400]],
-  ])('judges %s', (_, fields, expected) => {
+  ])('checks %s', (_, fields, expected) => {
     const run = bench.send('/', { headers: headersOf(fields) });
     expect(statusOf(run)).toEqual(expected);
     expect(run.text).toBe('');
@@ -64,7 +64,7 @@ describe('Validator, for JSON Web Tokens,', () => {
     new FilterBench(validator, { jwt }).send('/', { headers: headersOf(fields) });
   const bearer = (token: string): Fields => ({ Authorization: `Bearer ${token}` });
 
-  it('lets a valid token pass, as it is', async () => {
+  it('lets a valid token pass unchanged', async () => {
     const token = await tokenOf();
     const run = send(shared, bearer(token));
     expect(statusOf(run)).toEqual(passed);
@@ -89,7 +89,7 @@ describe('Validator, for JSON Web Tokens,', () => {
     expect(statusOf(send({ ...shared, secret: `${shared.secret}7` }, bearer(await tokenOf())))).toEqual(passed);
   });
 
-  it('tells clients without a token that they need one, and others that theirs is no good', async () => {
+  it('tells clients without a token that they need one, and others that their token is invalid', async () => {
     const forged = await tokenOf({}, Buffer.from('another secret'));
     for (const [fields, challenge] of [
       [{}, 'Bearer'],
@@ -114,7 +114,7 @@ describe('Validator, for JSON Web Tokens,', () => {
     expect(statusOf(send(spec, { Cookie: 'auth=x', ...bearer(token) }))).toEqual(refused);
   });
 
-  it('refuses two Authorization headers, of which a server may read the other one', async () => {
+  it('refuses two Authorization headers, because a server might read the unchecked one', async () => {
     const headers = HeaderList.of(['Authorization', `Bearer ${await tokenOf()}`], ['authorization', 'Bearer x']);
     expect(statusOf(new FilterBench(validator, { jwt: shared }).send('/', { headers }))).toEqual(refused);
   });
@@ -137,11 +137,11 @@ describe('Validator, for JSON Web Tokens,', () => {
       passed,
     ],
     ['what every object has', { claims: { constructor: { regexp: '.' }, toString: { regexp: '.' } } }, {}, refused],
-  ])('asks for %s', async (_, conditions, claims, expected) => {
+  ])('checks the claims: %s', async (_, conditions, claims, expected) => {
     expect(statusOf(send({ ...shared, ...conditions }, bearer(await tokenOf(claims))))).toEqual(expected);
   });
 
-  it('reads a public key as PEM, and in hex as Easegress has it', async () => {
+  it('reads a public key as PEM, and in hex as Easegress does', async () => {
     const { publicKey, privateKey } = await generateKeyPair('ES256');
     const pem = await exportSPKI(publicKey);
     const token = await new SignJWT({}).setProtectedHeader({ alg: 'ES256' }).sign(privateKey);
@@ -150,7 +150,7 @@ describe('Validator, for JSON Web Tokens,', () => {
     }
   });
 
-  it('remembers a token no longer than it is valid', async () => {
+  it('caches a token no longer than it is valid', async () => {
     const bench = new FilterBench(validator, { jwt: shared });
     const headers = headersOf(bearer(await tokenOf()));
     vi.useFakeTimers({ toFake: ['Date'], now: inAnHour * 1000 - 1 });
@@ -160,7 +160,7 @@ describe('Validator, for JSON Web Tokens,', () => {
     expect(statusOf(bench.send('/', { headers }))).toEqual(refused);
   });
 
-  it('does not take over what it remembers when the key changes', async () => {
+  it('drops its cache when the key changes', async () => {
     const bench = new FilterBench(validator, { jwt: shared });
     const headers = headersOf(bearer(await tokenOf()));
     expect(statusOf(bench.send('/', { headers }))).toEqual(passed);
@@ -177,7 +177,7 @@ describe('Validator, for access tokens,', () => {
     return bench.send('/', { headers: headersOf({ Authorization, ...claimed }) });
   };
 
-  it('tells the server whose token it is, and never what the client says of it', async () => {
+  it("passes the token's owner to the server, and never what the client claims", async () => {
     const { ctx } = await send({ sub: 'ada', scope: 'read write' });
     expect(ctx.request?.headers.getAll('x-authenticated-userid')).toEqual(['ada']);
     expect(ctx.request?.headers.getAll('x-authenticated-scope')).toEqual(['read write']);
@@ -187,7 +187,7 @@ describe('Validator, for access tokens,', () => {
     expect(nobody.ctx.request?.headers.has('x-authenticated-scope')).toBe(false);
   });
 
-  it('refuses names that would break the head of the request', async () => {
+  it('refuses names that would corrupt the request head', async () => {
     expect(statusOf(await send({ sub: 'ada\r\nX-Role: admin' }))).toEqual(refused);
   });
 });
@@ -243,13 +243,13 @@ describe('Validator, for signatures,', () => {
     };
     const get = (target: string): unknown[] => statusOf(new FilterBench(validator, spec).send(target));
 
-    it('are valid until the URL expires', () => {
+    it('accepts the signature until the URL expires', () => {
       expect(get(signedUrl())).toEqual(passed);
       expect(get(signedUrl(50))).toEqual(passed);
       expect(get(signedUrl(61))).toEqual(refused);
     });
 
-    it('cover the whole URL', () => {
+    it('requires the signature to cover the whole URL', () => {
       expect(get(signedUrl().replace('a=b', 'a=c'))).toEqual(refused);
       expect(get(signedUrl().replace('/file', '/other'))).toEqual(refused);
       expect(get(signedUrl(61).replace('Expires=60', 'Expires=99'))).toEqual(refused);
@@ -257,7 +257,7 @@ describe('Validator, for signatures,', () => {
     });
   });
 
-  it.each(['a%20b', 'a+b'])('knows both ways to sign the space in %s', async (query) => {
+  it.each(['a%20b', 'a+b'])('accepts both ways to sign the space in %s', async (query) => {
     const time = new Date().toISOString().replace(/[:-]|\.\d+/g, '');
     const scope = `${time.slice(0, 8)}/request`;
     const hmac = (key: string | Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest();
@@ -301,7 +301,7 @@ describe('Validator, for passwords,', () => {
   const send = (headers: HeaderList): Promise<FilterRun> => ended(bench.send('/', { headers }));
 
   it.each(['bcrypt10', 'apr1', 'sha', 'plain', 'sha256', 'sha512', 'md5', 'ssha'])(
-    'knows a user with a hash of %s',
+    'accepts a user with a hash of %s',
     async (user) => {
       const run = await send(basic(`${user}:${password}`));
       expect(statusOf(run)).toEqual(passed);
@@ -310,17 +310,17 @@ describe('Validator, for passwords,', () => {
     },
   );
 
-  it('compares a slow hash once for all requests that come at the same time, and remembers what it found', async () => {
+  it('compares a slow hash once for all concurrent requests, and caches the result', async () => {
     const other = new FilterBench(validator, { basicAuth: { users } });
     const runs = Array.from({ length: 100 }, () => other.send('/', { headers: basic(`bcrypt10:${password}`) }));
     expect((await Promise.all(runs.map(ended))).map(({ result }) => result)).toEqual(runs.map(() => ''));
     expect(other.send('/', { headers: basic(`bcrypt10:${password}`) }).result).toBe('');
   });
 
-  it('has no answer for a client that leaves meanwhile', async () => {
+  it('sends no response to a client that leaves during the check', async () => {
     const run = bench.send('/', { headers: basic('bcrypt10:wrong') });
     run.ctx.abort(new ProxyError('ClientAbort', 'gone'));
-    // The same question, asked behind it.
+    // The same check, queued behind the first.
     await send(basic('bcrypt10:wrong'));
     expect([run.end, run.response, run.ctx.failure?.code]).toEqual(['aborted', null, undefined]);
   });
@@ -338,7 +338,7 @@ describe('Validator, for passwords,', () => {
     expect(run.response?.headers.get('www-authenticate')).toBe('Basic realm="Restricted", charset="UTF-8"');
   });
 
-  it('leaves the browser alone if it is told to', () => {
+  it('sends no challenge if the realm is empty', () => {
     const run = new FilterBench(validator, { basicAuth: { users, realm: '' } }).send('/');
     expect(run.response?.headers.has('www-authenticate')).toBe(false);
   });
@@ -349,7 +349,7 @@ const ldap = (more: object): object => ({
 });
 
 describe('Validator', () => {
-  it('asks for everything that is stated, and says what was missing first', async () => {
+  it('requires all configured checks, and reports the first that fails', async () => {
     const bench = new FilterBench(validator, { headers: { 'X-A': { values: ['1'] } }, jwt: shared });
     const Authorization = `Bearer ${await tokenOf()}`;
     expect(statusOf(bench.send('/', { headers: headersOf({ Authorization }) }))).toEqual(['invalid', 400]);
@@ -394,7 +394,7 @@ describe('Validator', () => {
     ...['a=b', '(a=b', '(a=b)(c=d)', '(&)', '(a=\\z)', '(uid=%s)', '(&(a=b)(uid={0}))'].map((filter) =>
       ldap({ search: { filter } }),
     ),
-  ])('does not take %j', (spec) => {
+  ])('rejects %j', (spec) => {
     expect(validator.schema.spec.safeParse(spec).success).toBe(false);
   });
 });

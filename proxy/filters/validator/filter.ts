@@ -1,5 +1,5 @@
-// Validator: a request goes on when it passes every check of the spec, in Easegress's order. Most checks judge at once; some
-// wait for a body, another thread or a server.
+// Validator: a request continues if it passes every check of the spec, in Easegress's order. Most checks are
+// synchronous; some wait for a body, another thread or a server.
 
 import { type FilterScope, type PipelineRequest, type RequestContext, defineFilter } from '#proxy/pipeline/filter.ts';
 import { BasicAuthCheck } from './basic-auth-check.ts';

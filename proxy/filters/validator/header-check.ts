@@ -22,7 +22,7 @@ export class HeaderCheck implements Check {
   }
 }
 
-/** Header values have one character per byte, and mostly mean UTF-8. */
+/** Header values have one character per byte, and are usually meant as UTF-8. */
 function textOf(value: string): string {
   return /[\x80-\xff]/.test(value) ? Buffer.from(value, 'latin1').toString() : value;
 }

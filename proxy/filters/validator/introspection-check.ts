@@ -1,4 +1,4 @@
-// `oauth2.tokenIntrospect`: asks the authorization server whether a token is active (RFC 7662). Answers are cached
+// `oauth2.tokenIntrospect`: asks the authorization server whether a token is active (RFC 7662). Responses are cached
 // briefly, so that all requests of a page share one call.
 
 import type { FilterScope, PipelineRequest } from '#proxy/pipeline/filter.ts';

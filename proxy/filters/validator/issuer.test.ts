@@ -46,13 +46,13 @@ describe('tokens whose keys the issuer publishes', () => {
     jwt: { jwksUrl: `${login.issuer}/jwks`, issuer: login.issuer, audiences: [login.audience], ...more },
   });
 
-  it('are checked with them from the first request on', async () => {
+  it('are checked against those keys from the first request on', async () => {
     const gateway = new Gateway(spec({ claims: { scope: { values: ['write'] } } }));
     expect(await gateway.status(await login.token('jwt', 'read write'))).toBe(null);
     expect(await gateway.status(await login.token('jwt', 'read'))).toBe(401);
   });
 
-  it('stay valid until the issuer withdraws their key, and new ones are known at once', async () => {
+  it('stay valid until the issuer withdraws their key, and new keys are picked up at once', async () => {
     const gateway = new Gateway(spec());
     const old = await login.token('jwt');
     expect(await gateway.status(old)).toBe(null);
@@ -64,7 +64,7 @@ describe('tokens whose keys the issuer publishes', () => {
     expect(await gateway.status(old)).toBe(401);
   });
 
-  it('with unknown keys do not make a request to the issuer each', async () => {
+  it('do not each cause a request to the issuer if their keys are unknown', async () => {
     const gateway = new Gateway(spec());
     const token = await login.token('jwt');
     expect(await gateway.status(token)).toBe(null);
@@ -82,7 +82,7 @@ describe('tokens whose keys the issuer publishes', () => {
     ['nonsense', () => login.answerWith(200, '<html>'), 'the response is not JSON'],
     ['its discovery document', () => login.answerWith(200, '{"jwks_uri":"x"}'), 'the URL in its `jwks_uri`'],
     ['no end', () => login.answerWith(200, 'x'.repeat(2_000_000)), 'longer than 1048576 bytes'],
-  ])('are refused with 503 while the issuer answers with %s, and the log says so once', async (_, fail, reason) => {
+  ])('are refused with 503 while the issuer responds with %s, which is logged once', async (_, fail, reason) => {
     const token = await login.token('jwt');
     fail();
     const gateway = new Gateway(spec());
@@ -94,7 +94,7 @@ describe('tokens whose keys the issuer publishes', () => {
     expect(gateway.warnings.join()).not.toContain(token);
   });
 
-  it('are refused with 503 after a time when the issuer says nothing at all', async () => {
+  it('are refused with 503 after a timeout if the issuer does not respond', async () => {
     const token = await login.token('jwt');
     login.fallSilent();
     const gateway = new Gateway(spec());
@@ -131,7 +131,7 @@ describe('tokens whose keys the issuer publishes', () => {
     expect(new FilterBench(validator, { jwt: { jwks } }, kit).send('/', { headers }).result).toBe('');
   });
 
-  it('are not looked up where the gateway may not connect to', async () => {
+  it('are not looked up at an address that the connect policy forbids', async () => {
     const gateway = new Gateway(spec(), new Outbound(clusterConnectPolicy()));
     login.asked.length = 0;
     expect(await gateway.status('a.b.c')).toBe(503);
@@ -140,7 +140,7 @@ describe('tokens whose keys the issuer publishes', () => {
   });
 });
 
-describe('tokens that the authorisation server is asked about', () => {
+describe('tokens that are introspected at the authorisation server', () => {
   const spec = (more: object = {}) => ({
     oauth2: {
       tokenIntrospect: {
@@ -152,7 +152,7 @@ describe('tokens that the authorisation server is asked about', () => {
     },
   });
 
-  it('pass while they are active, with what the server says of them', async () => {
+  it('pass while they are active, with the data that the server returns', async () => {
     const gateway = new Gateway(spec({ cacheDuration: '0s' }));
     const token = await login.token('opaque');
     const run = await gateway.send(token);
@@ -171,7 +171,7 @@ describe('tokens that the authorisation server is asked about', () => {
     }
   });
 
-  it('pass if the server only takes the secret of the gateway as basic authentication', async () => {
+  it("pass if the server only accepts the gateway's secret as basic authentication", async () => {
     login.requireBasicAuth('/token/introspection');
     const token = await login.token('opaque');
     expect(await new Gateway(spec()).status(token)).toBe(null);
@@ -186,12 +186,12 @@ describe('tokens that the authorisation server is asked about', () => {
     [400, { active: true }, 503],
     [401, { error: 'invalid_client' }, 503],
     [500, { active: false }, 503],
-  ])('after %i %j get %i', async (status, body, expected) => {
+  ])("lead from the server's response %i %j to status %i", async (status, body, expected) => {
     login.fail('/token/introspection', status, body);
     expect(await new Gateway(spec()).status('a')).toBe(expected);
   });
 
-  it('get 401 if the server refuses them with 401 and takes no basic authentication', async () => {
+  it('get 401 if the server refuses them with 401 and does not accept basic authentication', async () => {
     login.deviations.set('/token/introspection', (call) => {
       const [status, error] = call.get('authorization') === '' ? [401, 'token_inactive'] : [400, 'invalid_request'];
       Object.assign(call, { body: { error }, status });
@@ -211,7 +211,7 @@ describe('tokens that the authorisation server is asked about', () => {
     expect(login.asked).toHaveLength(1);
   });
 
-  it('cost one question for many requests', async () => {
+  it('cause one introspection call for many requests', async () => {
     const gateway = new Gateway(spec());
     const token = await login.token('opaque');
     login.asked.length = 0;
@@ -220,7 +220,7 @@ describe('tokens that the authorisation server is asked about', () => {
     expect(login.asked).toEqual(['/token/introspection']);
   });
 
-  it('are refused with 503 when it answers nonsense, and the log says so once', async () => {
+  it("are refused with 503 if the server's response is invalid, which is logged once", async () => {
     const gateway = new Gateway(spec());
     login.answerWith(200, '{"error":"invalid_client"}');
     const statuses = [await gateway.status('a'), await gateway.status('b')];

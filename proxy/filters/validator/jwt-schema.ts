@@ -1,4 +1,4 @@
-// Fields that say which JSON Web Tokens are valid.
+// Fields that define which JSON Web Tokens are valid.
 
 import { z } from 'zod';
 import { durationField } from '#proxy/primitives/duration.ts';
@@ -10,7 +10,7 @@ import { serverUrl } from '../url-text.ts';
 import { pemOf } from './key-text.ts';
 import { valuesSchema } from './values-schema.ts';
 
-/** Easegress ignores a last digit without a partner, and its tutorial has such a secret. */
+/** Easegress ignores an unpaired last digit, and its tutorial has such a secret. */
 const hex = /^(?:[\da-f]{2,})?$/i;
 
 const keyFields = {
@@ -60,7 +60,7 @@ export const jwtSchema = z.strictObject({
 
 export type JwtSpec = z.infer<typeof jwtSchema>;
 
-/** What holds for tokens wherever they stand. */
+/** The token settings that do not depend on where the token is sent. */
 export type TokenSpec = Omit<JwtSpec, 'cookieName'>;
 
 /** The tokens of `oauth2`. */
@@ -68,7 +68,7 @@ export const accessTokenSchema = jwtSchema.omit({ cookieName: true });
 
 export type Finding = [path: string, message: string, code?: 'SuspiciousValue'];
 
-/** What the types of the fields do not say. */
+/** Checks the rules that the field types cannot express. */
 export function checkJwt(spec: TokenSpec, path: string): Finding[] {
   const { algorithm, secret = '', publicKey = '', jwks = '', jwksUrl = '' } = spec;
   const stated = Object.entries({ secret, publicKey, jwks, jwksUrl }).flatMap(([name, value]) =>
@@ -97,7 +97,7 @@ export function checkJwt(spec: TokenSpec, path: string): Finding[] {
 
 const usual: Readonly<Record<string, string>> = { secret: 'HS256', publicKey: 'RS256' };
 
-/** Keys that stand elsewhere are read by the proxy. */
+/** Only checks inline keys. Keys from other sources are read by the proxy. */
 function keyFault({ algorithm, publicKey = '', jwks = '' }: TokenSpec): string | null {
   try {
     if (typeof publicKey === 'string' && publicKey !== '' && algorithm !== undefined) {

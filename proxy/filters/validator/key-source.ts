@@ -37,7 +37,7 @@ function perAlgorithm(read: (text: string, algorithm: Algorithm) => JwtKeys): (t
 const refreshMs = 300_000;
 const maxSetBytes = 1024 * 1024;
 
-/** Throws when keys of the spec cannot be used. */
+/** Throws if the keys in the spec cannot be used. */
 export function keySource(spec: TokenSpec, scope: FilterScope): KeySource {
   const { algorithm, jwksUrl: url = '' } = spec;
   if (url === '') return { value: keysOf(spec, scope) };

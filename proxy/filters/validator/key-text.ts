@@ -1,6 +1,6 @@
-// Keys as Easegress's objects have them: in hex.
+// Keys in the format of Easegress objects, which is hex.
 
-/** PEM may also stand there as it is. */
+/** Plain PEM is accepted too. */
 export function pemOf(text: string): string {
   const compact = text.trim();
   return /^[\da-f]+$/i.test(compact) ? Buffer.from(compact, 'hex').toString() : text;

@@ -21,7 +21,7 @@ const meanings: Readonly<Record<number, string>> = {
 
 const needsAccount = 'set `search.bindDN` to an account that may search `baseDN`';
 const refusedAccount = 'it refuses the account that searches; check `search.bindDN` and `search.bindPassword`';
-/** Where the gateway's own account logs in and searches. */
+/** Meanings of result codes when the gateway's own account binds and searches. */
 const searchMeanings: Readonly<Record<number, string>> = {
   1: needsAccount,
   19: refusedAccount,

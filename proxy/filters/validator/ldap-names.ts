@@ -8,7 +8,7 @@ export function escapedForDn(user: string): string {
     .replace(/[^a-z0-9]/gi, (byte) => `\\${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
 }
 
-/** The value that an entry is named by. With `attribute`, null if the entry is named by another one. */
+/** The value that names an entry. If `attribute` is given, null if the entry is named by another attribute. */
 export function nameInDn(dn: string, attribute?: string): string | null {
   const [, type, value] = /^([^=]+)=((?:[^,+\\]|\\.)+)/s.exec(Buffer.from(dn).toString('latin1')) ?? [];
   if (value === undefined || (attribute !== undefined && type?.toLowerCase() !== attribute.toLowerCase())) return null;
@@ -18,17 +18,20 @@ export function nameInDn(dn: string, attribute?: string): string | null {
   return Buffer.from(bytes, 'latin1').toString();
 }
 
-/** The user name of an entry that was asked for one attribute. Of several values, it is always the same one. */
+/**
+ * The user name of an entry that was fetched with one attribute. If there are several values, the choice is
+ * deterministic.
+ */
 export function nameOfEntry(entry: { readonly dn: string }, attribute: string): string | null {
   const { dn, ...attributes } = entry;
-  // A directory returns an attribute under its own name for it: `uid` for `userid`.
+  // A directory returns an attribute under its canonical name: `uid` for `userid`.
   const names = Object.values(attributes)
     .flat()
     .filter((value) => typeof value === 'string');
   return (names.length > 1 ? nameInDn(dn, attribute) : null) ?? names.toSorted()[0] ?? null;
 }
 
-/** One form for all spellings, for a directory that does not tell its own. */
+/** A canonical form for all spellings, used if the directory does not reveal the stored spelling. */
 export function foldedName(user: string): string {
   const visible = user.normalize('NFKC').replace(/\p{Default_Ignorable_Code_Point}/gu, '');
   return visible.toLowerCase().normalize('NFKC').replace(/\s+/g, ' ').trim();

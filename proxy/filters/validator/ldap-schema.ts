@@ -80,7 +80,7 @@ export interface LdapCertificates {
   readonly rootCertBase64: string;
 }
 
-/** Null when they can be used. */
+/** Null if the certificates are usable. */
 export function certificateFault({
   certBase64,
   keyBase64,
@@ -98,7 +98,7 @@ export function certificateFault({
   return fault === null ? null : ['rootCertBase64', `\`rootCertBase64\` ${fault}`];
 }
 
-/** What stands elsewhere is left out: the proxy reads it. */
+/** Skips values from other sources, which the proxy reads. */
 export function checkLdap(spec: LdapSpec, path: string): [string, string][] {
   if (spec.useSSL && spec.skipTLS) {
     return [[path, '`useSSL` and `skipTLS` exclude each other; remove `skipTLS`']];

@@ -1,12 +1,12 @@
-// Why requests are refused. Each reason makes its error once, with the first request that it meets: clients that are refused
-// tend to come in crowds, and most filters never see most reasons.
+// Reasons for rejecting requests. Each reason creates its error once, on first use: rejections tend to come in bursts,
+// and most filters never use most reasons.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 
-/** One thing that a request must have. Null = it has it. */
+/** One requirement for a request. A null result means that it is met. */
 export interface Check {
   check(request: PipelineRequest, ctx: RequestContext): Refusal | null | Promise<Refusal | null>;
 }

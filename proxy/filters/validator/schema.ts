@@ -41,7 +41,7 @@ export const validatorSchema = defineFilterSchema({
     if ([headers, jwt, signature, oauth2, basicAuth].every((part) => part === undefined)) {
       return [['', 'no check is configured; set one of `headers`, `jwt`, `signature`, `oauth2` and `basicAuth`']];
     }
-    // Both read Authorization, which has one value.
+    // Both checks read Authorization, which has only one value.
     const bearer = oauth2 !== undefined ? 'oauth2' : jwt !== undefined && (jwt.cookieName ?? '') === '' ? 'jwt' : '';
     if (basicAuth !== undefined && bearer !== '') {
       const remedy = bearer === 'jwt' ? 'state `jwt.cookieName`, or remove one' : 'remove one';

@@ -13,7 +13,7 @@ import { signatureOf, signingKey, unsignedBody } from '../signature.ts';
 import { plainLiteral, type SignerLiteral, type signerSchema } from '../signer-schema.ts';
 import { type Check, Refusal } from './refusals.ts';
 
-/** What a request says of its signature. */
+/** The signature parameters that a request claims. */
 interface Claimed {
   readonly keyId: string;
   /** `20240131/us-east-1/request`. */
@@ -21,7 +21,7 @@ interface Claimed {
   readonly time: string;
   readonly headers: readonly string[];
   readonly signature: string;
-  /** Seconds, of a signed URL. */
+  /** Lifetime of a signed URL, in seconds. */
   readonly expires: number;
   /** Without the signature itself. */
   readonly target: string;
@@ -80,7 +80,7 @@ export class SignatureCheck implements Check {
       const own = Buffer.from(signatureOf({ ...request, target }, { ...signed, plusForSpace }, key));
       return own.length === stated.length && timingSafeEqual(own, stated);
     };
-    // There are signers of both habits.
+    // Some signers write spaces as `+`, others as `%20`.
     return isRight(false) || (/\+|%20/.test(rawQueryOf(target)) && isRight(true)) ? null : this.wrong;
   }
 
@@ -139,7 +139,7 @@ function claim({ credential, names, ...rest }: Stated): Claimed | null {
   };
 }
 
-/** `20240131T235959Z`, since 1970; NaN for anything else. */
+/** Parses `20240131T235959Z` into seconds since 1970; NaN for any other format. */
 function secondsOf(time: string): number {
   const [, year, month, day, hour, minute, second] = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/.exec(time) ?? [];
   return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`) / 1000;

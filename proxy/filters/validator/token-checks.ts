@@ -21,7 +21,7 @@ class Tokens {
     this.scope = scope;
   }
 
-  /** `accept` says whether a valid one is good enough. */
+  /** `accept` applies further checks to a valid token. */
   judge(
     request: PipelineRequest,
     token: string | null,

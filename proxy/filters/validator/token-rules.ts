@@ -31,7 +31,7 @@ export type TokenFault = keyof typeof tokenFaults;
 /** Failures that a key refresh may resolve. */
 const mayBeNewer: ReadonlySet<TokenFault> = new Set(['algorithm', 'key', 'signature', 'unavailable']);
 
-/** In characters: some two thousand tokens. */
+/** Cache size in characters: about two thousand tokens. */
 const remembered = 2 * 1024 * 1024;
 
 export class TokenRules {
@@ -52,7 +52,7 @@ export class TokenRules {
     this.tolerance = durationMs(spec.clockTolerance) / 1000;
   }
 
-  /** A promise only while the issuer is asked for its keys. */
+  /** Only returns a promise while the issuer's keys are being fetched. */
   judge(token: string): ValidToken | TokenFault | Promise<ValidToken | TokenFault> {
     const judged = this.judgeNow(token);
     if (this.source.renew === undefined || typeof judged !== 'string' || !mayBeNewer.has(judged)) return judged;

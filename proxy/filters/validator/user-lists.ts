@@ -7,7 +7,7 @@ import { parsedOnce } from '#proxy/primitives/parsed-once.ts';
 import { CustomDataError, entryPlace, readEntries } from '../custom-data.ts';
 import { fileText } from '../file-text.ts';
 
-/** As Easegress has them in etcd: `{key, username, password}`, in which `username` may be missing. */
+/** Users as Easegress stores them in etcd: `{key, username, password}`, in which `username` may be missing. */
 export function* usersInData(text: string): Iterable<UserEntry> {
   for (const [name, { key = name, username = key, password = '' }] of readEntries(text)) {
     yield { name: username, password, place: () => entryPlace(text, name) };

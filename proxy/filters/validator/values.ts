@@ -1,4 +1,4 @@
-// The conditions of valuesSchema, ready to be asked.
+// Compiles the conditions of valuesSchema.
 
 import { beginEffort, compile } from '#proxy/primitives/regexp.ts';
 import type { ValuesSpec } from './values-schema.ts';

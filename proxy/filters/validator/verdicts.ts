@@ -9,7 +9,7 @@ export interface Verdict {
   readonly until: number;
 }
 
-/** In characters, of each kind. */
+/** Size of each cache, in characters. */
 const remembered = 1024 * 1024;
 
 export class Verdicts<V extends Verdict> {

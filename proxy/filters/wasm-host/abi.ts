@@ -80,7 +80,9 @@ export interface CheckedModule {
   readonly outline: Outline;
 }
 
-/** `stored` is a module, as it is or in gzip or base64. `digest` is that of `stored`, or empty. Throws ModuleError. */
+/**
+ * `stored` is a module: raw, gzipped or in base64. `digest` is the digest of `stored`, or empty. Throws ModuleError.
+ */
 export function checkModule(stored: Buffer, digest = ''): CheckedModule {
   if (digest !== '' && sha256Hex(stored) !== hexOf(digest)) {
     const found = `the module has the digest sha256:${sha256Hex(stored)}, but \`digest\` is sha256:${hexOf(digest)}`;
@@ -98,7 +100,7 @@ export function hexOf(digest: string): string {
   return digest.slice(-64).toLowerCase();
 }
 
-/** Whether the text is base64 of a module, or of something in gzip. */
+/** Whether the text is a base64-encoded module or gzip file. */
 export function isEncodedModule(text: string): boolean {
   return /^\s*(?:AGFzbQ|H4sI)/.test(text);
 }

@@ -1,8 +1,10 @@
-// Where the gateway puts the values that it returns to a module: normally into memory from the module's `wasm_alloc`.
+// Allocates the values that the gateway returns to a module, normally with the module's `wasm_alloc`.
 //
-// In the Rust SDK of Easegress (0.1.0) that function frees the memory before it returns the address. Writing there destroys the
-// free list, and the module traps sooner or later. That SDK copies each value at once and never calls `wasm_free`, so its
-// modules get all values in one place that their allocator does not know of.
+// In the Rust SDK of Easegress (0.1.0), that function frees the memory before it returns the address. Writing there
+// corrupts the
+// free list, and the module traps sooner or later. That SDK copies each value immediately and never calls `wasm_free`,
+// so its
+// modules get all values in one region that is unknown to their allocator.
 
 import type { Memory } from '#proxy/wasm/engine.ts';
 import { pageBytes } from '#proxy/wasm/fuel.ts';

@@ -39,7 +39,7 @@ const outcome = ({ result, response }: FilterRun): string => `${result} ${respon
 const reasonOf = ({ ctx }: FilterRun): string => ctx.failure?.message ?? '';
 const linesOf = (headers: HeaderList | undefined): string[] =>
   headers?.names.map((name, i) => `${name}: ${headers.values[i]}`) ?? [];
-/** A string reads as data with a 0 at its end. */
+/** A string is read as data with a trailing 0. */
 const shown = (code: Code): Code => call('host_resp_set_body', code);
 const flagged = (): Partial<PipelineRequest> => ({ headers: HeaderList.of(['Flag', 'yes']) });
 
@@ -87,7 +87,7 @@ describe('what a module reads', () => {
     expect(bench.kit.logged).toEqual(['warn grüß']);
   });
 
-  it('does not go into the freed memory that `wasm_alloc` of the Rust SDK returns', async () => {
+  it('is not written to the freed memory that `wasm_alloc` of the Rust SDK returns', async () => {
     const freed = 4096;
     const module = assemble({
       alloc: value(freed),
@@ -267,7 +267,7 @@ describe('a run that fails', () => {
     ['sets a wrong status', call('host_resp_set_status_code', 101), 'not from 200 to 599'],
     ['stores too much', call('host_cluster_put_string', 'a', 'b'.repeat(40_000)), 'a value has more than'],
     ['exits', call('wasi_snapshot_preview1.proc_exit', 3), 'exited with code 3'],
-  ])('because it %s gets 500, and the next one works', async (_, code, reason) => {
+  ])('gets 500 if it %s, and the next run works', async (_, code, reason) => {
     const module = wasmModule(shown(value(Buffer.from('half done'))), when(has('Flag'), code));
     const bench = await FilterBench.prepared(wasmHost, specOf(module, { timeout: '20ms' }));
     const failed = bench.send('/', flagged());
@@ -298,12 +298,12 @@ describe('a run that fails', () => {
     ]);
   });
 
-  it('after one long instruction counts towards a pause too', async () => {
+  it('also counts towards a pause after a single long instruction', async () => {
     const bench = await benchOf(drop(grow(1000)), fill, trap);
     expect(Array.from({ length: 200 }, () => bench.send().result)).toContain('outOfVM');
   });
 
-  it('again and again pauses the filter, so that other requests get the thread', async () => {
+  it('pauses the filter if it keeps happening, so that other requests get the thread', async () => {
     const bench = await benchOf(when(has('Flag'), forever()));
     const outcomes = Array.from({ length: 5 }, () => outcome(bench.send('/', flagged())));
     expect([outcomes[0], outcomes[4]]).toEqual(['wasmError 500', 'outOfVM 503']);
@@ -313,7 +313,7 @@ describe('a run that fails', () => {
 });
 
 describe('maxConcurrency', () => {
-  it('has a request wait while another thread runs the module', async () => {
+  it('makes a request wait while another thread runs the module', async () => {
     const bench = await FilterBench.prepared(wasmHost, specOf(wasmModule(), { maxConcurrency: 1 }));
     const slots = bench.kit.shared('pipeline/default/line/it/runs', 64);
     slots[0] = 1 + Math.floor(bench.kit.now() / 1000);
@@ -351,7 +351,7 @@ describe('a module that cannot be used', () => {
     [assemble({ init: [trap] }), 'the module cannot start: it trapped'],
     [assemble({ init: [drop(call('host_req_get_path'))] }), 'outside `wasm_run`'],
     [assemble({ start: [forever()] }), 'not finished within 1000 ms'],
-    // It would be the fuel.
+    // This global would be the fuel counter.
     [wasmModule(raw(value(0), 0x24, 1)), 'damaged or incomplete'],
     [wasmModule(raw(0xfe, 0x03, 0)), 'not supported (0xfe)'],
   ])('is rejected by the proxy (%#)', async (module, message) => {
@@ -381,7 +381,7 @@ describe('code', () => {
     ]);
   });
 
-  it('from a URL replaces the running one when it is there, and only with the right digest', async () => {
+  it('from a URL replaces the running code once it is downloaded, and only if the digest matches', async () => {
     await using server = createServer(({ url = '' }, response) => {
       if (url === '/moved') response.writeHead(302, { location: '/second' }).end();
       else response.end(saying(url));
@@ -406,7 +406,7 @@ describe('code', () => {
     expect(bench.send().text).toBe('/first');
     await vi.waitFor(() => expect(bench.send().text).toBe('/second'), 10_000);
 
-    // Another tenant gets nothing for knowing the digest, and its download passes the connect policy.
+    // Knowing the digest gains another tenant nothing, and its download is subject to the connect policy.
     const other = new TestKit(wasmHost);
     other.title = 'other';
     other.outbound = new Outbound({ ...allowAll, allows: () => false });

@@ -2,7 +2,7 @@
 //
 //   buffer the bodies that it can ask for ─▶ take a slot ─▶ wasm_run ─▶ result
 //
-// A module from a URL is fetched in the background. Until it is there, the filter's previous module runs.
+// A module from a URL is fetched in the background. Until it has arrived, the filter's previous module runs.
 
 import type { LiveState } from '#proxy/contract/live-state.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
@@ -210,7 +210,7 @@ class WasmHost implements FilterInstance {
   }
 }
 
-/** The module sees a compressed response as a plain one. Unless it sets a body, the client gets the compressed one. */
+/** The module sees a compressed response decompressed. Unless it sets a body, the client gets the compressed body. */
 function withDecodedResponse(run: Run, execute: () => number): number {
   const { response } = run.ctx;
   const coding = response?.headers.get('content-encoding');
@@ -220,7 +220,7 @@ function withDecodedResponse(run: Run, execute: () => number): number {
   try {
     run.responseBody = decodedBody(response.headers, coded);
   } catch (error) {
-    // Invalid or too large, so the module sees it as it is.
+    // The body is invalid or too large, so the module sees it unchanged.
     if (!(error instanceof Fault)) throw error;
   }
   if (run.responseBody === coded) return execute();

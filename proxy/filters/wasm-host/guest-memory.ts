@@ -7,7 +7,7 @@
 
 import type { Memory } from '#proxy/wasm/engine.ts';
 
-/** Of a header, a header block or a value. Bodies can be as large as the memory. */
+/** Maximum size of a header, a header block or a value. Bodies can be as large as the memory. */
 const maxStringBytes = 256 * 1024;
 /** Up to this length a loop is faster than a call into Node. */
 const shortString = 24;
@@ -60,7 +60,7 @@ export class GuestMemory {
     return address;
   }
 
-  /** Returns the address after it. */
+  /** Returns the address after the string. */
   private putString(text: string, address: number): number {
     const { view } = this;
     const start = view.writeUInt32LE(text.length + 1, address);

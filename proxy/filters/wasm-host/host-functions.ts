@@ -1,4 +1,4 @@
-// The functions that a module imports from `easegress`. One that throws ends the run with `wasmError`.
+// The functions that a module imports from `easegress`. If a function throws, the run ends with `wasmError`.
 
 import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { replaceRequestBody, replaceResponseBody } from '#proxy/pipeline/whole-body.ts';
@@ -12,7 +12,7 @@ import type { GuestMemory } from './guest-memory.ts';
 import * as http from './messages.ts';
 import type { ModuleLog } from './module-log.ts';
 
-/** One request on its way through the module. */
+/** One request passing through the module. */
 export interface Run {
   readonly ctx: RequestContext;
   /** Null if it was not buffered. */
@@ -22,7 +22,7 @@ export interface Run {
   tags: number;
 }
 
-/** The getters throw while there is no such thing, as during `wasm_init`. */
+/** The getters throw while their value is unavailable, such as during `wasm_init`. */
 export interface Host {
   needsWholeResponse: boolean;
   readonly memory: GuestMemory;
@@ -100,7 +100,7 @@ function requestFunctions(host: Host) {
 }
 
 function responseFunctions(host: Host) {
-  // The filter creates one before the run.
+  // The filter creates a response before the run.
   const response = (): PipelineResponse => host.run.ctx.response as PipelineResponse;
   const give = (text: string): number => host.memory.writeString(text);
   const take = (address: number): string => host.memory.readString(address);

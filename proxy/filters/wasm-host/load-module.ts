@@ -13,7 +13,7 @@ export interface LoadedModule {
 }
 
 export interface ModuleUse {
-  /** A digest alone must not give a tenant the module of another. */
+  /** A digest alone must not give a tenant access to another tenant's module. */
   readonly tenant: string;
   readonly maxMemoryMiB: number;
   readonly digest?: string | undefined;

@@ -1,4 +1,4 @@
-// The log of a module in one data thread. It limits the rate, and joins what is printed in pieces into lines.
+// The log of a module in one data thread. It is rate-limited, and joins partial writes into lines.
 
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 

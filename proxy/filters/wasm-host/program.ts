@@ -33,7 +33,7 @@ interface Exports {
 interface Instance {
   readonly run: () => number;
   readonly memory: GuestMemory;
-  /** It is replaced when its memory is larger. */
+  /** The instance is replaced when its memory grows beyond this size. */
   retireBytes: number;
 }
 
@@ -48,7 +48,7 @@ const quickCallsPerCheck = 16;
 export class Program implements Host {
   readonly readsRequestBody: boolean;
   readonly readsResponseBody: boolean;
-  /** A module that imports every function only shows it by asking for a body. */
+  /** For a module that imports every function, this is only known once it requests a body. */
   needsWholeResponse: boolean;
   readonly log: ModuleLog;
   private readonly loaded: LoadedModule;
@@ -61,7 +61,7 @@ export class Program implements Host {
   private readonly imports: object;
   private instance: Instance | null = null;
   private current: Run | null = null;
-  /** When the time that was lost will have been made up for. */
+  /** When the time lost to failed runs and new instances will have been paid off. */
   private settledAt = 0;
   private quickCalls = 0;
 
@@ -96,11 +96,11 @@ export class Program implements Host {
   }
 
   get table(): DataTable {
-    // Modules that import such functions have one.
+    // Modules that import the data functions always have a table.
     return this.data as DataTable;
   }
 
-  /** How much longer it pauses, or 0. It may lose three timeouts in a row. */
+  /** The remaining pause, or 0. Three timeouts in a row are tolerated. */
   get pauseMs(): number {
     if (this.settledAt === 0) return 0;
     const owedMs = this.settledAt - this.scope.now();
@@ -136,7 +136,7 @@ export class Program implements Host {
     }
   }
 
-  /** Gives up the instance. The next run starts a new one. */
+  /** Discards the instance. The next run starts a new one. */
   stop(): void {
     if (this.instance !== null) discard(this.instance.memory.memory);
     this.instance = null;
@@ -177,7 +177,7 @@ export class Program implements Host {
     this.stop();
     const error = thrown instanceof Error ? thrown : new Error(String(thrown));
     if (error.name !== 'RuntimeError' && error.name !== 'RangeError') return error;
-    // The name of the function is there if the module was built with debug names.
+    // The stack has the function name if the module was built with debug names.
     const [, place] = /^\s+at (\S{1,200}) \(wasm:/m.exec(error.stack ?? '') ?? [];
     const hint = isFull ? '; it may need more than `maxMemoryMiB`' : '';
     return new Error(`it trapped${place === undefined ? '' : ` in ${place}`}: ${error.message}${hint}`, {
@@ -202,7 +202,7 @@ export class Program implements Host {
     return imports;
   }
 
-  /** The module takes no fuel while the host works for it. */
+  /** The module consumes no fuel while a host function runs. */
   private timed(call: HostFunction): HostFunction {
     const { limit } = this;
     return (a: never, b: never, c: never, d: never) => {

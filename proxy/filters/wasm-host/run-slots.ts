@@ -3,17 +3,17 @@
 
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 
-/** Few proxies have more threads, so a higher limit is not counted. */
+/** Few proxies have more threads, so higher limits are not enforced. */
 const maxSlots = 64;
 const staleSeconds = 30;
-/** Most runs are over long before. */
+/** Most runs finish much sooner. */
 const briefWaitMs = 1;
 
 export class RunSlots {
   private readonly slots: Int32Array | null;
   private readonly now: () => number;
   private readonly count: number;
-  /** Threads keep to different slots. */
+  /** Each thread sticks to its own slot where possible. */
   private held: number;
 
   constructor(count: number, scope: Pick<FilterScope, 'shared' | 'now' | 'random'>) {
@@ -23,7 +23,7 @@ export class RunSlots {
     this.held = Math.floor(scope.random() * count);
   }
 
-  /** With `mayBlock` the thread waits for a moment if all are taken. */
+  /** With `mayBlock`, the thread waits briefly if all slots are taken. */
   take(mayBlock: boolean): boolean {
     const { slots } = this;
     if (slots === null || this.takeFree(slots)) return true;

@@ -9,7 +9,7 @@ import { ModuleError } from '#proxy/wasm/binary.ts';
 import { isServerUrl } from '../url-text.ts';
 import { checkModule, isEncodedModule } from './abi.ts';
 
-/** Other requests of the thread wait for a run. */
+/** A run blocks the other requests of the thread. */
 export const maxTimeoutMs = 1000;
 
 export const moduleResults = Array.from({ length: 9 }, (_, n) => `wasmResult${n + 1}`);

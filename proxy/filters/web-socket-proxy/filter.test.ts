@@ -10,10 +10,10 @@ import { webSocketProxy } from './filter.ts';
 const rest = new AsyncDisposableStack();
 let world: World;
 let port = 0;
-/** Codes with which clients closed at the server. */
+/** The close codes that the server received from clients. */
 const closes: number[] = [];
 
-/** Gives messages back; `N` asks for one of N bytes. */
+/** Echoes messages. `N` requests a message of N bytes. */
 async function startChat(): Promise<number> {
   const chat = new WebSocketServer({
     port: 0,
@@ -54,7 +54,7 @@ beforeAll(async () => {
 
 afterAll(() => rest.disposeAsync());
 
-/** What comes of a WebSocket that says `message`: `message`, `closed CODE` or `refused STATUS`. */
+/** The outcome for a WebSocket that sends `message`: `message`, `closed CODE` or `refused STATUS`. */
 async function say(path: string, message: string, options: object = {}): Promise<string> {
   const socket = new WebSocket(`ws://127.0.0.1:${port}${path}`, ['chat'], options);
   return new Promise((resolve, reject) => {
@@ -76,7 +76,7 @@ describe('WebSocketProxy', () => {
     expect([headers['sec-websocket-protocol'], headers['x-forwarded-for']]).toEqual(['chat', '127.0.0.1']);
   });
 
-  it('ends a WebSocket with a message that is too long, for both sides and in the log', async () => {
+  it('closes both sides of a WebSocket if a message is too long, and logs it', async () => {
     expect(await say('/small/long', 'x'.repeat(11))).toBe('closed 1009');
     expect(await say('/small?from=server', '21')).toBe('closed 1009');
     while (closes.filter((code) => code === 1009).length < 2) await new Promise(setImmediate);
@@ -107,14 +107,14 @@ describe('WebSocketProxy', () => {
     expect(await say('/pages', 'hello', { origin: `http://127.0.0.1:${port}` })).toBe('hello');
   });
 
-  it('refuses what is no handshake, and says why', async () => {
+  it('refuses a request that is not a handshake, and says why', async () => {
     expect((await world.get(port, '/open/plain')).status).toBe(400);
     expect(await world.logged('/open/plain')).toMatchObject({
       'error.message': 'filter chat: the request is not a WebSocket handshake of HTTP/1.1',
     });
   });
 
-  it('answers 503 if the server does not', async () => {
+  it('responds with 503 if the server does not respond', async () => {
     expect(await say('/down', 'hello')).toBe('refused 503');
   });
 

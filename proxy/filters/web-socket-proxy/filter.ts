@@ -1,5 +1,5 @@
-// WebSocketProxy: lets WebSockets through to a server, from the pages that may connect, with messages of limited size. The
-// handshake is the server's: a client gets 101 only when the server has answered it.
+// WebSocketProxy: forwards WebSockets to a server, restricting their origins and message size. The server performs the
+// handshake: a client only gets 101 after the server has accepted it.
 
 import { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
@@ -13,7 +13,7 @@ import { webSocketProxySchema } from './schema.ts';
 
 interface WebSocketPool extends CompiledPool {
   readonly mayConnect: OriginTest;
-  /** Bytes; -1 = any. */
+  /** Bytes; -1 = unlimited. */
   readonly clientLimit: number;
   readonly serverLimit: number;
 }
@@ -54,7 +54,7 @@ export const webSocketProxy = defineFilter({
 /** The server's refusal is passed on as a normal response, whatever its status. */
 const noFailures = new Uint8Array(1000);
 
-/** As in Easegress 0 stands for the default. */
+/** As in Easegress, 0 selects the default. */
 function limitOf(size: number): number {
   return size === 0 ? 32_768 : size;
 }
@@ -63,7 +63,7 @@ function isHandshake({ method, tunnel, headers }: PipelineRequest): boolean {
   return method === 'GET' && tunnel !== null && headers.get('upgrade')?.toLowerCase() === 'websocket';
 }
 
-/** For the other side to answer the Close frame. */
+/** How long the other side has to reply to the Close frame. */
 const lingerMs = 5000;
 
 class WebSocketCall extends PoolCall {
@@ -81,7 +81,7 @@ class WebSocketCall extends PoolCall {
   override begin(request: PipelineRequest): ReturnType<PoolCall['begin']> {
     const { clientLimit: limit, serverLimit } = this.limits;
     if (request.tunnel !== null && (limit >= 0 || serverLimit >= 0)) {
-      // What an extension does to a message, such as compressing it, would hide its size.
+      // An extension such as compression would hide the real size of a message.
       request.headers.delete('sec-websocket-extensions');
       const onTooLong = (): void => this.tooLong('client', this.down);
       this.up = new LimitedMessages(request.tunnel, { limit, masked: true, onTooLong });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { BodyProbe } from '#test/support/body-probe.ts';
 import { LimitedMessages } from './message-limit.ts';
 
-/** An unmasked frame with `length` times `x`. */
+/** An unmasked frame whose payload is `x` repeated `length` times. */
 function frame(first: number, length: number): Buffer {
   const head =
     length < 126
@@ -35,14 +35,14 @@ const [text, continued, last, ping] = [0x81, 0x01, 0x80, 0x89];
 const close1009 = '880203f1';
 
 describe('messages with a limit', () => {
-  it.each([1, 2, 3, 7, 1000, 200_000])('pass as they are, also in parts of %i bytes', (step) => {
+  it.each([1, 2, 3, 7, 1000, 200_000])('pass unchanged, even in parts of %i bytes', (step) => {
     const side = limited(70_000);
     const sent = Buffer.concat([frame(text, 0), frame(text, 5), frame(text, 300), frame(text, 70_000), frame(ping, 3)]);
     side.push(sent, step);
     expect(side.state).toEqual([sent.toString('hex'), false, 0]);
   });
 
-  it.each([1, 4, 1000])('end with 1009 before one that is too long, in parts of %i bytes', (step) => {
+  it.each([1, 4, 1000])('end with 1009 before a message that is too long, in parts of %i bytes', (step) => {
     const side = limited(10);
     side.push(Buffer.concat([frame(text, 10), frame(text, 11), frame(text, 1)]), step);
     expect(side.state).toEqual([`${frame(text, 10).toString('hex')}${close1009}`, true, 1]);
@@ -55,7 +55,7 @@ describe('messages with a limit', () => {
     expect(side.state).toEqual([`${good.toString('hex')}${close1009}`, true, 1]);
   });
 
-  it('end behind the frame under way when the other side has sent too much', () => {
+  it('end after the current frame if the other side has sent too much', () => {
     const side = limited(100, true);
     const sent = frame(text, 10);
     side.push(sent.subarray(0, 5));

@@ -1,5 +1,7 @@
-// Limits the messages of a WebSocket (RFC 6455 5). Frames are counted where they begin, so a message that is too long goes
-// no further than the limit. Both sides then get a Close frame with code 1009, each between two frames of its own stream.
+// Limits the size of WebSocket messages (RFC 6455 5). Frames are counted at their start, so an oversized message is
+// never
+// forwarded beyond the limit. Both sides then get a Close frame with code 1009, each at a frame boundary of its own
+// stream.
 //
 //   client ─▶ LimitedMessages (up) ─▶ server
 //   client ◀─ LimitedMessages (down) ◀─ server
@@ -9,7 +11,7 @@ import { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/exchange/exchange.ts';
 
 interface Direction {
-  /** Bytes of a message; -1 = any. */
+  /** Maximum message size in bytes; -1 = unlimited. */
   readonly limit: number;
   /** Frames to a server are masked (RFC 6455 5.3). */
   readonly masked: boolean;
@@ -24,9 +26,9 @@ const tooBigMasked = Buffer.of(0x88, 0x82, 0, 0, 0, 0, 0x03, 0xf1);
 
 export class LimitedMessages extends BodyRelay {
   private readonly direction: Direction;
-  /** Beginning of a frame's head. */
+  /** An incomplete frame header. */
   private rest = empty;
-  /** Bytes of payload that the frame under way still has. */
+  /** Remaining payload bytes of the current frame. */
   private payload = 0;
   /** Bytes of the message so far. */
   private message = 0;
@@ -72,14 +74,14 @@ export class LimitedMessages extends BodyRelay {
     if (tooLong) this.direction.onTooLong();
   }
 
-  /** The other direction has ended: a Close frame follows the frame under way. */
+  /** Called when the other direction has ended. Sends a Close frame after the current frame. */
   close(): void {
     if (this.over || this.closing) return;
     this.closing = true;
     this.closeIfBetween();
   }
 
-  /** Nobody waits for what the other side still says. */
+  /** Cancels the source, because its remaining data is not needed. */
   leave(): void {
     this.source.cancel(new ProxyError('ClientAbort', 'a WebSocket message was too long'));
   }
@@ -87,12 +89,12 @@ export class LimitedMessages extends BodyRelay {
   private closeIfBetween(): void {
     if (this.payload > 0 || this.sink === null || this.over) return;
     super.chunk(this.direction.masked ? tooBigMasked : tooBig);
-    // The source is read on, so that the other side can end the connection in an orderly way.
+    // Keep reading the source, so that the other side can close the connection cleanly.
     super.end(null);
     this.source.resume();
   }
 
-  /** Control frames may stand between the frames of a message. */
+  /** Control frames may appear between the frames of a message. */
   private isTooLong({ opcode, payload }: FrameHead): boolean {
     if (opcode >= 8) return false;
     this.message = (opcode === 0 ? this.message : 0) + payload;
@@ -106,7 +108,7 @@ interface FrameHead {
   readonly payload: number;
 }
 
-/** Null when it is not complete. */
+/** Null if the frame header is incomplete. */
 function readHead(data: Buffer, at: number): FrameHead | null {
   const left = data.length - at;
   if (left < 2) return null;

@@ -1,12 +1,12 @@
-// Which pages may open a WebSocket. Browsers send cookies along with the handshake of any page, and tell the server only
-// with Origin whose it is (RFC 6455 10.2).
+// Decides which pages may open a WebSocket. Browsers send cookies with the handshake of any page, and only Origin
+// identifies that page to the server (RFC 6455 10.2).
 
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { compileGlob, type Glob } from '../glob.ts';
 
 export type OriginTest = (request: PipelineRequest) => boolean;
 
-/** Clients without Origin are no browsers. A pattern without `://` is for the host alone. */
+/** Clients without Origin are not browsers. A pattern without `://` only matches the host. */
 export function compileOrigins(patterns: readonly string[]): OriginTest {
   const globs = patterns.flatMap((pattern): (readonly [Glob, boolean])[] => {
     const glob = compileGlob(pattern.toLowerCase());

@@ -115,7 +115,7 @@ export const webSocketProxySchema = defineFilterSchema({
   ],
 });
 
-/** What Proxy would say for it. */
+/** Converts the pool to the equivalent pool of a Proxy filter. */
 function asPool(pool: WebSocketPool): Pool {
   const { servers, service: named, serviceRegistry: registry, serviceName: registered, loadBalance: balancing } = pool;
   return poolSchema.parse({

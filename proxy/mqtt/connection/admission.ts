@@ -1,4 +1,4 @@
-// Decides on a CONNECT and opens the client's session. Without anything that vouches for a client, it refuses.
+// Decides on a CONNECT and opens the client's session. A client is refused unless something vouches for it.
 
 import { randomUUID } from 'node:crypto';
 
@@ -121,7 +121,7 @@ function screen(broker: BrokerContext, { connect, version, peer, bytes }: Applic
   return undefined;
 }
 
-/** The Connect pipeline verifies the token afterwards, as it would a name and its password. */
+/** The Connect pipeline verifies the token afterwards, just as it would verify a name and password. */
 function userOf({ username, password }: Connect, claim: string | undefined): string | undefined | null {
   if (claim === undefined) return username;
   const token = tokenOf(password);

@@ -41,7 +41,7 @@ const tlsHandshake = 0x16;
 /** A control packet costs about as much CPU as this many bytes of messages. */
 const controlPacketCost = 8192;
 const maxPendingReplies = 1024;
-/** These are normal, or are reported where they are decided. */
+/** These reasons are normal, or are reported where they arise. */
 const unreported = new Set<CloseReason>(['client', 'connectionLost', 'shutdown', 'refused', 'storeUnavailable']);
 
 export class Connection implements Receiver {
@@ -61,9 +61,9 @@ export class Connection implements Receiver {
   /** The client asked for a session that ends with the connection. */
   #transient = true;
   #ending: Parameters<Session['close']>[0] | undefined;
-  /** When the current timeout began: at accept, at the latest bytes, or at close. */
+  /** When the current timeout began: at accept, at the last read, or at close. */
   #since = performance.now();
-  /** PUBREL and PUBCOMP that wait for the store. */
+  /** PUBREL and PUBCOMP packets that are waiting for the store. */
   #pendingReplies = 0;
   #bufferedBytes = 0;
   #waiting = false;
@@ -141,7 +141,7 @@ export class Connection implements Receiver {
     }
   }
 
-  /** Checks the timeouts. Returns false when nothing is left of the connection. */
+  /** Checks the timeouts. Returns false once the connection is destroyed. */
   tick(now: number): boolean {
     const { settings } = this.#broker;
     const elapsed = now - this.#since;
@@ -168,7 +168,7 @@ export class Connection implements Receiver {
     return true;
   }
 
-  /** With a reason code, the client is told in the way that its version allows. */
+  /** With a reason code, the client is notified as far as its protocol version allows. */
   close(reason: CloseReason, reasonCode?: number, text?: string): void {
     if (this.closed) return;
     this.closed = true;
@@ -237,7 +237,7 @@ export class Connection implements Receiver {
       this.#stream.pause();
       return;
     }
-    // The time in which the broker did not listen does not count against the keep-alive.
+    // Time during which the broker was not reading does not count against the keep-alive.
     if (this.#link) this.#since = performance.now();
     this.#stream.resume();
   }
@@ -401,8 +401,8 @@ export class Connection implements Receiver {
 
   #replyWhenStored(type: number, packetId: number, known: Answer<boolean>): void {
     if (typeof known === 'boolean') {
-      // A PUBREL is repeated if its PUBCOMP was lost. That is no error (3.7.2.1), but with 0x92 npm's `mqtt` reports
-      // the delivered message as failed, and the application would publish it twice.
+      // A PUBREL is repeated if its PUBCOMP was lost. That is not an error (3.7.2.1), but with 0x92 npm's `mqtt`
+      // reports the delivered message as failed, and the application would publish it twice.
       const recovering = type === header.pubcomp && this.#link?.session.present === true;
       const success = known || recovering || this.#version !== 5;
       this.#outbox.acknowledge(type, packetId, success ? code.success : code.packetIdNotFound);

@@ -24,7 +24,7 @@ export interface BrokerContext {
   draining: boolean;
   /** Clients that have passed all checks and wait for the store. They count towards `maxConnections`. */
   opening: number;
-  /** What all connections hold of packets that they have not handled yet. */
+  /** Total size of the unprocessed packets of all connections. */
   bufferedBytes: number;
   readonly store: Store;
   readonly counters: BrokerCounters;
@@ -45,7 +45,7 @@ export interface Link {
   readonly client: Client;
   readonly session: Session;
   readonly outbox: Outbox;
-  /** What CONNACK promised. */
+  /** The settings that were announced in CONNACK. */
   readonly settings: BrokerSettings;
   readonly connection: {
     readonly closed: boolean;
@@ -65,7 +65,7 @@ export const refusalCodes: Readonly<Record<Refusal, number>> = {
   unavailable: code.unspecified,
 };
 
-/** Calls a hook. One that fails refuses. */
+/** Calls a hook. If the hook fails, the packet is refused. */
 export function ask(broker: BrokerContext, hook: () => Answer<Verdict>): Answer<Verdict> {
   try {
     const verdict = hook();

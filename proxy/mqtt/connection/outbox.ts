@@ -1,5 +1,5 @@
-// What a connection has to send. It collects references to shared encodings and joins them when its turn comes.
-// It is small on purpose: while it is not `writable`, messages wait in the session, where they are bounded and counted.
+// The send queue of a connection. It collects references to shared encodings and joins them when its turn comes. It is
+// deliberately small: while it is not `writable`, messages wait in the session, where they are bounded and counted.
 
 import type { Writable } from 'node:stream';
 
@@ -10,14 +10,14 @@ import type { Turns } from './turns.ts';
 type Piece = Buffer | number;
 
 const maxWeight = 256 * 1024;
-/** What a piece costs besides its bytes. */
+/** Overhead of a piece in addition to its bytes. */
 const pieceWeight = 32;
-/** A long packet leaves in parts, so that a slow link shows progress. */
+/** A long packet is written in parts, so that a slow link shows progress. */
 const maxWriteBytes = 64 * 1024;
 const maxUnreadReplies = 1024;
 
 export class Outbox {
-  /** Since when the client has read nothing although bytes wait for it, by `performance.now`. */
+  /** When the client stopped reading pending data, according to `performance.now`. */
   blockedSince: number | undefined;
   readonly #stream: Writable;
   readonly #turns: Turns;
@@ -37,7 +37,7 @@ export class Outbox {
     return this.blockedSince === undefined && this.#weight < maxWeight;
   }
 
-  /** The client keeps asking and does not read the answers. Its connection must stop reading. */
+  /** The client keeps sending requests without reading the replies. Its connection must stop reading. */
   get overfull(): boolean {
     return this.#unreadReplies > maxUnreadReplies;
   }
@@ -92,7 +92,7 @@ export class Outbox {
     this.#stream.once('drain', () => {
       this.blockedSince = undefined;
       this.#unreadReplies = 0;
-      // The next turn continues, because a stream may drain at once and this would never yield.
+      // Continue in the next turn, because a stream may drain immediately and this would then never yield.
       this.#weight = maxWeight;
       this.#scheduled = true;
       this.#turns.writeLater(this);

@@ -2,8 +2,8 @@
 //
 //   hook (many at once) ─▶ store (called in order) ─▶ acknowledgement (sent in order)
 //
-// So a message is acknowledged only after pipeline and store have accepted it. While both answer at once, no promise
-// is made.
+// A message is therefore only acknowledged after the pipeline and the store have accepted it. As long as both respond
+// synchronously, no promise is created.
 
 import type { Verdict } from '../broker-types.ts';
 import type { Answer, PublishResult } from '../store/store.ts';
@@ -24,7 +24,7 @@ interface Pending {
   readonly packet: Publish;
   readonly bytes: number;
   verdict: Verdict | 'awaited';
-  /** The reason code, once the store has answered. */
+  /** The reason code, once the store has responded. */
   outcome: number | undefined;
 }
 
@@ -39,7 +39,7 @@ export class Publisher {
   /** A refusal will end the connection, so nothing after it may reach a subscriber. */
   #halted = false;
   #aliases: Map<number, string> | undefined;
-  /** Identifiers of QoS 2 until PUBREC, and for the Receive Maximum of MQTT 5 until PUBCOMP. */
+  /** QoS 2 packet identifiers, kept until PUBREC, or until PUBCOMP for the Receive Maximum of MQTT 5. */
   #unfinished: Set<number> | undefined;
 
   /** The will of the client's previous connection. Its "offline" must not follow the "online" of this one. */
@@ -97,7 +97,7 @@ export class Publisher {
     this.#unfinished?.delete(packetId);
   }
 
-  /** False if the identifier is in use. The answer to its first packet then serves the repetition too. */
+  /** Returns false if the identifier is in use. The reply to its first packet then covers the duplicate too. */
   #begin(packetId: number): boolean {
     const { client, settings } = this.#link;
     const unfinished = (this.#unfinished ??= new Set());
@@ -206,8 +206,9 @@ export class Publisher {
   }
 
   /**
-   * MQTT 3 has no negative acknowledgement. After a close, its client sends the message again, before all others. That
-   * saves a message if the refusal may pass, but a forbidden one would block the client for ever (3.3.5 of MQTT 3.1.1).
+   * MQTT 3 has no negative acknowledgement. After a close, its client resends the message before all others. That saves
+   * the message if the refusal is temporary, but a forbidden message would block the client forever (3.3.5 of MQTT
+   * 3.1.1).
    */
   #endsConnection(packet: Publish, verdict: Verdict): boolean {
     const { broker, client } = this.#link;

@@ -1,4 +1,4 @@
-// Sends unacknowledged messages again on a live connection, for `retryInterval`. Only MQTT 3 allows that.
+// Resends unacknowledged messages on a live connection, for `retryInterval`. Only MQTT 3 allows that.
 
 import type { Delivery } from '../store/store.ts';
 

@@ -9,7 +9,7 @@ import { code, Violation } from '../wire/codes.ts';
 import { encodeSuback, encodeUnsuback } from '../wire/encode.ts';
 import { ask, closeForStore, type Link, refusalCodes, reportRefusal } from './context.ts';
 
-/** A long list of filters is handled in slices of this size, so that other work of the thread goes on. */
+/** A long list of filters is handled in slices of this size, so that the thread's other work can continue. */
 const filtersPerTurn = 128;
 
 export async function subscribe(link: Link, packetId: number, subscriptions: readonly Subscription[]): Promise<void> {

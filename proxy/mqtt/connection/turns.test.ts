@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Turns } from './turns.ts';
 
-it('writes briefly in a quiet thread, and longer when other work takes its time', async () => {
+it('writes briefly in a quiet thread, and for longer when other work takes long', async () => {
   let now = 0;
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => now);
   onTestFinished(() => clock.mockRestore());

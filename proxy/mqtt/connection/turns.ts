@@ -4,7 +4,7 @@
 
 /** About 500 small packets, or 128 KiB. */
 const workPerTurn = 512;
-/** A backlog of writes gets as much time as all other work took since the last turn, within these bounds. */
+/** A backlog of writes gets as much time as all other work took since the last turn, within these limits. */
 const writingMs = { least: 0.2, most: 2 };
 
 export class Turns {

@@ -1,5 +1,5 @@
-// What the store costs its server, and how its indexes fare beside a proxy that does not know them.
-// The cost of a run of the script is the number of its commands plus the number of entries that they return.
+// The load that the store puts on its server, and how its indexes behave next to a proxy that does not know them. The
+// cost of a script run is the number of its commands plus the number of entries that they return.
 
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -42,7 +42,7 @@ const retained = (topic: string, text = topic): Message => message(topic, text, 
 const publishAll = (store: Store, messages: Message[]) => Promise.all(messages.map(async (one) => store.publish(one)));
 const soon = { interval: 5 };
 
-/** Runs that only tick are recorded apart, because their number depends on the time. */
+/** Runs that only tick are recorded separately, because their number depends on the time. */
 const counted = (text: string): string => `
 local server, cost = redis, 0
 local function entries(reply)
@@ -84,7 +84,7 @@ function proxy(limits: Partial<StoreLimits> = {}) {
   return Object.assign(store, { drops });
 }
 
-/** A proxy that runs a script only when the test says so. By default it is one of the first release. */
+/** A proxy that runs a script only when the test calls it. By default it uses the script of the first release. */
 function manualProxy(text = releasedScript, node: string = randomUUID()) {
   const head = { node, leaseMs: 600_000, joining: true, limits: DEFAULT_STORE_LIMITS };
   const texts: string[] = [];
@@ -132,7 +132,7 @@ async function nothingRemains(): Promise<void> {
 }
 
 suite(`retained messages${missing}`, () => {
-  it('a subscription costs as much as its matches', async () => {
+  it('the cost of a subscription depends on its number of matches', async () => {
     const store = proxy();
     const others = times(1000, (n) => [
       `site/s${n % 20}/d${n}/config`,
@@ -187,7 +187,7 @@ suite(`retained messages${missing}`, () => {
     expect(await valkey.command('KEYS', key('retained*'))).toEqual([]);
   });
 
-  it('what an older proxy has written is found at once, and indexed in steps', async () => {
+  it('data written by an older proxy is found at once, and indexed in steps', async () => {
     const older = manualProxy();
     const long = `x/${'y'.repeat(200)}`;
     await older.publish(...['$end', 'a/door', long].map((topic) => retained(topic)));
@@ -235,7 +235,7 @@ suite(`a large shared group${missing}`, () => {
     );
   const job = (text = 'x') => message('jobs/1', text);
 
-  it('its absent members cost nothing and take turns, and one that returns comes first', async () => {
+  it('rotates among absent members at no cost, and prefers a member that returns', async () => {
     const store = proxy({ maxQueuedMessages: 2 });
     await Promise.all((await join(store, 1000)).map(leave));
     expect((await measure(() => store.publish(job()))).total).toBeLessThan(400);
@@ -257,7 +257,7 @@ suite(`a large shared group${missing}`, () => {
     expect(back.texts).toEqual(['x', 'x', 'live']);
   });
 
-  it('its connected members take turns, and one that is ready comes before all busy ones', async () => {
+  it('rotates among connected members, and prefers a ready member to all busy members', async () => {
     const store = proxy();
     const members = await join(store, 100, { receiveMaximum: 1 });
     await publishAll(
@@ -276,7 +276,7 @@ suite(`a large shared group${missing}`, () => {
     expect(sessions.map(({ queued }) => queued)).toEqual(times(100, () => 2));
   });
 
-  it('a member that is connected to an older proxy comes first, and again when it has moved', async () => {
+  it('prefers a member that is connected to an older proxy, also after that member has moved', async () => {
     const store = proxy();
     await Promise.all((await join(store, 500)).map(leave));
     await store.publish(job('queued'));
@@ -427,7 +427,7 @@ suite(`a large session${missing}`, () => {
 });
 
 suite(`many sessions${missing}`, () => {
-  it('that of a renamed user can be resumed at an older proxy', async () => {
+  it('the session of a renamed user can be resumed at an older proxy', async () => {
     const store = proxy();
     await leave(await StoreClient.open(store, 'a', { username: 'ada', alias: 'ADA' }));
     expect(await manualProxy().open('a', { username: 'ADA' })).toEqual([{ present: true }]);

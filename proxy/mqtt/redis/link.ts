@@ -1,8 +1,9 @@
 // One membership of a proxy in the store, from connecting to the first failure. It has a random name and a lease, which
-// each run of the script renews. Operations go out in order, one batch at a time, so batches grow with the load.
+// each run of the script renews. Operations are sent in order, one batch at a time, so batches grow with the load.
 //
-// After a failure nobody knows which operations of the last batch ran. The link therefore ends for good, its clients are
-// disconnected, and MQTT's own repetitions after their reconnect settle what was open.
+// After a failure, it is unknown which operations of the last batch ran. The link therefore ends permanently and its
+// clients are
+// disconnected. When they reconnect, MQTT's own retransmissions resolve whatever was pending.
 
 import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
@@ -46,7 +47,7 @@ export class Link {
   readonly node = NODE_PREFIX + randomUUID();
   readonly #options: LinkOptions;
   readonly #commands: Redis;
-  /** Hears that another proxy has put something into this one's inbox. */
+  /** Receives a notification when another proxy has put something into this proxy's inbox. */
   readonly #wakeUps: Redis;
   readonly #timer = setInterval(() => this.#tick(), TICK_MS).unref();
   readonly #waiting: Waiting[] = [];
@@ -91,19 +92,19 @@ export class Link {
     });
   }
 
-  /** As `run`, for callers that learn of a failure through `onFailure`. */
+  /** Like `run`, for callers that learn of a failure through `onFailure`. */
   post<Kind extends keyof Results>(kind: Kind, fields: object, then?: (result: Results[Kind] | false) => void): void {
     this.run(kind, fields).then(then, () => {});
   }
 
-  /** Sends what is waiting and gives up the lease. Wills that become due are left to the other proxies. */
+  /** Sends pending operations and releases the lease. Wills that become due are left to the other proxies. */
   async leave(): Promise<void> {
     this.#leaving = true;
     clearInterval(this.#timer);
     const timeout = setTimeout(() => this.#fail(new Error('the server did not answer')), REPLY_TIMEOUT_MS);
     // If this fails, the lease expires instead.
     if (this.#digest !== '') {
-      // The reply to a batch that is under way may cause further operations, which need the lease.
+      // The reply to a batch in flight may cause further operations, which need the lease.
       await this.run('wait', {})
         .then(() => this.run('leave', {}))
         .catch(() => {});
@@ -144,7 +145,7 @@ export class Link {
   #schedule(): void {
     if (this.#busy || this.#failure || (this.#waiting.length === 0 && !this.#woken)) return;
     this.#busy = true;
-    // The packets that this turn of the event loop still reads join the batch.
+    // Packets that are read later in this event loop turn join the batch.
     setImmediate(() => void this.#exchange().catch((error: unknown) => this.#fail(error)));
   }
 
@@ -154,7 +155,7 @@ export class Link {
     if (this.#failure) return;
     this.#joined = true;
     this.#silentMs = 0;
-    // The script wrote it.
+    // The cast is safe because the script wrote this JSON.
     const { results, unfinished, ...losses } = JSON.parse(String(head)) as Outcome;
     // Events go first: a connection that has lost its session must be closed before it can acknowledge anything.
     for (const parcel of parcels) this.#options.onParcel(decodeParcel(parcel));
@@ -187,7 +188,7 @@ export class Link {
   async #evaluate(batch: readonly (string | Buffer)[]): Promise<Buffer[]> {
     const rest = [1, `${this.#options.prefix}state`, ...batch];
     const reply = await this.#commands.callBuffer('EVALSHA', [this.#digest, ...rest]).catch((error: unknown) => {
-      // Somebody has emptied the server's script cache, so nothing has run.
+      // The server's script cache was flushed, so nothing has run.
       if (String(error).includes('NOSCRIPT')) return this.#commands.callBuffer('EVAL', [this.#options.script, ...rest]);
       throw error;
     });

@@ -1,5 +1,5 @@
-// What a proxy and the script (lua/script.ts) say to each other, and the stored form of a message.
-// Lua cannot tell an empty list from an empty object, so the script leaves empty lists out.
+// The messages between a proxy and the script (lua/script.ts), and the stored form of a message. Lua cannot tell an
+// empty list from an empty object, so the script omits empty lists.
 
 import type {
   DropReason,
@@ -12,10 +12,10 @@ import type {
   StoreFigures,
 } from '../store/store.ts';
 
-/** Begins the names of the proxies that maintain `connected:SHARE`. Older ones have a bare UUID. */
+/** Name prefix of the proxies that maintain `connected:SHARE`. Older proxies have a bare UUID. */
 export const NODE_PREFIX = 'n2-';
 
-/** The position of a search for retained messages. Only the script looks into it. */
+/** The position of a search for retained messages. Opaque to everything but the script. */
 export type RetainedSearch = object;
 
 /** Identifiers of QoS 2 messages that await their PUBREL. `cursor` is set if there are more. */
@@ -41,7 +41,7 @@ export interface Results {
   readonly hold: boolean;
   readonly release: boolean;
   readonly terminate: boolean;
-  /** The client ids that contain a text, among the next thousand. */
+  /** The client ids that contain a given string, among the next thousand ids. */
   readonly list: { readonly ids?: readonly string[]; readonly after?: string };
   readonly slice: { readonly ids?: readonly string[]; readonly total: number };
   /** `cursor` is set if the session has more subscriptions. */
@@ -93,7 +93,7 @@ export type StoreEvent =
       readonly address?: string;
       readonly commonName?: string;
       readonly expirySeconds?: number;
-      /** Absent if a proxy of an earlier release has made the will due. */
+      /** Absent if the will was triggered by a proxy of an earlier release. */
       readonly sequence?: number;
     };
 
@@ -115,14 +115,14 @@ export function encodeMessage({ topic, qos, retain, expiresAt, properties, paylo
   return Buffer.concat([Buffer.from(`${head}\n`), payload]);
 }
 
-/** What the script needs to route a message. It never looks into a body. */
+/** What the script needs to route a message. It never inspects a body. */
 export function routingOf({ topic, qos, retain, expiresAt, payload, due }: Message): object {
   return { topic: topic.toWellFormed(), qos, retain, expiresAt, due, empty: payload.length === 0 };
 }
 
 export function decodeParcel(bytes: Buffer): Parcel {
   let at = bytes.indexOf(NEWLINE) + 1;
-  // The script wrote it, and has checked the version of the format.
+  // The cast is safe because the script wrote this JSON and has checked the format version.
   const { events, sizes = [] } = JSON.parse(bytes.toString('utf8', 0, at)) as {
     readonly events: readonly StoreEvent[];
     readonly sizes?: readonly number[];
@@ -132,7 +132,7 @@ export function decodeParcel(bytes: Buffer): Parcel {
 
 function decodeMessage(bytes: Buffer): Message {
   const end = bytes.indexOf(NEWLINE);
-  // `encodeMessage` wrote it.
+  // The cast is safe because `encodeMessage` wrote this JSON.
   const { properties, ...head } = JSON.parse(bytes.toString('utf8', 0, end)) as MessageHead;
   // A copy, because a message that waits for a slow client must not keep the whole reply in memory.
   const payload = Buffer.from(bytes.subarray(end + 1));

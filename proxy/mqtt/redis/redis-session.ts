@@ -1,5 +1,5 @@
-// A connection's handle to a session in the shared store. It keeps only copies: what the script has handed over and the
-// socket could not take yet, and the packet identifiers that the broker asks about without waiting.
+// A connection's handle to a session in the shared store. It only keeps copies: messages from the script that the
+// socket has not accepted yet, and the packet identifiers that the broker looks up synchronously.
 
 import type {
   Delivery,
@@ -22,7 +22,7 @@ const DELIVERY_BYTES = 256;
 
 /** What the sessions of one store share. */
 export interface SessionHome {
-  /** What all sessions hold for sockets that could not take it yet. */
+  /** Total bytes that all sessions hold because their sockets have not accepted them yet. */
   unsentBytes: number;
   readonly limits: () => StoreLimits;
   readonly onDrop: StoreOptions['onDrop'];
@@ -35,7 +35,7 @@ interface Attachment {
   readonly receiver: Receiver;
   readonly receiveMaximum: number;
   readonly expirySeconds: number;
-  /** Names the connection in each operation, so that the script can ignore one that was taken over. */
+  /** Identifies the connection in each operation, so that the script can ignore a connection that was taken over. */
   readonly origin: { readonly from: string; readonly connection: number };
 }
 
@@ -73,7 +73,7 @@ export class RedisSession implements Session {
       page = page.cursor !== undefined && (await this.#run('held', { cursor: page.cursor }));
     }
     if (this.#state === 'opening') this.#state = 'open';
-    // The broker must receive the session before any event that takes it away.
+    // The broker must receive the session before any event that ends it.
     const reason = this.#endedEarly;
     if (reason) setImmediate(() => this.#at.receiver.end(reason));
   }
@@ -205,7 +205,7 @@ export class RedisSession implements Session {
     while (this.#state === 'sending' && receiver.writable) {
       const [item] = this.#unsent;
       if (item === undefined) return;
-      // The script keeps to the Receive Maximum too, but a client may come back with a lower one.
+      // The script enforces the Receive Maximum too, but a client may reconnect with a lower value.
       const needsQuota = typeof item !== 'number' && item.qos > 0;
       if (needsQuota && (this.#unacknowledged?.size ?? 0) >= receiveMaximum) return;
       this.#unsent.shift();

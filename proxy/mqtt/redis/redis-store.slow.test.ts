@@ -71,7 +71,7 @@ suite(`two proxies${missing}`, () => {
     expect(near.deliveries).toMatchObject([{ message: sent, qos: 0 }]);
   });
 
-  it('a client id belongs to the newest connection, which gets what was not acknowledged', async () => {
+  it('a client id belongs to the newest connection, which gets the unacknowledged messages', async () => {
     const [a, b] = [proxy(), proxy()];
     const first = await StoreClient.open(a, 'device');
     await first.subscribe('t', { qos: 2 });
@@ -90,7 +90,7 @@ suite(`two proxies${missing}`, () => {
     expect(await a.list({ offset: 0, limit: 9 })).toMatchObject({ sessions: [{ connected: true, queued: 2 }] });
   });
 
-  it('of simultaneous connections with one client id exactly one remains', async () => {
+  it('exactly one of several simultaneous connections with the same client id remains', async () => {
     const stores = [proxy(), proxy()];
     const clients = await Promise.all(
       [...stores, ...stores, ...stores].map((store) => StoreClient.open(store, 'twin')),
@@ -100,7 +100,7 @@ suite(`two proxies${missing}`, () => {
       .toEqual(Array.from({ length: 5 }, () => 'takenOver'));
   });
 
-  it('a shared subscription takes turns, and inherits the messages of a member that leaves', async () => {
+  it('a shared subscription rotates among its members, and inherits the messages of a member that leaves', async () => {
     const [a, b] = [proxy(), proxy()];
     const [leaving, staying] = [await StoreClient.open(a, 'w1', { expirySeconds: 0 }), await StoreClient.open(b, 'w2')];
     for (const worker of [leaving, staying]) await worker.subscribe('$share/g/jobs/+');
@@ -110,7 +110,7 @@ suite(`two proxies${missing}`, () => {
     await expect.poll(() => staying.texts.toSorted()).toEqual(['1', '2', '3', '4']);
   });
 
-  it('connected members get the shared messages that wait for a persistent one that leaves', async () => {
+  it('connected members get the queued shared messages of a persistent member that leaves', async () => {
     const [a, b] = [proxy(), proxy()];
     const leaving = await StoreClient.open(a, 'w1', { receiveMaximum: 1 });
     for (const filter of ['$share/g/job', 'own']) await leaving.subscribe(filter);
@@ -122,7 +122,7 @@ suite(`two proxies${missing}`, () => {
     await (await StoreClient.open(a, 'w1')).gets('job 0', 'own 2');
   });
 
-  it('the other proxy publishes the wills of one whose lease has expired', async () => {
+  it('the other proxy publishes the wills of a proxy whose lease has expired', async () => {
     await using route = await severedLink(valkey.port);
     const cut = proxy({ server: { address: `127.0.0.1:${route.port}` } });
     const device = await StoreClient.open(cut, 'device', { will, username: 'ada' });
@@ -141,7 +141,7 @@ suite(`two proxies${missing}`, () => {
     const signed = { ...will, commonName: 'lamp' };
     const device = await StoreClient.open(leaving, 'device', { will: signed });
     device.session.close({ publishWill: true });
-    // The batch with the close is under way now.
+    // The batch that contains the close is now in flight.
     await setImmediate();
     await leaving[Symbol.asyncDispose]();
     const owners: unknown[] = [];
@@ -153,18 +153,21 @@ suite(`two proxies${missing}`, () => {
   it.each([
     ['has', 'plug', 'online'],
     ['has not', 'other', 'gone'],
-  ])('a late retained will, when its client %s returned and the topic has a newer state', async (_, writer, state) => {
-    const due: Message[] = [];
-    const slow = proxy({ onWill: (one) => void due.push(one) });
-    const retained = { ...will, message: { ...will.message, retain: true } };
-    (await StoreClient.open(slow, 'plug', { will: retained })).session.close({ publishWill: true });
-    await expect.poll(() => due).toHaveLength(1);
-    const client = await StoreClient.open(proxy(), writer);
-    await client.session.publish(message('state', 'online', { retain: true }));
-    for (const one of due) await slow.publish(one);
-    await client.subscribe('state');
-    await client.gets(state);
-  });
+  ])(
+    'resolves a late retained will when its client %s returned and the topic has a newer state',
+    async (_, writer, state) => {
+      const due: Message[] = [];
+      const slow = proxy({ onWill: (one) => void due.push(one) });
+      const retained = { ...will, message: { ...will.message, retain: true } };
+      (await StoreClient.open(slow, 'plug', { will: retained })).session.close({ publishWill: true });
+      await expect.poll(() => due).toHaveLength(1);
+      const client = await StoreClient.open(proxy(), writer);
+      await client.session.publish(message('state', 'online', { retain: true }));
+      for (const one of due) await slow.publish(one);
+      await client.subscribe('state');
+      await client.gets(state);
+    },
+  );
 
   it('a proxy holds a bounded amount of QoS 0 messages for clients that do not read', async () => {
     let dropped = 0;
@@ -345,7 +348,7 @@ suite(`the server${missing}`, () => {
     await expect(StoreClient.open(store, 'device')).rejects.toThrow('DB index is out of range');
   });
 
-  it.each(['127.0.0.1', 'localhost'])('the connect policy judges %s', async (host) => {
+  it.each(['127.0.0.1', 'localhost'])('the connect policy refuses %s', async (host) => {
     const outbound = new Outbound(clusterConnectPolicy());
     const store = proxy({ server: { address: `${host}:${valkey.port}` }, outbound });
     await expect(StoreClient.open(store, 'device')).rejects.toThrow('is a forbidden address');

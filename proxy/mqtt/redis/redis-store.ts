@@ -1,6 +1,6 @@
-// The store that several proxies share, in Redis or Valkey. All state is in the server, so a proxy that dies takes nothing
-// with it that was acknowledged. While the server is unavailable, clients are disconnected and refused.
-// Import this file dynamically: it loads the client library.
+// The store that several proxies share, in Redis or Valkey. All state is in the server, so nothing that was
+// acknowledged is lost when a proxy dies. While the server is unavailable, clients are disconnected and refused. Import
+// this file dynamically: it loads the client library.
 
 import type {
   DropReason,
@@ -47,7 +47,7 @@ export function openRedisStore(options: RedisStoreOptions): RedisStore {
 }
 
 class RedisStore implements Store {
-  /** Why the server cannot be used. Undefined while it can, and during the first attempt to connect. */
+  /** Why the server cannot be used. Undefined while it is usable, and during the first attempt to connect. */
   fault: string | undefined;
   readonly #options: RedisStoreOptions;
   readonly #sessions = new Map<number, RedisSession>();
@@ -95,7 +95,7 @@ class RedisStore implements Store {
     const expirySeconds = Math.min(request.expirySeconds, this.#limits.maxSessionExpirySeconds);
     const origin = { from: clientId, connection };
     const session = new RedisSession({ link, home: this.#home, receiver, receiveMaximum, expirySeconds, origin });
-    // The reply may already bring messages for it.
+    // The reply may already contain messages for this session.
     this.#sessions.set(connection, session);
     const wish = { clientId, connection, username, commonName, address, cleanStart, receiveMaximum, expirySeconds };
     const { alias, sparesOthers } = request;
@@ -188,7 +188,7 @@ class RedisStore implements Store {
     const { clientId, username, address, commonName, expirySeconds, sequence } = event;
     const client = { clientId, username, address, commonName };
     if (this.#closed) {
-      // The broker is gone, so another proxy has to publish it. A failure here has no remedy.
+      // The broker is gone, so another proxy has to publish the will. Nothing can be done if this fails.
       const will = { ...client, expirySeconds, sequence };
       this.#link.run('returnWill', { will }, encodeMessage(message)).catch(() => {});
       return;

@@ -14,7 +14,7 @@ describe('a shared subscription', () => {
   it.each([
     ['offline', 1],
     ['full', 32],
-  ] as const)('whose 1,000 members are %s tries %i of them', (rank, expected) => {
+  ] as const)('has 1,000 members that are %s, and tries %i of them', (rank, expected) => {
     let tried = 0;
     expect(absentGroup(1000).choose(() => (tried++, RANK[rank]))).toBe(0);
     expect(tried).toBe(expected);

@@ -1,7 +1,7 @@
 // The members of a shared subscription in the memory store. They take turns, and the connected ones are kept apart,
 // so that the absent members of a large group cost nothing.
 
-/** How well a member can take a message. `missing` is full too, but would lose the message instead of refusing it. */
+/** How well a member can accept a message. `missing` is full too, but would lose the message instead of refusing it. */
 export const RANK = { ready: 0, busy: 1, offline: 2, full: 3, missing: 4 } as const;
 
 /** Returns one of `RANK`, or Infinity to rule the member out. */
@@ -11,7 +11,7 @@ export type Rank<Member> = (member: Member) => number;
 const MAX_TRIED = 32;
 
 export class Group<Member> {
-  /** In the order of their turns. */
+  /** In round-robin order. */
   readonly #connected = new Set<Member>();
   readonly #all: Member[] = [];
   readonly #positions = new Map<Member, number>();
@@ -21,7 +21,7 @@ export class Group<Member> {
     return this.#all.length;
   }
 
-  /** A new member is connected. */
+  /** A new member starts out connected. */
   add(member: Member): void {
     this.#positions.set(member, this.#all.push(member) - 1);
     this.#connected.add(member);
@@ -43,7 +43,7 @@ export class Group<Member> {
     else this.#connected.delete(member);
   }
 
-  /** The first member of the best rank, which then has had its turn. */
+  /** Returns the first member with the best rank, which thereby uses up its turn. */
   choose(rank: Rank<Member>): Member | undefined {
     const connected = best(this.#connected, rank, RANK.ready);
     if (connected.member !== undefined && connected.rank < RANK.offline) {
@@ -52,7 +52,7 @@ export class Group<Member> {
       return connected.member;
     }
     const other = best(this.#nextInTurn(), rank, RANK.offline);
-    // The search has gone all the way round, and full members take turns too.
+    // The search has visited all members. Advance anyway, so that full members take turns too.
     if (other.rank >= RANK.full && this.size <= MAX_TRIED) this.#turn++;
     return other.rank <= connected.rank ? other.member : connected.member;
   }

@@ -1,5 +1,5 @@
-// Messages that the memory store keeps, and the account of the memory that sessions use.
-// Sizes are estimates that include the objects around a payload, so that empty messages are bounded too.
+// Messages that the memory store keeps, and the memory accounting of sessions. Sizes are estimates that include the
+// objects around a payload, so that empty messages are bounded too.
 
 import type { Message, StoreLimits } from './store.ts';
 
@@ -18,9 +18,9 @@ const PROPERTY_BYTES = 120;
 export const ENTRY_BYTES = 100;
 
 /**
- * The part of `maxSessionBytes` up to which each use is admitted. A backlog therefore cannot keep clients from
- * connecting and subscribing, and neither can stop the messages of subscribers that keep up.
- * With `skipsAbsent`, connected clients have `connectedBacklog`, which absent ones cannot use up.
+ * The fraction of `maxSessionBytes` up to which each use is admitted. A backlog therefore cannot keep clients from
+ * connecting and subscribing, and neither use can block the messages of subscribers that keep up. With `skipsAbsent`,
+ * connected clients have `connectedBacklog`, which absent clients cannot use up.
  */
 const SHARES = { qos0: 0.5, backlog: 0.75, connectedBacklog: 0.8, state: 0.875, live: 1 } as const;
 

@@ -1,5 +1,5 @@
-// Lists topics by their depth and by each of their levels. A tree would have to try every child for the `+` in
-// `+/door/state`. This index names the topics of three levels that have `door` in the second.
+// Indexes topics by their depth and by each of their levels. A tree would have to try every child for the `+` in
+// `+/door/state`. This index directly lists the three-level topics whose second level is `door`.
 
 /** Bounds the memory for one topic. Deeper topics count as one depth. */
 const INDEXED_LEVELS = 16;

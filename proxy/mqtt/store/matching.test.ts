@@ -93,7 +93,7 @@ describe('the cost of a search for retained messages', () => {
     ['site/+/state', []],
     [`+/${'x/'.repeat(19)}end`, [deep]],
     [`+/${'x/'.repeat(19)}other`, []],
-  ])('follows the matches of %s', (filter, topics) => {
+  ])('depends on the number of matches of %s', (filter, topics) => {
     const steps = [...retained.search(filter)];
     expect(steps.flatMap((kept) => kept?.message.topic ?? [])).toEqual(topics);
     expect(steps.length).toBeLessThan(5);

@@ -8,7 +8,7 @@ import type { Subscriber } from './subscriptions.ts';
 export interface SessionState {
   readonly outbox: Outbox;
   readonly subscriptions: Map<string, Subscriber<SessionState>>;
-  /** Of the latest connection. */
+  /** The client of the latest connection. */
   client: Pick<OpenRequest, 'clientId' | 'username' | 'commonName' | 'address'>;
   connection: MemorySession | undefined;
   /** The client's QoS 2 messages that await their PUBREL. */
@@ -20,7 +20,7 @@ export interface SessionState {
   ended: boolean;
 }
 
-/** What a connection asks of the store. */
+/** What a connection needs from the store. */
 export interface SessionHost {
   readonly account: Account;
   subscribe(state: SessionState, subscription: Subscription): boolean;
@@ -53,7 +53,7 @@ export class MemorySession implements Session {
     this.#state = state;
   }
 
-  /** False once the connection is closed or another one has the session. */
+  /** False once the connection is closed or another connection has taken over the session. */
   get #current(): boolean {
     return this.#state.connection === this;
   }

@@ -57,7 +57,7 @@ describe('memory store', () => {
     expect(client.texts).toEqual(['old a', 'old b', 'new b', 'new c']);
   });
 
-  it('bounds the bytes of retained messages, and frees those that expire', () => {
+  it('limits the bytes of retained messages, and frees expired messages', () => {
     const { store, clock } = start({ maxRetainedBytes: 15_000 });
     const large = (topic: string) =>
       message(topic, 'x'.repeat(10_000), { retain: true, expiresAt: clock.now() + 5000 });
@@ -66,7 +66,7 @@ describe('memory store', () => {
     expect([store.figures().retainedBytes, clock.pending]).toEqual([0, 0]);
   });
 
-  it('keeps one copy of a message for all queues, apart from the buffer that it came in', async () => {
+  it('keeps one copy of a message for all queues, separate from the buffer that it arrived in', async () => {
     const { store } = start();
     for (const id of ['a', 'b', 'c']) await absent(store, id, 't');
     store.publish(message('t', '', { payload: Buffer.alloc(65_536).subarray(0, 10_000) }));
@@ -74,7 +74,7 @@ describe('memory store', () => {
     expect((await StoreClient.open(store, 'a')).deliveries[0]?.message.payload.buffer.byteLength).toBe(10_000);
   });
 
-  it('serves new clients when absent ones have used up the memory for backlogs', async () => {
+  it('serves new clients when offline clients have used up the memory for backlogs', async () => {
     const { store } = start({ maxSessionBytes: 100_000 });
     await absent(store, 'away', 'backlog');
     const results = Array.from({ length: 300 }, () => store.publish(message('backlog', '')));
@@ -117,7 +117,7 @@ describe('memory store', () => {
     expect([0, 65_534, 65_535].map((n) => client.idOf(n))).toEqual([1, 65_535, 2]);
   });
 
-  it('waits out an expiry interval that is longer than a timer of Node', async () => {
+  it('waits out an expiry interval that exceeds the maximum of a Node timer', async () => {
     const { store, clock } = start({ maxSessionExpirySeconds: Infinity });
     (await StoreClient.open(store, 'c', { expirySeconds: 3e6 })).session.close({ publishWill: false });
     clock.advance(3e9 - 1);

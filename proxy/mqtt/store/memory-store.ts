@@ -1,5 +1,5 @@
-// The store of a single proxy. Everything is in the memory of one thread and ends with it. Every call answers at once.
-// This file has the life of a session: its client id, its will and its expiry. Messages are in routing.ts.
+// The store of a single proxy. Everything is in the memory of one thread and is lost when it ends. Every call is
+// synchronous. This file handles the session lifecycle: client id, will and expiry. Messages are in routing.ts.
 
 import { Account, bytesOf, copyOf } from './kept.ts';
 import { MemorySession, PACKET_ID_BYTES, type SessionHost, type SessionState } from './memory-session.ts';
@@ -28,7 +28,7 @@ interface Clock {
   readonly timer: (ms: number, run: () => void) => () => void;
 }
 
-/** Node runs a longer timer at once. */
+/** Node fires longer timers immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 /** Expired messages are never delivered. Their memory is freed at this interval. */
 const SWEEP_MS = 1000;
@@ -81,7 +81,7 @@ export class MemoryStore implements Store {
     const bytes = clientBytes(client) + willBytes(will);
     const growth = bytes - (old ? clientBytes(old.client) + willBytes(old.will) : 0);
     if (!old && this.#sessions.size >= this.#account.limits.maxSessions) return 'quotaExceeded';
-    // A client that returns is how a backlog shrinks, so it may use the reserve.
+    // A returning client drains its backlog, so it may use the reserve.
     if (growth > 0 && !this.#account.admits(old ? 'live' : 'state', growth)) return 'quotaExceeded';
 
     if (old && (request.cleanStart || !isOwner)) this.#discard(old, 'takenOver');
@@ -174,7 +174,7 @@ export class MemoryStore implements Store {
     this.#await(state, now + (state.will?.delaySeconds ?? 0) * 1000);
   }
 
-  /** Does what is due for a session without a connection, and sets the timer for the rest. */
+  /** Handles whatever is due for a disconnected session, and sets the timer for the rest. */
   #await(state: SessionState, willAt: number): void {
     const now = this.#clock.now();
     const expiresAt = state.expiresAt ?? Infinity;
@@ -247,7 +247,7 @@ function detach(state: SessionState, reason: EndReason | undefined): void {
   if (reason) connection?.receiver.end(reason);
 }
 
-/** Only what the client chooses. `maxSessions` bounds the rest. */
+/** Only counts the fields that the client chooses. `maxSessions` bounds the rest. */
 function clientBytes({ clientId, username }: SessionState['client']): number {
   return clientId.length + (username?.length ?? 0);
 }

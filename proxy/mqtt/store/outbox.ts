@@ -36,12 +36,12 @@ export interface OutboxScope {
 interface Replay {
   readonly search: RetainedSearch;
   readonly terms: Terms;
-  /** The last message before the subscription. Later ones reach the client as ordinary messages. */
+  /** The last message before the subscription. Later messages reach the client as ordinary messages. */
   readonly sequence: number;
 }
 
 const MAX_PACKET_ID = 65_535;
-/** A long queue or replay is sent in slices of this size, so that other work of the thread goes on. */
+/** A long queue or replay is sent in slices of this size, so that the thread's other work can continue. */
 const STEPS_PER_TURN = 1000;
 /** A connected client with less than this in its outbox is keeping up. */
 const KEEPING_UP_BYTES = 256 * 1024;
@@ -62,7 +62,7 @@ export class Outbox {
   #flushing = false;
   /** No waiting message expires before this time. */
   nextExpiry = Infinity;
-  /** It has missed a message under `skipsAbsent`, and has not been empty since. */
+  /** The outbox has missed a message under `skipsAbsent`, and has not been empty since. */
   hasMissed = false;
 
   constructor(scope: OutboxScope) {
@@ -242,7 +242,7 @@ export class Outbox {
   }
 
   #replayNext(filter: string, { search, terms, sequence }: Replay): boolean {
-    // Like QoS 0, a replay leaves half of the queue free. It goes on when the client acknowledges a message.
+    // Like QoS 0, a replay leaves half of the queue free. It continues when the client acknowledges a message.
     if (terms.qos > 0 && (!this.hasQuota || (this.#inFlight.size > 0 && !this.fits(0, 0)))) return false;
     const { done, value: kept } = search.next();
     if (done) this.endReplay(filter);

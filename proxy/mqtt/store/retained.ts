@@ -17,7 +17,7 @@ export class RetainedMessages {
   /** No message expires before this time. */
   nextExpiry = Infinity;
 
-  /** A message that deletes, or replaces one that is no smaller, always fits. */
+  /** A message that deletes, or that replaces a message of at least its size, always fits. */
   fits({ message, bytes }: Kept, limits: StoreLimits): boolean {
     if (message.payload.length === 0) return true;
     const levels = message.topic.split('/');
@@ -45,12 +45,12 @@ export class RetainedMessages {
     this.nextExpiry = Math.min(this.nextExpiry, message.expiresAt);
   }
 
-  /** The search copies nothing, and messages may be set and deleted while it is under way. */
+  /** The search copies nothing, and messages may be set and deleted while it is in progress. */
   *search(filter: string): RetainedSearch {
     const levels = filter.split('/');
     const listed = levels.includes('+') && this.#index.candidates(levels);
     if (listed) {
-      // The tree is better if it has fewer nodes to visit than the index has candidates. A trial run tells.
+      // The tree is better if it has fewer nodes to visit than the index has candidates. A trial run determines that.
       const trial = walk(this.#root, levels, 0);
       for (let steps = 0; !trial.next().done; steps++) {
         if (steps === listed.size) return yield* matching(listed.lists, levels);

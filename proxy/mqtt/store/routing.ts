@@ -1,4 +1,4 @@
-// Takes a message of the memory store to its subscribers. It first checks that every queue which must not lose the
+// Routes a message of the memory store to its subscribers. It first checks that every queue that must not lose the
 // message has room, so a message is either accepted for all subscribers or refused for all.
 
 import { RANK } from './group.ts';
@@ -70,7 +70,9 @@ export class Routing {
     return result;
   }
 
-  /** A client has left and its session stays. Connected members take over its waiting shared messages. */
+  /**
+   * Called when a client disconnects but its session stays. Connected members take over its waiting shared messages.
+   */
   suspend(session: SessionState): void {
     this.subscriptions.setConnected(session, false);
     const { length } = session.outbox.takeWaiting((entry) => qosOf(entry) === 0);
@@ -102,7 +104,9 @@ export class Routing {
     if (lost > 0) this.#scope.onDrop('sessionEnded', lost);
   }
 
-  /** Applies `whenQueueFull`. Removes from `targets` those that lose the message, and returns the sessions to end. */
+  /**
+   * Applies `whenQueueFull`. Removes the entries of `targets` that lose the message, and returns the sessions to end.
+   */
   #admit(targets: Target[], message: Message, bytes: number): SessionState[] | 'quotaExceeded' | undefined {
     const { account, onFullQueue } = this.#scope;
     const full = targets.filter(({ qos, session }) => qos > 0 && !session.outbox.fits(bytes, message.qos));

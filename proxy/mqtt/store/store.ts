@@ -1,11 +1,12 @@
-// What a broker remembers, and what several proxies must share to act as one broker: who has a client id,
+// The state of a broker, which several proxies must share to act as one broker: who owns a client id,
 // sessions with their subscriptions and messages, the state of QoS 2, retained messages and wills.
 //
-// A connection knows packets and a store knows none. The store routes messages, assigns packet identifiers,
-// and keeps to the client's Receive Maximum. The caller has validated all topics and filters (primitives/mqtt-topics.ts).
+// Connections deal with packets; a store never does. The store routes messages, assigns packet identifiers,
+// and respects the client's Receive Maximum. The caller has validated all topics and filters
+// (primitives/mqtt-topics.ts).
 // Section numbers refer to MQTT 5.0.
 
-/** The memory store always answers at once. A promise rejects only when the store cannot be reached. */
+/** The memory store always responds synchronously. A promise rejects only when the store cannot be reached. */
 export type Answer<T> = T | Promise<T>;
 
 export type QoS = 0 | 1 | 2;
@@ -82,14 +83,17 @@ export interface Receiver {
 export interface OpenRequest {
   readonly clientId: string;
   readonly username?: string | undefined;
-  /** The name that the user has logged in with, if it is another. A session that is stored under it is theirs too. */
+  /**
+   * The name that the user logged in with, if it differs from `username`. A session stored under this name is theirs
+   * too.
+   */
   readonly alias?: string | undefined;
   /** From the client's verified certificate. */
   readonly commonName?: string | undefined;
   /** The client's address, for lists of sessions. */
   readonly address?: string | undefined;
   readonly cleanStart: boolean;
-  /** If the session has another `username` or `commonName`, it stays, and the answer is `ofAnotherUser`. */
+  /** If the session has a different `username` or `commonName`, it is kept, and the result is `ofAnotherUser`. */
   readonly sparesOthers?: boolean | undefined;
   /** 0 ends the session with its connection. Infinity stands for a persistent session of MQTT 3.1.1. */
   readonly expirySeconds: number;
@@ -103,7 +107,7 @@ export type OpenRefusal = 'quotaExceeded' | 'ofAnotherUser';
 /** `noSubscribers` is a success (0x10). After `quotaExceeded` (0x97) no subscriber has the message. */
 export type PublishResult = 'accepted' | 'noSubscribers' | 'quotaExceeded';
 
-/** One connection's hold on a session. Calls take effect in the order in which they are made. */
+/** One connection's handle to a session. Calls take effect in the order in which they are made. */
 export interface Session {
   /** Session Present of the CONNACK. */
   readonly present: boolean;
@@ -111,7 +115,7 @@ export interface Session {
   readonly expirySeconds: number;
   /** Sends what is waiting. Call it after CONNACK (nothing is sent before), after SUBACK, and when the socket drains. */
   resume(): void;
-  /** False stands for 0x97. Matching retained messages follow with the next `resume`. */
+  /** False means 0x97. Matching retained messages follow with the next `resume`. */
   subscribe(subscription: Subscription): Answer<boolean>;
   /** False if there was no such subscription. */
   unsubscribe(filter: string): Answer<boolean>;
@@ -120,15 +124,15 @@ export interface Session {
    * and a repeated publish is accepted without being routed again.
    */
   publish(message: Message, packetId?: number): Answer<PublishResult>;
-  /** Whether a QoS 2 message with this identifier awaits its PUBREL. A repetition must not run a pipeline again. */
+  /** Whether a QoS 2 message with this identifier awaits its PUBREL. A duplicate must not run a pipeline again. */
   awaitsRelease(packetId: number): boolean;
-  /** Remembers the identifier of a QoS 2 message that a pipeline consumed, and routes nothing. False stands for 0x97. */
+  /** Remembers the identifier of a QoS 2 message that a pipeline consumed, and routes nothing. False means 0x97. */
   hold(packetId: number): Answer<boolean>;
-  /** The client sent PUBREL. False stands for 0x92. */
+  /** The client sent PUBREL. False means 0x92. */
   release(packetId: number): Answer<boolean>;
   /** The client sent PUBACK, PUBCOMP, or PUBREC with an error. An unknown identifier is ignored. */
   acknowledge(packetId: number): void;
-  /** The client sent PUBREC. Send PUBREL after the answer, with 0x92 if it is false. */
+  /** The client sent PUBREC. Send PUBREL once the result is available, with 0x92 if it is false. */
   received(packetId: number): Answer<boolean>;
   /**
    * The connection has ended. A DISCONNECT may have changed the expiry. `recorded` runs once all proxies can see this and
@@ -172,8 +176,8 @@ export interface StoreFigures {
 
 export interface Store extends AsyncDisposable {
   /**
-   * Ends another connection that has the client id, at whichever proxy. A session is only resumed with the same
-   * `username` and `commonName`, because its subscriptions were granted to them.
+   * Ends any other connection with this client id, on any proxy. A session is only resumed with the same `username` and
+   * `commonName`, because its subscriptions were granted to them.
    */
   open(request: OpenRequest, receiver: Receiver): Answer<Session | OpenRefusal>;
   /** Publishes a message that has no session: a will, or one from the HTTP interface. */
@@ -183,9 +187,9 @@ export interface Store extends AsyncDisposable {
   end(clientId: string): Answer<boolean>;
   /** Why a shared store cannot be reached at present. */
   readonly fault?: string | undefined;
-  /** True until a shared store has answered for the first time. */
+  /** True until a shared store has responded for the first time. */
   readonly isStarting?: boolean;
-  /** A shared store returns the last figures that it knows. */
+  /** A shared store returns its last known stats. */
   figures(): StoreFigures;
   /** Lower limits discard nothing that is already stored. */
   setLimits(limits: StoreLimits): void;
@@ -203,18 +207,18 @@ export interface StoreOptions {
     client: Pick<OpenRequest, 'clientId' | 'username' | 'address'> & Pick<Will, 'commonName'>,
   ) => void;
   readonly onDrop: (reason: DropReason, count: number) => void;
-  /** The queue of this session is full, so a message was refused for all subscribers, or this one has missed it. */
+  /** The queue of this session is full, so a message was refused for all subscribers, or this session has missed it. */
   readonly onFullQueue?: ((clientId: string, outcome: 'refused' | 'missed') => void) | undefined;
 }
 
 export interface StoreLimits {
   readonly maxSessions: number;
   readonly maxSessionExpirySeconds: number;
-  /** For each session. */
+  /** Per session. */
   readonly maxSubscriptions: number;
-  /** For each session, including unacknowledged messages. */
+  /** Per session, including unacknowledged messages. */
   readonly maxQueuedMessages: number;
-  /** For each session. An empty queue takes one message of any size. */
+  /** Per session. An empty queue accepts one message of any size. */
   readonly maxQueuedBytes: number;
   /**
    * What happens to a message of QoS 1 or 2 when the queue of a persistent session is full.
@@ -223,8 +227,9 @@ export interface StoreLimits {
    */
   readonly whenQueueFull: 'refuse' | 'dropOldest';
   /**
-   * An exception to `refuse`: a session without a connection misses the message instead. After a miss this also holds
-   * until its queue has been empty, so that its return with a full queue does not stop the publishers either.
+   * An exception to `refuse`: a disconnected session misses the message instead. After a miss, this continues to apply
+   * until its queue has been empty, so that a client that returns with a full queue does not block the publishers
+   * either.
    */
   readonly skipsAbsent?: boolean | undefined;
   /** For the queues, subscriptions and wills of all sessions together. */
@@ -235,7 +240,7 @@ export interface StoreLimits {
 
 const MIB = 1024 * 1024;
 
-/** Without `skipsAbsent`, which the operator adds unless the object states `refuse` or `dropOldest`. */
+/** Omits `skipsAbsent`, which the operator adds unless the object specifies `refuse` or `dropOldest`. */
 export const DEFAULT_STORE_LIMITS: StoreLimits = {
   maxSessions: 100_000,
   maxSessionExpirySeconds: 7 * 24 * 3600,

@@ -96,7 +96,7 @@ export class Subscriptions<S extends { readonly subscriptions: Map<string, Subsc
     return this.#group(share)?.choose(rank);
   }
 
-  /** Tells the groups of a session that its client has come or gone. */
+  /** Notifies the groups of a session that its client has connected or disconnected. */
   setConnected(session: S, isConnected: boolean): void {
     for (const member of session.subscriptions.values()) {
       if (member.share !== undefined) this.#group(member.share)?.setConnected(member, isConnected);

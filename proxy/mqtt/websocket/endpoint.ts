@@ -16,7 +16,7 @@ type Accept = (stream: Duplex, peer: Peer) => void;
 
 /** RFC 6455 1.3. */
 const handshakeGuid = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
-/** The second is that of MQTT 3.1. */
+/** The second subprotocol is for MQTT 3.1. */
 const subprotocols = new Set(['mqtt', 'mqttv3.1']);
 
 export function webSocketEndpoint(name: string, title: string, accept: Accept): PipelineInstance {

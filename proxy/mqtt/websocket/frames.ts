@@ -7,7 +7,7 @@ export const closeCodes = { normal: 1000, protocolError: 1002, unsupportedData: 
 export interface FrameSink {
   data(data: Buffer): void;
   ping(payload: Buffer): void;
-  /** The client has closed, or broken the protocol. Nothing follows. */
+  /** The client has closed the WebSocket or violated the protocol. No further calls follow. */
   close(code: number): void;
 }
 

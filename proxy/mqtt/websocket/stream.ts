@@ -5,7 +5,7 @@ import { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/exchange/exchange.ts';
 import { closeCodes, frameOf, FrameReader, opcodes } from './frames.ts';
 
-/** For the client to answer the Close frame. */
+/** How long the client has to reply to the Close frame. */
 const lingerMs = 5000;
 
 export class WebSocketStream extends Duplex {
@@ -14,9 +14,9 @@ export class WebSocketStream extends Duplex {
   private readonly tunnel: Body;
   private sink: BodySink | null = null;
   private isBlocked = false;
-  /** Completes the write that the client has not taken yet. */
+  /** Completes the write that the client has not read yet. */
   private written: (() => void) | null = null;
-  /** Only the latest ping needs an answer (RFC 6455 5.5.3). */
+  /** Only the latest ping needs a reply (RFC 6455 5.5.3). */
   private pong: Buffer | null = null;
   private closeCode: number = closeCodes.normal;
   private inputEnded = false;
@@ -67,7 +67,7 @@ export class WebSocketStream extends Duplex {
       this.sink = null;
     }
     this.sendClose();
-    // What the client still sends is discarded.
+    // Further data from the client is discarded.
     this.tunnel.resume();
     const linger = setTimeout(() => this.tunnel.cancel(new ProxyError('ClientAbort', 'no Close frame')), lingerMs);
     linger.unref();

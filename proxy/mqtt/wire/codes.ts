@@ -1,6 +1,6 @@
-// The numbers of the protocol. Section numbers in this folder refer to MQTT 5.0.
+// Protocol constants. Section numbers in this folder refer to MQTT 5.0.
 
-/** The first byte of each packet that a client may send, with its required flags (2.1.3). PUBLISH has free flags. */
+/** The first byte of each packet that a client may send, with its required flags (2.1.3). The flags of PUBLISH vary. */
 export const header = {
   connect: 0x10,
   publish: 0x30,
@@ -47,7 +47,7 @@ export const code = {
   connectionRateExceeded: 0x9f,
 } as const;
 
-/** A client broke the protocol. Its connection ends with this reason code. */
+/** A client violated the protocol. Its connection ends with this reason code. */
 export class Violation extends Error {
   readonly code: number;
 

@@ -38,7 +38,7 @@ export interface Publish extends Publication {
 
 const bodyOf = (packet: Inbox): Cursor => new Cursor(packet.bytes, packet.bodyStart, packet.end);
 
-/** Comes before the rest of CONNECT, because the version decides how an error in the rest is answered. */
+/** Read before the rest of CONNECT, because the version decides how errors in the rest are reported. */
 export function decodeVersion(packet: Inbox): Version {
   const body = bodyOf(packet);
   const name = body.text();
@@ -49,7 +49,10 @@ export function decodeVersion(packet: Inbox): Version {
   throw new Violation(code.unsupportedVersion, `Protocol level ${level} is not supported.`);
 }
 
-/** MQTT 3.1 sets DUP on any repeated packet, and does not reserve the other flags. This gives them their later values. */
+/**
+ * MQTT 3.1 sets DUP on any repeated packet, and does not reserve the other flags. This sets the flags to the values
+ * that later versions require.
+ */
 export function ignoreFlags(packet: Inbox): void {
   const type = packet.header & 0xf0;
   if (type === header.publish) return;

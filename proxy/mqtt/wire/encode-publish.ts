@@ -5,7 +5,9 @@ import type { Delivery, Message } from '../store/store.ts';
 import { header } from './codes.ts';
 import { encodeSharedProperties, propertyId } from './properties.ts';
 
-/** The packet is `head`, then the packet identifier and `tail` unless the QoS is 0, then `payload` if it is apart. */
+/**
+ * The packet is `head`, then the packet identifier and `tail` unless the QoS is 0, then `payload` if it is separate.
+ */
 export interface EncodedPublish {
   readonly size: number;
   readonly head: Buffer;

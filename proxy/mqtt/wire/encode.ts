@@ -1,4 +1,4 @@
-// Encodes the broker's replies, in the form that the client's version has for them.
+// Encodes the broker's replies in the format of the client's protocol version.
 
 import { generate, type IConnackPacket, writeToStream } from 'mqtt-packet';
 

@@ -32,7 +32,7 @@ export class Inbox {
       return;
     }
     if (this.#filled + chunk.length > this.bytes.length) {
-      // Memory follows the bytes that have arrived, not the length that a client announces.
+      // Memory grows with the bytes that have arrived, not with the length that a client announces.
       const grown = Buffer.allocUnsafeSlow(2 * unread + chunk.length);
       this.bytes.copy(grown, 0, this.end, this.#filled);
       this.bytes = grown;
@@ -42,7 +42,7 @@ export class Inbox {
     this.#filled += chunk.copy(this.bytes, this.#filled);
   }
 
-  /** Moves to the next packet if it is complete. A packet that is too large is refused by its header. */
+  /** Moves to the next packet if it is complete. An oversized packet is rejected based on its header. */
   next(maxPacketBytes: number): boolean {
     const { bytes, end: start } = this;
     if (start === this.#filled) {

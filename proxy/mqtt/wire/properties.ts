@@ -152,7 +152,7 @@ function positive(value: number, property: number): number {
   return value;
 }
 
-/** The properties that all subscribers of a message get alike. Expiry and subscription identifiers differ. */
+/** The properties that are the same for all subscribers of a message. Expiry and subscription identifiers differ. */
 export function encodeSharedProperties(properties: PublicationProperties): Buffer {
   const { payloadFormatIndicator, contentType, responseTopic, correlationData, userProperties = [] } = properties;
   const parts: Buffer[] = [];

@@ -9,7 +9,7 @@ const year = { from: new Date(Date.now() - 60_000), to: new Date(Date.now() + 36
 const authority = createAuthority('test authority', year);
 
 describe('certificates', () => {
-  it('make an authority that signed itself and may sign', () => {
+  it('can form a self-signed CA that may sign others', () => {
     const parsed = new X509Certificate(authority.certificate);
     expect(parsed.ca).toBe(true);
     expect(parsed.subject).toBe('CN=test authority');
@@ -17,7 +17,7 @@ describe('certificates', () => {
     expect(Math.abs(Date.parse(parsed.validTo) - year.to.getTime())).toBeLessThan(2000);
   });
 
-  it('name servers by name and address', () => {
+  it('identify servers by name and address', () => {
     const names = ['easegress-operator', '127.0.0.1', '::1', '2001:db8::a:1'];
     const server = new X509Certificate(issueServer(authority, 'test authority', names, year).certificate);
     const parsed = new X509Certificate(authority.certificate);
@@ -29,7 +29,7 @@ describe('certificates', () => {
     for (const address of names.slice(1)) expect(server.checkIP(address)).toBe(address);
   });
 
-  it('hold until after 2049', () => {
+  it('can be valid beyond 2049', () => {
     const long = createAuthority('long', { from: year.from, to: new Date('2060-05-06T07:08:09Z') });
     expect(Date.parse(new X509Certificate(long.certificate).validTo)).toBe(Date.parse('2060-05-06T07:08:09Z'));
   });

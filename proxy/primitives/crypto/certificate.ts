@@ -79,7 +79,7 @@ export function issueWorkload(
   return certify(authority, authorityName, { ...leaf, publicKey: publicKey.export({ type: 'spki', format: 'der' }) });
 }
 
-/** A certificate for servers of these names and addresses. */
+/** Issues a server certificate for these names and addresses. */
 export function issueServer(
   authority: KeyedCertificate,
   authorityName: string,

@@ -1,10 +1,10 @@
-// Hashing. Key and certificate parsing will stand beside it; nothing outside this folder uses node:crypto for them.
+// SHA-256 hash functions.
 
 import { hash } from 'node:crypto';
 
 const scratch = Buffer.alloc(32);
 
-/** The first 128 bits, in hex. A buffer for each of a hundred thousand hashes would cost as much as the hashes. */
+/** The first 128 bits, in hex. Allocating a buffer per hash would cost as much as the hashing itself. */
 export function shortDigest(text: string): string {
   // A slice would keep the whole text alive.
   scratch.write(hash('sha256', text, 'hex'), 0, 32, 'latin1');

@@ -21,7 +21,7 @@ function again(form: { cipher?: string; type: 'pkcs8' | 'sec1' }): string {
 }
 
 describe('a certificate and its key', () => {
-  it('are read for the names and times in it, in any form of PEM', () => {
+  it('yield the names and validity period, in any form of PEM', () => {
     const expected = {
       names: ['a.test', '*.b.test', '10.0.0.1', '2001:db8:0:0:0:0:0:1'],
       notBefore: validity.from.getTime(),
@@ -51,12 +51,12 @@ describe('a certificate and its key', () => {
       [certificate, intermediate, shop.certificate],
       [shop.certificate, intermediate, certificate],
     ],
-  ])('are put in the order that TLS asks for: %s', (_, stated, ordered) => {
+  ])('are put in the order that TLS requires: %s', (_, stated, ordered) => {
     expect(readKeyPair(stated.join(''), shop.key)).toMatchObject({ names: ['shop.test'], ordered: ordered.join('') });
     expect(readKeyPair(ordered.join(''), shop.key)).not.toHaveProperty('ordered');
   });
 
-  it('without alternative names are for the name of the subject', () => {
+  it('use the subject name if there are no alternative names', () => {
     const client = issueClient(authority, 'names', 'Old.test', validity);
     expect(readKeyPair(client.certificate, client.key)).toMatchObject({ names: ['old.test'] });
     const person = issueClient(authority, 'names', 'Alice Smith', validity);
@@ -92,7 +92,7 @@ describe('a certificate and its key', () => {
     ['a key cut short', certificate, `${key.slice(0, 60)}\n-----END PRIVATE KEY-----\n`, 'key', 'cannot be read'],
     ['an encrypted key', certificate, again({ type: 'pkcs8', cipher: 'aes-256-cbc' }), 'key', 'is encrypted'],
     ['a key encrypted the old way', certificate, again({ type: 'sec1', cipher: 'aes-256-cbc' }), 'key', 'is encrypted'],
-  ])('are told when there is %s, without a part of the key', (...[, cert, secret, part, text]) => {
+  ])('are reported as invalid for %s, without revealing any part of the key', (...[, cert, secret, part, text]) => {
     const fault = readKeyPair(cert, secret);
     expect(fault).toMatchObject({ part, message: expect.stringContaining(text) });
     for (const line of [...key.split('\n').slice(1, -2), ...other.key.split('\n').slice(1, -2)]) {
@@ -101,21 +101,21 @@ describe('a certificate and its key', () => {
   });
 });
 
-describe('what else is stated for TLS', () => {
-  it('is an authority, or what it is instead is told', () => {
+describe('validation of other TLS settings', () => {
+  it('accepts a CA, or reports what it found instead', () => {
     expect(authorityFault(authority.certificate)).toBe(null);
     expect(authorityFault(authority.certificate + other.certificate)).toBe(null);
     expect(authorityFault('hello')).toContain('is not a certificate in PEM');
     expect(authorityFault(key)).toContain('private key');
   });
 
-  it('is a revocation list, or not', () => {
+  it('recognizes a revocation list', () => {
     expect(revocationFault(revocationList)).toBe(null);
     expect(revocationFault(certificate)).toContain('is not a revocation list in PEM');
     expect(revocationFault(revocationList.replace(/M/, 'A'))).toContain('that cannot be read');
   });
 
-  it('are names that OpenSSL knows', () => {
+  it('reports cipher and curve names that OpenSSL does not know', () => {
     expect(unknownCiphers(['TLS_AES_128_GCM_SHA256', 'ECDHE-RSA-AES128-GCM-SHA256', 'RC4', 'HIGH:!aNULL'])).toEqual([
       'RC4',
       'HIGH:!aNULL',

@@ -11,7 +11,7 @@ export interface ReadCertificate {
   /** Milliseconds since 1970. */
   readonly notBefore: number;
   readonly notAfter: number;
-  /** PEM with the certificate of the key first and issuers in order; absent when the text is in that order already. */
+  /** PEM with the key's certificate first and its issuers in order; absent if the text is already in that order. */
   readonly ordered?: string;
 }
 
@@ -31,7 +31,7 @@ export function readKeyPair(certificate: string, key: string): ReadCertificate |
   if (leaf === undefined) return { part: 'mismatch', message: mismatch(chain) };
   const sorted = inOrder(leaf, chain);
   const isOrdered = sorted.every((each, index) => each === chain[index]);
-  // What stands between the certificates stays, for OpenSSL to judge.
+  // Keep any text between the certificates, so that OpenSSL validates it.
   const text = isOrdered ? certificate : `${sorted.join('')}${certificate.replaceAll(blocks, '').trim()}`;
   // Also catches faults that only OpenSSL detects: short keys and weak digests.
   const refused = isPlain(text, chain) ? null : contextFault({ cert: text, key, ca: [] });
@@ -70,7 +70,7 @@ export function unknownCurves(curves: readonly string[]): readonly string[] {
 
 const blocks = /-----BEGIN ([A-Z0-9 ]+)-----[^-]*-----END \1-----/g;
 
-/** As stated. */
+/** Keeps the order of the text. */
 function readChain(text: string): readonly [X509Certificate, ...X509Certificate[]] | string {
   const certificates: X509Certificate[] = [];
   for (const [block, label = ''] of text.matchAll(blocks)) {
@@ -87,10 +87,13 @@ function readChain(text: string): readonly [X509Certificate, ...X509Certificate[
   return leaf === undefined ? 'is not a certificate in PEM format (-----BEGIN CERTIFICATE-----)' : [leaf, ...others];
 }
 
-/** Clients follow no longer chains, and looking for each issuer among many certificates takes time. */
+/** Clients do not follow longer chains, and searching many certificates for each issuer is slow. */
 const longestChain = 10;
 
-/** RFC 5246 7.4.2: the sender's certificate first, then each one's issuer. Others follow as they stand. */
+/**
+ * RFC 5246 7.4.2: the sender's certificate first, then each certificate's issuer. The rest follow in their original
+ * order.
+ */
 function inOrder(leaf: X509Certificate, chain: readonly X509Certificate[]): readonly X509Certificate[] {
   const sorted = [leaf];
   const rest = new Set(chain);

@@ -84,7 +84,7 @@ export function fatalAlert(secret: Buffer, cipher: string, description: number):
   return Buffer.concat([head, sealed.update(inner), sealed.final(), sealed.getAuthTag()]);
 }
 
-/** HKDF-Expand-Label with an empty context (RFC 8446 7.1); one block is enough for what is asked here. */
+/** HKDF-Expand-Label with an empty context (RFC 8446 7.1). One block is enough for the lengths needed here. */
 function expandLabel(hash: Suite['hash'], secret: Buffer, name: string, bytes: number): Buffer {
   const text = Buffer.from(`tls13 ${name}`, 'latin1');
   const info = Buffer.concat([Buffer.from([0, bytes, text.length]), text, Buffer.from([0, 1])]);

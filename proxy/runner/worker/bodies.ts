@@ -13,7 +13,10 @@ interface Outgoing {
   readonly ended: (error: unknown) => void;
 }
 
-/** Why a body is cancelled. Code that still writes to it fails with this value, which is no fault of its own. */
+/**
+ * The reason given when a body is cancelled. Code that still writes to the body fails with this value, which does not
+ * count as its fault.
+ */
 export const unread = new DOMException('nobody reads the rest of the body', 'AbortError');
 
 export class Bodies {
@@ -25,7 +28,7 @@ export class Bodies {
     this.post = post;
   }
 
-  /** Nothing is asked for until the stream is read. */
+  /** Nothing is pulled until the stream is read. */
   read(id: number): ReadableStream<Uint8Array> {
     return new ReadableStream(
       {
@@ -50,7 +53,7 @@ export class Bodies {
     this.outgoing.set(id, { reader: stream.getReader(), ended });
   }
 
-  /** Ends both bodies of the id. Whoever still reads one gets `reason`. */
+  /** Ends both bodies with this id. Any remaining reader gets `reason`. */
   close(id: number, reason: () => unknown): void {
     const incoming = this.incoming.get(id);
     if (this.incoming.delete(id)) incoming?.controller.error(reason());
@@ -69,7 +72,7 @@ export class Bodies {
     else if (message.error !== '') controller.error(new TypeError(`the body is incomplete: ${message.error}`));
     else {
       controller.close();
-      // A reader that has brought its own buffer waits for this.
+      // A reader that supplied its own buffer waits for this.
       controller.byobRequest?.respond(0);
     }
     incoming.arrived();
@@ -99,7 +102,7 @@ export class Bodies {
     const outgoing = this.outgoing.get(id);
     if (outgoing === undefined) return;
     this.outgoing.delete(id);
-    // The stream may have failed already, which nobody is left to hear.
+    // The stream may already have failed, and there is nobody left to report that to.
     outgoing.reader.cancel(unread).catch(() => {});
     outgoing.ended(null);
   }
@@ -107,7 +110,7 @@ export class Bodies {
 
 const encoder = new TextEncoder();
 
-/** Always a copy. Strings are accepted although the standard does not, because people enqueue them. */
+/** Always returns a copy. The standard does not allow strings, but they are accepted because users enqueue them. */
 export function bytesOf(chunk: unknown): Uint8Array<ArrayBuffer> {
   if (typeof chunk === 'string') return encoder.encode(chunk);
   if (ArrayBuffer.isView(chunk)) return new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength).slice();

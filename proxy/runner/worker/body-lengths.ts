@@ -1,5 +1,6 @@
-// Which streams have a known length. A web stream cannot tell, but many servers refuse a body without `Content-Length`, and
-// clients need it to show progress. As in Cloudflare Workers, a body keeps its length until code transforms it.
+// Tracks which streams have a known length. A web stream does not know its length, but many servers refuse a body
+// without `Content-Length`, and clients need it to show progress. As in Cloudflare Workers, a body keeps its length
+// until code transforms it.
 
 import { Readable } from 'node:stream';
 import { bytesOf } from './bodies.ts';
@@ -30,7 +31,7 @@ class IdentityTransformStream extends TransformStream<unknown, Uint8Array> {
   }
 }
 
-/** States the length of a stream, and fails if it has another. */
+/** Declares the length of a stream, and fails if the actual length differs. */
 class FixedLengthStream extends TransformStream<unknown, Uint8Array> {
   constructor(stated: number | bigint) {
     const length = Number(stated);

@@ -1,5 +1,5 @@
-// Calls the function and posts what it returns. A call is done when its response has been sent and the promises of
-// `waitUntil` have settled, or when the main thread says that its time is up.
+// Calls the function and posts what it returns. A call is done when its response has been sent and the `waitUntil`
+// promises have settled, or when the main thread reports a timeout.
 
 import { unread, type Bodies } from './bodies.ts';
 import { withLength } from './body-lengths.ts';
@@ -65,7 +65,7 @@ class Call implements RequestParts {
   private readonly kit: CallKit;
   private readonly running: Map<number, Call>;
   private controller: AbortController | null = null;
-  /** The response, and each promise of `waitUntil`. */
+  /** Counts the response and each `waitUntil` promise. */
   private pending = 1;
   private aborted = false;
 
@@ -93,7 +93,7 @@ class Call implements RequestParts {
   answer({ answer, stream }: ReadResponse): void {
     const { id } = this.message;
     if (this.aborted) {
-      // A failed stream has nobody left to tell.
+      // There is nobody left to report a stream failure to.
       stream?.cancel(unread).catch(() => {});
       return this.settle();
     }
@@ -109,7 +109,7 @@ class Call implements RequestParts {
     const refused = error instanceof EventError;
     const detail = refused ? error.message : '';
     this.kit.post({ type: 'failed', id, failure: refused ? error.failure : 'Threw', detail });
-    // A function that passes its signal on fails with the signal's reason, which is no fault of its own.
+    // A function that passes its signal on fails with the signal's reason, which does not count as its fault.
     this.settle(refused || (this.aborted && error === this.signal().reason) ? null : (error ?? String(error)));
   }
 
@@ -183,6 +183,9 @@ class Context {
     return (work) => this.#call.waitUntil(work);
   }
 
-  /** Code for Cloudflare Workers calls it. A function has no origin server behind it, so an error still answers 500. */
+  /**
+   * Code written for Cloudflare Workers calls this. A function has no origin server behind it, so an error still
+   * results in 500.
+   */
   passThroughOnException(): void {}
 }

@@ -59,7 +59,10 @@ describe('a CloudEvent', () => {
     [[{ path: '', filters: [{ type: 'a' }, { ID: '1' }] }], true],
     [[{ path: '', filters: [{ subject: '*' }] }], false],
     [[{ path: '/other', filters: [] }], false],
-  ] as [{ path: string; filters: Record<string, string>[] }[], boolean][])('passes %j: %s', (triggers, wanted) => {
-    expect(isWanted(required, '/', triggers)).toBe(wanted);
-  });
+  ] as [{ path: string; filters: Record<string, string>[] }[], boolean][])(
+    'matches the triggers %j: %s',
+    (triggers, wanted) => {
+      expect(isWanted(required, '/', triggers)).toBe(wanted);
+    },
+  );
 });

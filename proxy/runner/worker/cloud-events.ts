@@ -108,7 +108,7 @@ function checked(event: CloudEvent, subject: string, place: string): CloudEvent 
   return event;
 }
 
-/** Binding 3.1.3.2: quotes are undone, then one round of percent-decoding. Bytes that came unencoded count as UTF-8. */
+/** Binding 3.1.3.2: unquotes the value, then percent-decodes it once. Unencoded bytes are treated as UTF-8. */
 function decodeValue(header: string, value: string): string {
   const unquoted = /^".*"$/s.test(value) ? value.slice(1, -1).replace(/\\(.)/gs, '$1') : value;
   const bytes = unquoted.replace(/%([\da-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));

@@ -1,5 +1,6 @@
-// A function's worker: closes off what the function must not reach, loads its module, and serves calls. The files of this
-// folder import only each other and built-in modules, because the worker cannot read files (../program.ts).
+// The entry point of a function's worker: restricts what the function can access, loads its module, and serves calls.
+// The files in this folder import only each other and built-in modules, because the worker cannot read files
+// (../program.ts).
 
 import { parentPort, workerData } from 'node:worker_threads';
 import { Bodies } from './bodies.ts';

@@ -1,5 +1,5 @@
-// `invoke: cloudevent`: calls the function for each event of a request that its triggers want, and makes a response of
-// what it returns. A batch is checked as a whole before its first event is handled.
+// `invoke: cloudevent`: calls the function for each event in a request that matches its triggers, and builds a response
+// from the result. A batch is validated as a whole before its first event is handled.
 
 import { randomUUID } from 'node:crypto';
 import {
@@ -15,7 +15,7 @@ import {
 import type { WorkerData } from './messages.ts';
 import { LocatedError, type Output } from './output.ts';
 
-/** What a cron trigger sends. The filters of other triggers do not apply to it. */
+/** The event type of a cron trigger. The filters of other triggers do not apply to it. */
 const cronType = 'com.megaease.easegress.cron';
 const mostBytes = 4 * 1024 * 1024;
 
@@ -36,7 +36,7 @@ export async function callWithEvents(
     if (!isOwnCron && !isWanted(event, pathname, triggers)) continue;
     const result = await handle(event);
     if (result instanceof Response) {
-      // A failure ends a batch, so that its sender tries again.
+      // A failure ends the batch, so that the sender retries.
       if (mode !== 'batch' || !result.ok) return result;
     } else if (result !== undefined && result !== null) {
       replies.push(replyOf(result, `/functions/${namespace}/${name}`));

@@ -1,5 +1,5 @@
-// A function's `fetch`. The worker has no network: the main thread sends each request, also each one of a redirect, and
-// applies the connect policy (../fetch-broker.ts). Redirects and content codings follow the Fetch standard.
+// A function's `fetch`. The worker has no network access: the main thread sends every request, including each redirect
+// hop, and applies the connect policy (../fetch-broker.ts). Redirects and content codings follow the Fetch standard.
 
 import type { Bodies } from './bodies.ts';
 import { lengthOf, unknownLength, withLength } from './body-lengths.ts';
@@ -18,7 +18,7 @@ interface Hop {
 const NodeResponse = Response;
 const nodeFetch = fetch;
 const mostRedirects = 20;
-/** A stream whose `Content-Length` header states up to this is read first, so that a redirect can repeat it. */
+/** A stream with a `Content-Length` up to this size is buffered, so that it can be resent after a redirect. */
 const mostBuffered = 1024 * 1024;
 const redirects: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 const codings = new Map<string, ConstructorParameters<typeof DecompressionStream>[0]>([
@@ -32,7 +32,10 @@ export class Fetches {
   private readonly post: Post;
   private readonly bodies: Bodies;
   private readonly waiting = new Map<number, (outcome: Outcome) => void>();
-  /** A request's signal only follows the caller's while the request is alive, so the response body keeps it. */
+  /**
+   * A request's signal follows the caller's signal only while the request is alive, so the response body retains the
+   * request.
+   */
   private readonly requests = new WeakMap<object, Request>();
   private lastId = 0;
 
@@ -50,7 +53,7 @@ export class Fetches {
       for (const name of ['cache-control', 'pragma']) if (!headers.has(name)) headers.set(name, 'no-cache');
     }
     const isShort = Number(headers.get('content-length') ?? Infinity) <= mostBuffered;
-    // Also an iterable, such as a stream of Node.js, is sent with its length.
+    // Even an iterable, such as a Node.js stream, is sent with its length.
     const isWhole = (init?.body ?? null) !== null && !(init?.body instanceof ReadableStream);
     const buffers = request.body !== null && (isShort || isWhole || lengthOf(request.body) === 'inMemory');
     const body = buffers ? new Uint8Array(await request.arrayBuffer()) : request.body;

@@ -1,8 +1,9 @@
-// What the runner's main thread and a function's worker say to each other. Calls have positive ids, which the main thread
-// counts; requests of `fetch` have negative ones, which the worker counts. So an id has at most one body in each direction.
+// Messages between the runner's main thread and a function's worker. Calls have positive ids, assigned by the main
+// thread. `fetch` requests have negative ids, assigned by the worker. An id therefore has at most one body in each
+// direction.
 //
-// A body is pulled: its receiver asks for one chunk at a time. Chunks are always copies, because posting a view would
-// hand over its whole buffer, with the bytes of other requests.
+// A body is pulled: its receiver requests one chunk at a time. Chunks are always copies, because posting a view would
+// hand over its whole buffer, including the bytes of other requests.
 
 import type { FunctionContent, RunnerFailure } from '#proxy/contract/function-unit.ts';
 import type { LogLevel } from '#proxy/process/log.ts';
@@ -13,7 +14,7 @@ export interface WorkerData extends Pick<
 > {
   /** JavaScript, with the lines and columns of the source. */
   readonly code: string;
-  /** Built-in modules beyond the usual ones. */
+  /** Built-in modules that are allowed in addition to the defaults. */
   readonly granted: readonly string[];
   readonly cells: Int32Array;
 }
@@ -41,10 +42,10 @@ export interface CallMessage {
   readonly id: number;
   readonly method: string;
   readonly url: string;
-  /** Names and values in turn, separated by line feeds: one string is posted faster than many. */
+  /** Alternating names and values, separated by line feeds, because one string is posted faster than many. */
   readonly headers: string;
   readonly body: Exclude<Payload, string>;
-  /** Bytes of a body that has to be pulled; -1 = unknown. */
+  /** Length of a body that has to be pulled, in bytes; -1 = unknown. */
   readonly length: number;
   /** Milliseconds since 1970. */
   readonly deadline: number;
@@ -53,7 +54,7 @@ export interface CallMessage {
 export interface Answer {
   readonly status: number;
   readonly statusText: string;
-  /** Names and values in turn. */
+  /** Alternating names and values. */
   readonly headers: readonly string[];
   readonly body: Payload;
   /** As for a call. */
@@ -71,7 +72,7 @@ export interface FetchMessage {
   readonly length: number;
 }
 
-/** A text, and the place in the function's source that it comes from; 0 = unknown. */
+/** A message and its position in the function's source; 0 = unknown. */
 export interface Located {
   readonly text: string;
   readonly line: number;
@@ -102,7 +103,7 @@ export type FromWorker =
   | { readonly type: 'loading' }
   | { readonly type: 'loaded' }
   | { readonly type: 'loadFailed'; readonly fault: Located }
-  /** `done`: nothing of the call is left to do. Otherwise a message `done` follows. */
+  /** `done`: the call has no work left. Otherwise a `done` message follows. */
   | { readonly type: 'answer'; readonly id: number; readonly answer: Answer; readonly done: boolean }
   | { readonly type: 'failed'; readonly id: number; readonly failure: RunnerFailure; readonly detail: string }
   | { readonly type: 'done'; readonly id: number }

@@ -19,7 +19,7 @@ const linesAtOnce = 1000;
 const linesPerSecond = 200;
 const longestText = 16 * 1024;
 
-/** For an error whose stack does not lead to the source. */
+/** For an error whose stack does not point to the source. */
 export class LocatedError extends Error {
   readonly line: number;
 
@@ -95,7 +95,7 @@ export class Output {
   }
 }
 
-/** Anything can be thrown, also a value that throws when it is read. */
+/** Anything can be thrown, even a value that throws when it is read. */
 export function faultOf(error: unknown): Located {
   try {
     if (error instanceof LocatedError) return { text: error.message, line: error.line, column: 0 };

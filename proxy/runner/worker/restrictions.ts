@@ -1,6 +1,6 @@
-// What `--permission` leaves open, closed. It denies files, processes, threads, addons and the network. But a worker could
-// still signal processes, read the runner's environment from `process.report`, and talk to other workers. Modules are
-// allowed by a list, so that one which a later Node adds stays out.
+// Closes the gaps that `--permission` leaves. The flag denies files, processes, threads, addons and the network, but a
+// worker could still signal processes, read the runner's environment from `process.report`, and talk to other workers.
+// Modules are on an allowlist, so that modules added by a later Node version stay blocked.
 
 import { isBuiltin, registerHooks } from 'node:module';
 import { runInThisContext } from 'node:vm';
@@ -63,7 +63,7 @@ export function restrictGlobals(granted: readonly string[]): void {
   });
 }
 
-/** From here on, nothing else can be imported than the allowed modules. */
+/** From here on, only the allowed modules can be imported. */
 export function loadFunction({ namespace, name, code, granted }: WorkerData): Promise<{ readonly default?: unknown }> {
   const url = `${sourceScheme}${namespace}/${name}`;
   const allows = allowList(granted);
@@ -85,8 +85,8 @@ export function loadFunction({ namespace, name, code, granted }: WorkerData): Pr
 }
 
 /**
- * Bundlers leave calls of `require` for the built-in modules that CommonJS packages use. This is not Node's function, which
- * leads to its module loader. It is no member of `globalThis`, where packages look for it to detect Node.js.
+ * Bundlers leave `require` calls for the built-in modules that CommonJS packages use. This is not Node's `require`,
+ * which exposes the module loader. It is not a property of `globalThis`, where packages look for it to detect Node.js.
  */
 function declareRequire(require: (specifier: string) => unknown): void {
   const assign = runInThisContext('let require; (value) => { require = value; }') as (value: unknown) => void;
@@ -98,7 +98,7 @@ function allowList(granted: readonly string[]): (specifier: string) => string | 
   // A table without a prototype: the function can replace the methods of Set and Array.
   const table = Object.create(null) as Record<string, string | undefined>;
   for (const name of [...usualModules, ...granted]) {
-    // With a slash, as in `buffer/`, packages ask for npm's copy of a module.
+    // Packages use a trailing slash, as in `buffer/`, to request npm's copy of a module.
     for (const form of [name, `node:${name}`, `${name}/`]) table[form] = `node:${name}`;
   }
   return (specifier) => table[specifier] ?? null;

@@ -1,6 +1,6 @@
-// `Request` and `Response` as functions see them. Node's own build a stream, a signal and a header list for every instance,
-// which costs more than all the rest of a call. These keep their arguments and build Node's object only when something asks
-// for more; every member that they do not define is forwarded to it.
+// `Request` and `Response` as functions see them. Node's classes build a stream, a signal and a header list for every
+// instance, which costs more than the rest of a call. These classes keep their arguments and build Node's object only
+// on demand. Every member that they do not define is forwarded to it.
 
 import { lengthOf, unknownLength, withLength } from './body-lengths.ts';
 import type { Answer, CallMessage } from './messages.ts';
@@ -16,7 +16,7 @@ const decoder = new TextDecoder();
 export interface RequestParts {
   readonly message: CallMessage;
   signal(): AbortSignal;
-  /** Only asked for if the body has to be pulled. */
+  /** Only called if the body has to be pulled. */
   stream(): ReadableStream<Uint8Array>;
 }
 
@@ -88,7 +88,7 @@ class FunctionRequest extends NodeRequest {
   }
 }
 
-/** Rewrites what Cloudflare Workers accept and Node does not. */
+/** Rewrites arguments that Cloudflare Workers accept but Node does not. */
 function nodeArguments(input: RequestInput, init: RequestInit | undefined): [RequestInput, RequestInit | undefined] {
   if (init?.body instanceof ReadableStream && init.duplex === undefined) return [input, { ...init, duplex: 'half' }];
   if (!(input instanceof NodeRequest) || init?.body !== null || !/^(GET|HEAD)$/i.test(init.method ?? '')) {
@@ -182,7 +182,7 @@ export interface ReadResponse {
   readonly stream: ReadableStream<unknown> | null;
 }
 
-/** What a function returned, if it is a response. */
+/** Reads a function's result; null if it is not a response. */
 export function readResponse(result: unknown): ReadResponse | Promise<ReadResponse> | null {
   if (!(result instanceof NodeResponse)) return null;
   const answer = FunctionResponse.answerOf(result);
@@ -213,7 +213,7 @@ function withoutCoding(fields: readonly string[]): readonly string[] {
   return at !== -1 && /^(gzip|br)$/.test(fields[at + 1] ?? '') ? fields.toSpliced(at, 2) : fields;
 }
 
-/** What Cloudflare Workers had before `getSetCookie`. */
+/** The Cloudflare Workers predecessor of `getSetCookie`. */
 function getAll(this: Headers, name: string): string[] {
   if (name.toLowerCase() !== 'set-cookie') throw new TypeError('`getAll` only accepts Set-Cookie; use `get`');
   return this.getSetCookie();
@@ -223,7 +223,7 @@ function headOf({ status, statusText, headers }: Response): Omit<Answer, 'body' 
   return { status, statusText, headers: [...headers].flat() };
 }
 
-/** The headers of an `init` that needs neither conversion nor an error; null for any other. */
+/** The headers of an `init` that is valid and needs no conversion; otherwise null. */
 function plainFields(init: ResponseInit | undefined, hasBody: boolean): string[] | null {
   if (init === undefined) return [];
   if (!isPlain(init) || init.statusText !== undefined) return null;

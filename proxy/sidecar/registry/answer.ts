@@ -1,16 +1,16 @@
-// What the emulations of Eureka, Consul and Nacos share. The mesh knows its instances without registrations, so those only
-// say whether the application is in service (../registration.ts).
+// Shared code for the Eureka, Consul and Nacos emulations. The mesh knows its instances without registrations, so a
+// registration only indicates whether the application is in service (../registration.ts).
 
 import { isMapping } from '#proxy/primitives/mapping.ts';
 
 export interface Question {
   readonly method: string;
-  /** Without empty segments, so without a trailing slash. */
+  /** Has no empty segments, and therefore no trailing slash. */
   readonly path: string;
   readonly query: URLSearchParams;
   readonly accept: string;
   readonly body: string;
-  /** Aborts when the client has gone. */
+  /** Aborted when the client disconnects. */
   readonly signal: AbortSignal;
 }
 
@@ -31,7 +31,7 @@ export function text(status: number, body = ''): Answer {
   return { status, headers: body === '' ? {} : headers, body };
 }
 
-/** Not 404, which a client of Consul's key-value store would take for an empty configuration. */
+/** Not 404, which a client of Consul's key-value store would mistake for an empty configuration. */
 export function notEmulated({ method, path }: Question): Answer {
   return text(
     501,
@@ -39,7 +39,7 @@ export function notEmulated({ method, path }: Question): Answer {
   );
 }
 
-/** The text at a path in JSON, or ``. The letter case of keys is ignored, as Consul does it. */
+/** The string at a path in a JSON document, or ``. Keys are case-insensitive, as in Consul. */
 export function textIn(document: string, ...path: string[]): string {
   let value: unknown;
   try {

@@ -27,7 +27,7 @@ const maxServices = registryBounds.services;
 const storedPorts = z.array(z.tuple([z.string(), z.int().min(1).max(65_535)]));
 
 export class Catalog implements AsyncDisposable {
-  /** Grows with each change. It starts at the time of day, so that it also grows across restarts. */
+  /** Increases with each change. It starts at the current time, so that it also increases across restarts. */
   index = Date.now();
   /** False until the services are known. An empty list would make clients forget what they have cached. */
   isKnown = false;
@@ -35,7 +35,7 @@ export class Catalog implements AsyncDisposable {
   private readonly ports = new Map<string, ServicePort>();
   private readonly listeners = new Set<() => void>();
   private listed = new Map<string, ListedService>();
-  /** Also has services that have gone, so that one that returns gets its port again. Oldest first. */
+  /** Includes removed services, so that a service that returns gets the same port. Oldest first. */
   private former = new Map<string, number>();
   private work: Promise<void>;
   private isClosed = false;
@@ -53,7 +53,7 @@ export class Catalog implements AsyncDisposable {
     return [...this.listed.values()];
   }
 
-  /** Ignores the letter case: Eureka writes names in upper case. */
+  /** Case-insensitive, because Eureka writes names in upper case. */
   find(name: string): ListedService | undefined {
     return this.listed.get(name.toLowerCase());
   }
@@ -90,7 +90,7 @@ export class Catalog implements AsyncDisposable {
       this.kit.log.warn({ services: visible.length, limit: maxServices }, 'the registry does not list all services');
     }
 
-    // Former ports are opened first, so that the system does not give them to other services.
+    // Previously used ports are opened first, so that the system does not assign them to other services.
     for (const name of added) await this.reopen(name);
     for (const name of added) await this.openAnywhere(name);
     for (const [name, port] of gone) {

@@ -67,7 +67,7 @@ function register({ query, body }: Question, { action, id }: Record<'action' | '
     const name = textIn(body, ...within, within.length === 0 ? 'name' : 'service');
     if (name !== '' && own.consulId === undefined) {
       own.consulId = null;
-      // An earlier deregistration was taken for the application's own. Undo it, since no later request could.
+      // An earlier deregistration was assumed to be the application's own. Undo it, since no later request could.
       own.set(null);
     }
     if (!own.isOwn(name)) return;
@@ -78,7 +78,7 @@ function register({ query, body }: Question, { action, id }: Record<'action' | '
   } else if (action === 'service/maintenance') {
     if (isOwn(id)) own.set(query.get('enable') === 'true' ? 'status' : null);
   } else if (/^check\/(?:pass|warn|fail|update)$/.test(action) && isOwn(/^service:(.+)/.exec(id)?.[1] ?? '')) {
-    // Heartbeats go on during maintenance, and must not end it.
+    // Heartbeats continue during maintenance, and must not end it.
     if (own.withdrawal !== null && own.withdrawal !== 'check') return;
     own.set(action === 'check/fail' || textIn(body, 'status') === 'critical' ? 'check' : null);
   }

@@ -62,7 +62,7 @@ export class Emulation {
   }
 }
 
-/** Empty if it is too large, and null if the client has gone. */
+/** Empty if the body is too large; null if the client has disconnected. */
 async function bodyOf(request: IncomingMessage): Promise<string | null> {
   const chunks: Buffer[] = [];
   let length = 0;

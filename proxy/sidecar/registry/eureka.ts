@@ -28,7 +28,7 @@ export function answerEureka(question: Question, catalog: Catalog): Answer {
   return { status: 200, headers: { 'content-type': 'application/xml' }, body: childrenXml(document) };
 }
 
-/** A renewal changes nothing: clients go on renewing with UP after their status has been overridden. */
+/** A renewal changes nothing, because clients keep renewing with UP after their status has been overridden. */
 function register({ method, query, body }: Question, part: string | undefined, registration: Registration): void {
   const report = (status: string): void => registration.set(/^(?:UP)?$/i.test(status) ? null : 'status');
   if (part === 'status') report(query.get('value') ?? '');

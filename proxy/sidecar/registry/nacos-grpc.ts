@@ -1,5 +1,5 @@
-// The naming API of Nacos over gRPC, which clients use since version 2. A client makes unary calls, and keeps one stream
-// open on the same connection. Changes of the services that it has subscribed to are pushed on that stream.
+// Nacos's naming API over gRPC, which clients have used since version 2. A client makes unary calls and keeps one
+// stream open on the same connection. Changes to the services that it subscribes to are pushed on that stream.
 
 import { randomUUID } from 'node:crypto';
 import { performServerHandshake, type ServerHttp2Stream } from 'node:http2';
@@ -102,7 +102,7 @@ class Client {
     this.catalog = catalog;
   }
 
-  /** The client only sends its set-up and acknowledgements there, which need no answer. */
+  /** The client only sends its setup and acknowledgements on this stream, which need no response. */
   takePushStream(stream: ServerHttp2Stream): void {
     if (stream.destroyed || stream.closed) return;
     this.pushStream = stream;

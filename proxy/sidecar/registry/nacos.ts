@@ -1,4 +1,4 @@
-// The naming API of Nacos over HTTP, in its versions 1 to 3. Every namespace, group and cluster has the same services.
+// Nacos's naming API over HTTP, versions 1 to 3. Every namespace, group and cluster has the same services.
 
 import type { Registration } from '../registration.ts';
 import { instanceId, json, notEmulated, notKnownYet, text, type Answer, type Question } from './answer.ts';

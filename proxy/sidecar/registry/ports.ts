@@ -55,7 +55,7 @@ export class RegistryPorts implements AsyncDisposable {
   static async open(port: number, kit: CatalogKit, metrics: Metrics): Promise<RegistryPorts> {
     const ports = new RegistryPorts(kit, metrics);
     await ports.listen(port);
-    // After a restart, the application calls the ports that it has cached before it asks the registry again.
+    // After a restart, the application calls its cached ports before it queries the registry again.
     if (kit.file !== '' && existsSync(kit.file)) await (await ports.load()).catalog.settled();
     return ports;
   }
@@ -78,7 +78,7 @@ export class RegistryPorts implements AsyncDisposable {
 
   private async listen(port: number): Promise<void> {
     const { host } = this.kit;
-    // The port that the system picks may have no free partner.
+    // If the system picks the port, the matching gRPC port may be in use.
     for (let triesLeft = port === 0 ? 20 : 1; !this.grpc.listening; triesLeft--) {
       try {
         await once(this.http.listen(port, host), 'listening');

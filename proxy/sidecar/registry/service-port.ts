@@ -1,7 +1,7 @@
-// A loopback port that stands for one service, and relays its connections to the outgoing listener.
+// A loopback port that represents one service and relays its connections to the outgoing listener.
 //
-// A client-side load balancer replaces the name of the service in the URL by the address that the registry lists. With one
-// port for all services, the request would no longer say whom it is for.
+// A client-side load balancer replaces the service name in the URL with the address that the registry lists. With one
+// port for all services, the request would no longer identify its destination.
 
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';

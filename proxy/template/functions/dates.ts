@@ -148,7 +148,7 @@ const sizes: readonly (readonly [size: bigint, unit: string])[] = [
   [second, 's'],
 ];
 
-/** In its largest unit. */
+/** Expresses the duration in its largest unit. */
 function roughly(duration: bigint): string {
   const size = duration < 0n ? -duration : duration;
   for (const [unit, name] of sizes) if (size > unit) return `${size / unit}${name}`;

@@ -23,7 +23,7 @@ export const functions: Functions = {
   ...textFunctions,
   ...wordFunctions,
   ...numberFunctions,
-  // As in Easegress, `slice` of sprig replaces the built-in one.
+  // As in Easegress, sprig's `slice` replaces the built-in function.
   ...listFunctions,
   ...mapFunctions,
   ...dataFunctions,
@@ -35,7 +35,7 @@ export const functions: Functions = {
   ...requestFunctions,
 };
 
-/** Functions of Easegress that are not available, with alternatives. */
+/** Easegress functions that are not available, with alternatives. */
 const refused: Readonly<Record<string, string>> = {
   call: 'no value in a template is a function',
   ...forAll(

@@ -44,7 +44,7 @@ export const mapFunctions: Functions = {
   mergeOverwrite: variadic(['map'], 'map', (target, ...maps) => mergeInto(target, maps, true)),
 };
 
-/** Sorted, while Go returns them in random order. */
+/** Sorted, whereas Go returns them in random order. */
 function entriesOf(map: Dict | null): [string, unknown][] {
   const entries = map === null ? [] : sortedEntries(map);
   spend(entries.length);

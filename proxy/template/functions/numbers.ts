@@ -1,4 +1,4 @@
-// Functions for numbers. Those without an `f` convert all arguments to 64-bit integers.
+// Functions for numbers. Functions without an `f` in their name convert all arguments to 64-bit integers.
 
 import { readFloat } from '../constants.ts';
 import { Fault } from '../errors.ts';
@@ -65,7 +65,7 @@ function integerFrom(text: string, overflow: bigint): bigint | null {
   return value > maxInt ? overflow : value < -maxInt - 1n ? -overflow - 1n : value;
 }
 
-/** Like sprig, returns 0 for other strings. Unlike sprig, converts numbers of JSON bodies. */
+/** Like sprig, returns 0 for other strings. Unlike sprig, converts numbers from JSON bodies. */
 export function toInt64(value: unknown): bigint {
   const text = stringOf(value);
   if (text !== null) {
@@ -90,7 +90,7 @@ function toFloat64(value: unknown): number {
   return Number(toInt64(value));
 }
 
-/** Conversion of `addf` and its siblings, which fails for other values. */
+/** The conversion used by `addf` and its siblings. It fails for other values. */
 function number(value: unknown): number {
   const text = stringOf(value);
   const found = text === null ? null : readFloat(text);

@@ -96,7 +96,7 @@ interface Piece {
   readonly small: string | undefined;
 }
 
-/** Keeps leading separators, and all but the last character of longer ones. */
+/** Keeps leading separators, and all but the last character of a run of separators. */
 function camelCase(text: string): string {
   const start = /^[-_\s]*/u.exec(text)?.[0] ?? '';
   const rest = text.slice(start.length);

@@ -15,7 +15,7 @@ export async function annotations(bench: Bench): Promise<Outcome> {
   await annotate(bench, false);
   const title = `cold start, ${world.size} Ingresses`;
   return {
-    // A short run is quick, not quiet.
+    // A short run is noisy, so its bar is wider.
     verdicts: [below(`${title}: five annotations each add`, short ? 30 : 10, (annotated / plain - 1) * 100, ' %')],
     figures: [
       { what: `${title}: without and with annotations`, value: `${shown(plain)} and ${shown(annotated, ' s')}` },

@@ -1,5 +1,5 @@
-// The API server is away for a minute: clients notice nothing; when it is back changes arrive again, and nobody writes
-// what is written already.
+// The API server is down for a minute. Clients notice nothing, changes arrive again once it is back, and nothing that
+// is already written is written again.
 
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -44,7 +44,10 @@ export async function away(bench: Bench): Promise<Outcome> {
   };
 }
 
-/** What operators wrote, as `verb resource/subresource`; Leases are written every other second. */
+/**
+ * What operators wrote, as `verb resource/subresource`. Leases are left out, because they are written every other
+ * second.
+ */
 async function writesOfOthers(auditLog: string): Promise<string[]> {
   const text = await readFile(auditLog, 'utf8');
   return text.split('\n').flatMap((line) => {

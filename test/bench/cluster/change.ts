@@ -1,4 +1,4 @@
-// One Ingress changed among many: how long until the first new answer, and what it costs operator and proxy.
+// One Ingress among many is changed: the time until the first new response, and the cost to operator and proxy.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { KeptConnection } from '#test/support/answers.ts';
@@ -54,14 +54,14 @@ async function among(bench: Bench, size: number): Promise<Changed> {
   return { size, p50: quantile(delays, 0.5), p99: quantile(delays, 0.99), cpuMs };
 }
 
-/** Of several moments the quietest: what starting left behind is still being cleared away in some. */
+/** The quietest of several samples, because some still include the cleanup after the start. */
 async function leastUsed(members: readonly Member[]): Promise<Used> {
   const moments: Used[] = [];
   for (let n = 0; n < 6; n++) moments.push(await used(members, () => sleep(2000)));
   return moments.reduce((least, one) => (one.cpuMs / one.wallMs < least.cpuMs / least.wallMs ? one : least));
 }
 
-/** There and back; what comes back is measured as well as what goes. */
+/** Changes an Ingress or changes it back. Both directions are measured. */
 async function once({ world }: Bench, connection: KeptConnection, n: number): Promise<number> {
   const app = world.plain(n >> 1);
   const to = n % 2 === 0 ? 'other' : 'own';

@@ -1,5 +1,5 @@
-// Cold start: operator and proxy begin at the same moment, as after `helm install`, and every host is asked through the
-// proxy until it has answered 200, those with a certificate over TLS.
+// Cold start: operator and proxy start at the same moment, as after `helm install`. Every host is requested through the
+// proxy until it has answered 200, over TLS if it has a certificate.
 
 import { connect } from 'node:tls';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,7 +17,7 @@ export async function coldStart({ world, ...bench }: Bench, size: number): Promi
   const peaks = [memoryOf(operator).peak, memoryOf(proxy).peak];
   await sleep(restMs);
   const [ofOperator, ofProxy] = [memoryOf(operator), memoryOf(proxy)];
-  // A short run is quick, not quiet.
+  // A short run is noisy, so its bar is wider.
   const bars = { seconds: bench.short ? 30 : 15, operator: size <= 1000 ? 150 : 400, proxy: 300 };
   const title = `cold start, ${world.size} Ingresses and ${world.size / 10} TLS Secrets`;
   return {
@@ -46,17 +46,17 @@ export async function startServing(gateway: Gateway, apps: readonly App[]) {
   return { operator, proxy, ready, all, rounds };
 }
 
-/** Memory is taken so long after the last answer: connections to all the Pods are idle then, and are kept. */
+/** Memory is measured this long after the last response. The connections to all Pods are then idle but still open. */
 const restMs = 10_000;
 
 function secondsOf({ pid }: Member): string {
   return shown(cpuNanos(pid) / 1e9, ' s');
 }
 
-/** Asks at once: fewer would wait for one another, with a core to spare. */
+/** Concurrent requests. With fewer, they would wait for one another while a core is idle. */
 const askers = 64;
 
-/** Asks all until each has answered 200; returns how many rounds that took. */
+/** Requests all apps until each has answered 200, and returns the number of rounds. */
 async function sweep(apps: readonly App[], gateway: Gateway): Promise<number> {
   let left = apps;
   for (let round = 1; ; round++) {

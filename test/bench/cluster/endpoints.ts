@@ -1,6 +1,6 @@
-// An endpoint that is taken out of its slice: how long requests still reach it. And a rolling update of a backend of
-// ten Pods under GET and POST with bodies, over kept connections and new ones: as a Deployment does it, one Pod at a
-// time, with a preStop of five seconds and without one.
+// Measures how long requests still reach an endpoint that is removed from its slice. Also runs a rolling update of a
+// backend of ten Pods under GET and POST with bodies, over keep-alive and new connections. Like a Deployment, it
+// replaces one Pod at a time, with a preStop of five seconds and without one.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { get, KeptConnection, post } from '#test/support/answers.ts';
@@ -12,7 +12,7 @@ import { ready, terminating, type World } from './world.ts';
 const name = 'rolling';
 const host = 'rolling.bench.test';
 const podCount = 10;
-/** Another than that of the server which answers for all other addresses. */
+/** Differs from the port of the server that responds for all other addresses. */
 const podPort = 8090;
 
 export async function endpoints(bench: Bench): Promise<Outcome> {
@@ -75,7 +75,7 @@ async function answering(port: number): Promise<void> {
   while ((await connection.ask(get('/', host))).status !== 200) await sleep(20);
 }
 
-/** Milliseconds from the API server's answer to the last request that reached the endpoint which went. */
+/** Milliseconds from the API server's response to the last request that reached the removed endpoint. */
 async function outOfRotation(
   world: World,
   backend: Backend,
@@ -89,7 +89,7 @@ async function outOfRotation(
   await world.setEndpoints(backend, [ready(stays)]);
   const began = performance.now();
   let last = 0;
-  // With two endpoints in turn, ten answers of one alone say that the other is out.
+  // With two alternating endpoints, ten responses in a row from one show that the other is out.
   for (let alone = 0; alone < 10;) {
     if ((await where()) === gone) {
       last = performance.now() - began;
@@ -138,7 +138,7 @@ async function rolling(
     if (old === undefined) break;
     const fresh = await start(`10.77.${block}.${i + 101}`);
     pods = [...others, fresh];
-    // The slice says `terminating` at the moment at which kubelet begins to end the Pod.
+    // The slice shows `terminating` as soon as the kubelet starts to stop the Pod.
     await world.setEndpoints(backend, [...pods.map(({ address }) => ready(address)), terminating(old.address)]);
     ending.push(sleep(preStopMs).then(() => old.terminate()));
     await sleep(300);
@@ -154,7 +154,7 @@ async function rolling(
   return load;
 }
 
-/** One request after the other, on a connection that is kept or on a new one each. */
+/** Sends one request after another, on a keep-alive connection or on a new connection each time. */
 async function ask(port: number, load: Load, { kind, kept }: { kind: string; kept: boolean }): Promise<void> {
   const count = kind === 'get' ? load.gets : load.posts;
   const body = 'x'.repeat(2000);

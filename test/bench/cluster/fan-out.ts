@@ -1,5 +1,5 @@
-// A hundred proxies on one replica: real sockets, TLS and the real client of the push stream, with a table in the place
-// of a data plane. How long from the API server's answer to a change until the last of them has applied it.
+// A hundred proxies on one replica: real sockets, TLS and the real client of the push stream, with a table in place of
+// a data plane. Measures the time from the API server's response to a change until the last proxy has applied it.
 
 import { readFile } from 'node:fs/promises';
 import type { LiveChange, UnitChange } from '#proxy/contract/messages.ts';
@@ -55,7 +55,7 @@ export async function fanOut(bench: Bench): Promise<Outcome> {
   };
 }
 
-/** Tables of all sessions, and who has seen what is waited for. */
+/** The tables of all sessions, and which of them have seen the awaited change. */
 class Seen {
   filled = 0;
   private sinks = 0;
@@ -63,7 +63,7 @@ class Seen {
   private missing = 0;
   private resolve: () => void = () => undefined;
 
-  /** Resolves when every session has applied a change of a rule whose name has `part`. */
+  /** Resolves when every session has applied a change to a rule whose name contains `part`. */
   next(part: string): Promise<void> {
     this.wanted = part;
     this.missing = this.sinks;

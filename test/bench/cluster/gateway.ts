@@ -1,4 +1,5 @@
-// An operator and a proxy of the bundle over the bench's API server, as users run them, and what /proc says of them.
+// An operator and a proxy of the bundle on the bench's API server, as users run them, and what /proc reports about
+// them.
 
 import { cpuNanos, peakMb, residentMb } from '#test/bench/processes.ts';
 import type { OwnApiServer } from '#test/support/api-server.ts';
@@ -24,7 +25,7 @@ export class Gateway implements AsyncDisposable {
     this.cluster = cluster;
   }
 
-  /** Nothing runs yet. */
+  /** Starts no process yet. */
   static async create({ command, kubeconfig }: Bench, replicas = 1, flags: readonly string[] = []): Promise<Gateway> {
     const processes = { command, debug: false };
     return new Gateway(await ClusterFleet.create(kubeconfig, replicas, flags, { pods: true, processes }));
@@ -38,7 +39,7 @@ export class Gateway implements AsyncDisposable {
     return this.cluster.tlsPort;
   }
 
-  /** One of each, at the same moment. */
+  /** Starts one operator and one proxy at the same moment. */
   async start(): Promise<{ readonly operator: Member; readonly proxy: Member }> {
     const [operator, proxy] = await Promise.all([this.cluster.startOperator(1), this.cluster.startProxy(1)]);
     return { operator, proxy };
@@ -49,7 +50,7 @@ export class Gateway implements AsyncDisposable {
   }
 }
 
-/** Milliseconds until the proxy answers `wanted`, asked again and again on a kept connection. */
+/** Milliseconds until the proxy responds with `wanted`, polled on a keep-alive connection. */
 export async function untilBody(connection: KeptConnection, host: string, wanted: string): Promise<number> {
   const began = performance.now();
   let last = '';
@@ -76,7 +77,7 @@ export interface Used {
   readonly wallMs: number;
 }
 
-/** Time on a core that the processes use meanwhile. */
+/** The CPU time that the processes use during `work`. */
 export async function used(members: readonly Member[], work: () => Promise<unknown>): Promise<Used> {
   const begin = performance.now();
   const total = (): number => members.reduce((sum, { pid }) => sum + cpuNanos(pid), 0);

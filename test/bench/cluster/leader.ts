@@ -1,4 +1,5 @@
-// The leader is killed: who holds the Lease, when a new object has its status again, and whether anybody else noticed.
+// The leader is killed: which replica holds the Lease, how soon a new object gets its status again, and whether
+// anything else is affected.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { KeptConnection } from '#test/support/answers.ts';
@@ -59,7 +60,7 @@ export async function leader(bench: Bench): Promise<Outcome> {
   };
 }
 
-/** What the endpoint controller would make of the headless Service of operators. */
+/** Does what the endpoint controller would do for the headless Service of the operators. */
 async function announce({ cluster }: Gateway, which: readonly number[]): Promise<void> {
   await cluster.namespace.apply({
     apiVersion: 'discovery.k8s.io/v1',

@@ -1,4 +1,4 @@
-// Pods as processes: each at its address, ended as kubelet ends one.
+// Pods as processes. Each has its own address, and is stopped as the kubelet stops a Pod.
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,5 +1,6 @@
-// 1,000 HTTPRoutes with a host and a Service each, on one Gateway of the shared class: the operator's memory, and how long a
-// change takes until the first new answer. The row removes its objects, so that the rows of Ingresses do not read them.
+// 1,000 HTTPRoutes with a host and a Service each, on one Gateway of the shared class: the operator's memory, and how
+// long a change takes until the first new response. The row removes its objects, so that the rows of Ingresses do not
+// read them.
 
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-// A client that asks all the time: what it saw while something else went away.
+// A client that sends requests continuously and records what it sees during an outage of another component.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { get, KeptConnection } from '#test/support/answers.ts';
@@ -14,7 +14,7 @@ export class SteadyClient implements AsyncDisposable {
     this.running = this.run(port, hosts);
   }
 
-  /** No request is under way afterwards, so its counts are final. */
+  /** No request is in flight afterwards, so the counts are final. */
   async end(): Promise<void> {
     this.over = true;
     await this.running;

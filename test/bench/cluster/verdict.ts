@@ -1,8 +1,9 @@
-// What a row of `npm run bench:cluster` yields: numbers with a bar, and further figures that are told without one.
+// The result of a row of `npm run bench:cluster`: numbers with a bar, and further numbers that are reported without
+// one.
 
 export interface Verdict {
   readonly what: string;
-  /** As people read it, such as `< 100 ms`. */
+  /** In readable form, such as `< 100 ms`. */
   readonly bar: string;
   readonly value: string;
   readonly passed: boolean;
@@ -34,7 +35,7 @@ export function shown(value: number, unit = ''): string {
   return `${Math.abs(value) >= 100 || Number.isInteger(value) ? Math.round(value) : value.toFixed(Math.abs(value) < 10 ? 2 : 1)}${unit}`;
 }
 
-/** Of sorted or unsorted values; the highest of few. */
+/** The values need not be sorted. With few values, a high quantile is the maximum. */
 export function quantile(values: readonly number[], share: number): number {
   return values.toSorted((a, b) => a - b).at(Math.ceil(values.length * share) - 1) ?? Number.NaN;
 }

@@ -1,5 +1,6 @@
-// Objects created (dry run) while the API server asks the admission webhook about each, among ten thousand objects. The
-// time of the whole request is judged, which is more than the webhook's own; the same without it stands beside it.
+// Creates objects (dry run) among ten thousand others, while the API server calls the admission webhook for each. The
+// bar applies to the whole request, which takes longer than the webhook alone. The time without the webhook is shown
+// next to it.
 
 import { ownGroup } from '#operator/resources/index.ts';
 import { until } from '#test/support/fleet.ts';
@@ -16,7 +17,7 @@ export async function webhook(bench: Bench): Promise<Outcome> {
   await using gateway = await Gateway.create(bench, 1, ['--webhook-listen', `127.0.0.1:${port}`]);
   await gateway.start();
   const namespace = `${world.prefix}-0`;
-  // That of the operator's release, whose leader says where to ask and whom to trust.
+  // The webhook name of the operator's release, whose leader writes where to call and which CA to trust.
   const name = `easegress-webhook.${gateway.cluster.namespace.name}`;
   await registerWebhook(world.client, { name, port, namespace });
   try {
@@ -26,7 +27,7 @@ export async function webhook(bench: Bench): Promise<Outcome> {
     const asked = await timed(bench, namespace, { count, labels: {} });
     return {
       verdicts: [
-        // A short run is quick, not quiet.
+        // A short run is noisy, so its bar is wider.
         below(
           `webhook among ${size} objects: p99 of a request that asks it`,
           short ? 100 : 50,
@@ -47,7 +48,7 @@ export async function webhook(bench: Bench): Promise<Outcome> {
   }
 }
 
-/** Of one request at a time, in milliseconds. */
+/** The durations of sequential requests, in milliseconds. */
 async function timed(
   bench: Bench,
   namespace: string,
@@ -59,11 +60,11 @@ async function timed(
     await create(bench, namespace, { labels, spec: serverOf(n) });
     times.push(performance.now() - began);
   }
-  // The first ones open connections.
+  // The first requests open connections.
   return times.slice(20);
 }
 
-/** A server of middling size, whose pipelines are looked up. */
+/** A medium-sized server, whose pipelines are looked up. */
 function serverOf(n: number): unknown {
   const paths = Array.from({ length: 20 }, (_, i) => ({
     pathPrefix: `/${n}/${i}`,
@@ -73,7 +74,7 @@ function serverOf(n: number): unknown {
   return { port: 80, rules: [{ host: `h${n}.webhook.test`, paths }] };
 }
 
-/** What is wrong with an object that is; `` while nobody is asked. */
+/** The error for an invalid object, or `` while the webhook is not called yet. */
 function refused(bench: Bench, namespace: string): Promise<string> {
   return create(bench, namespace, { labels: {}, spec: { port: 80, ruels: [] } }).then(
     () => '',

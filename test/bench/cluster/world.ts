@@ -1,6 +1,6 @@
-// The objects of the bench: n apps of many teams, each with an Ingress of one host, a Service and an EndpointSlice; every
-// tenth has a certificate. It grows on demand, because making 10,000 takes most of a minute. All endpoints are
-// addresses of this machine that one server answers.
+// The objects of the bench: n apps of many teams, each with an Ingress of one host, a Service and an EndpointSlice.
+// Every tenth app has a certificate. The world grows on demand, because creating 10,000 apps takes most of a minute.
+// All endpoints are addresses of this machine, served by one server.
 
 import { randomBytes } from 'node:crypto';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
@@ -13,16 +13,16 @@ export interface App {
   readonly name: string;
   readonly host: string;
   readonly tls: boolean;
-  /** Where its one Pod is. */
+  /** The address of its only Pod. */
   readonly address: string;
 }
 
 const teams = 10;
-/** Requests under way. */
+/** Requests in flight. */
 const width = 24;
 
 export class World {
-  /** Unlike in another run over the same API server. */
+  /** Differs between runs on the same API server. */
   readonly prefix = `b${randomBytes(3).toString('hex')}`;
   readonly client: ApiClient;
   size = 0;
@@ -47,7 +47,7 @@ export class World {
     return Array.from({ length: this.size }, (_, i) => this.app(i));
   }
 
-  /** App `n` of those without TLS, in an order that spreads. */
+  /** App `n` among those without TLS, in a scattered order. */
   plain(n: number): App {
     const candidates = Math.floor(this.size / 10) * 9;
     const at = (n * 7919 + 13) % candidates;
@@ -67,7 +67,7 @@ export class World {
     this.size = Math.max(size, first);
   }
 
-  /** Runs at most so many at once. */
+  /** Runs `work` with limited concurrency. */
   async each(count: number, work: (i: number) => Promise<unknown>): Promise<void> {
     let next = 0;
     await Promise.all(
@@ -77,7 +77,7 @@ export class World {
     );
   }
 
-  /** Lets the app's Ingress lead to its own Service or to `other`. Resolves with the API server's answer. */
+  /** Points the app's Ingress at its own Service or at `other`. Resolves when the API server has responded. */
   async lead({ namespace, name }: App, to: 'own' | 'other'): Promise<void> {
     await this.client.request({
       method: 'PATCH',
@@ -131,7 +131,7 @@ export class World {
     });
   }
 
-  /** What createBackend() and createIngress() have made. */
+  /** Removes what createBackend() and createIngress() have created. */
   async remove({ namespace, name }: Pick<App, 'namespace' | 'name'>): Promise<void> {
     for (const collection of [
       `/apis/networking.k8s.io/v1/namespaces/${namespace}/ingresses`,

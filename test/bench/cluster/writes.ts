@@ -1,4 +1,4 @@
-// New Ingresses: each gets its status once. Counted in the API server's audit log, by whoever wrote.
+// Each new Ingress gets its status once. The writes of all authors are counted in the API server's audit log.
 
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -40,7 +40,7 @@ async function withAddress({ world }: Bench): Promise<number> {
   return items.filter(({ status }) => status?.loadBalancer?.ingress?.[0]?.ip === publishAddress).length;
 }
 
-/** Until nobody has written a status for five seconds. */
+/** Waits until no status has been written for five seconds. */
 async function quiet(auditLog: string): Promise<void> {
   for (let before = -1, now = 0; before !== now;) {
     before = now;

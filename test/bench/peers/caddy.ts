@@ -1,4 +1,4 @@
-// Caddy, one processor. With 1,000 hosts each is a site of its own, as a user would write it.
+// Caddy with one processor. With 1,000 hosts, each host is a separate site, as a user would write it.
 
 import { homedir } from 'node:os';
 import { writeFileSync } from 'node:fs';

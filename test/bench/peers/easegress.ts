@@ -1,4 +1,4 @@
-// Our own gateway as a person runs it: `easegress run -f FOLDER`, access log in text to a file.
+// Our own gateway as a user runs it: `easegress run -f FOLDER`, with a text access log in a file.
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -30,7 +30,7 @@ function withThreads(name: string, threads: number): Peer {
   };
 }
 
-/** One HTTPServer, as a user would write it; like the other gateways', all hosts share one upstream. */
+/** One HTTPServer, as a user would write it. As with the other gateways, all hosts share one upstream. */
 function server(name: string, host: string, { port, task }: PeerArgs): string {
   return `apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer

@@ -7,7 +7,7 @@ import { makeCertificates } from '../certificates.ts';
 import { startPinned } from '../processes.ts';
 
 export interface Hops {
-  /** Where clients call. */
+  /** The port that clients call. */
   readonly port: number;
   readonly pids: readonly number[];
 }

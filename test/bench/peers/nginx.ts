@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { hostNames, type Peer, type PeerArgs } from './peer.ts';
 
-// `proxy_max_temp_file_size 0`: a large answer to a slow client waits in the origin, not in a file; that is the
-// cheaper way for nginx and what the other gateways do.
+// `proxy_max_temp_file_size 0`: a large response to a slow client waits in the origin, not in a file. That is cheaper
+// for nginx, and it is what the other gateways do.
 const httpLocation =
   'location / { proxy_pass http://origin; proxy_http_version 1.1; proxy_set_header Connection ""; proxy_set_header Host $http_host; proxy_max_temp_file_size 0; }';
 const grpcLocation = 'location / { grpc_pass grpc://origin; }';

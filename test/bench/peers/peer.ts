@@ -1,6 +1,6 @@
 // What the bench knows of a gateway under test: how to start it for a task, and where its log is.
 
-/** What is served. All gateways get the same, with one worker and a log line for every request. */
+/** What to serve. All gateways get the same task, with one worker and a log line for every request. */
 export interface Task {
   /** 0 = one route for any host; else that many exact hosts `h<i>.test`, each with a route of its own. */
   readonly hosts: number;
@@ -12,9 +12,9 @@ export interface Task {
   readonly grpc: boolean;
   /** Level at which responses are compressed. */
   readonly gzip?: number | undefined;
-  /** Answers are larger than what a gateway may take for reasonable without being told. */
+  /** Responses are larger than a gateway may allow by default. */
   readonly large: boolean;
-  /** Serves the files of this folder instead of asking the origin. */
+  /** Serves the files of this folder instead of proxying to the origin. */
   readonly root?: string;
 }
 
@@ -35,13 +35,13 @@ export interface PeerArgs {
   readonly port: number;
   readonly upstreamPort: number;
   readonly logFile: string;
-  /** A free port for a page of metrics; only ours has one. */
+  /** A free port for a metrics page. Only our gateway has one. */
   readonly adminPort: number;
 }
 
 export interface Peer {
   readonly name: string;
-  /** Counts its requests on a page that the bench knows to read. */
+  /** Whether it counts its requests on a page that the bench can read. */
   readonly metrics?: boolean;
   /** Writes the configuration and returns the command that runs the gateway in the foreground. */
   prepare(args: PeerArgs): string[];

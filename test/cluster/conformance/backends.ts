@@ -1,4 +1,4 @@
-// The suite's backends: of each name a Pod that echoes, behind a Service of type NodePort with the port `http`, 8080.
+// The suite's backends: an echo Pod for each name, behind a Service of type NodePort with the port `http`, 8080.
 
 import { inject } from 'vitest';
 

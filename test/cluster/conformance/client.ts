@@ -1,4 +1,4 @@
-// The conformance client (main.go) as a test calls it: one process per question, one try.
+// The conformance client (main.go) as a test calls it: one process per request, without retries.
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -18,7 +18,7 @@ export interface Question {
   readonly method: string;
   readonly url: string;
   readonly count?: number;
-  /** PEM that the server's certificate must be; absent = whatever it shows. */
+  /** The PEM that the server's certificate must match; absent = any certificate. */
   readonly certificate?: string;
 }
 

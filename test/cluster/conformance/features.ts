@@ -1,12 +1,13 @@
-// The cases of the Ingress conformance suite (kubernetes-sigs/ingress-controller-conformance) that ask once, as data: what
-// each feature's Ingress says, and what each scenario asks and expects. 28 of 30; the other two are in the test itself.
+// The single-request cases of the Ingress conformance suite (kubernetes-sigs/ingress-controller-conformance), as data:
+// the Ingress of each feature, and the request and expectation of each scenario. These are 28 of 30; the other two are
+// in the test itself.
 
 export interface Scenario {
   readonly name: string;
   readonly method: string;
   readonly url: string;
   readonly status: number;
-  /** The Service whose Pod answers; absent when none does. */
+  /** The Service whose Pod responds; absent when none does. */
   readonly service?: string;
 }
 
@@ -42,9 +43,8 @@ const served = (url: string, service: string): Scenario => ({
 
 const unknown = (url: string): Scenario => ({ name: `${url} is 404`, method: 'GET', url, status: 404 });
 
-/** The default backend comes last: as long as it is there, nothing is 404. */
 export const features: readonly Feature[] = [
-  // First, because its Ingress answers for every host as long as it is served.
+  // Comes first, because its Ingress responds for every host as long as it is served.
   {
     name: 'default_backend',
     rules: [],

@@ -1,10 +1,10 @@
 // The suite `abuse`: runs each row of the abuse table against a real proxy process over TLS. Hostile connections attack
 // one after the other for a few seconds, while a second client sends 20 requests per second. A row passes when
 //
-// - each hostile connection is told GOAWAY(ENHANCE_YOUR_CALM or PROTOCOL_ERROR) or is closed,
-// - the back end saw no more of its requests than the row says,
+// - each hostile connection gets GOAWAY(ENHANCE_YOUR_CALM or PROTOCOL_ERROR) or is closed,
+// - the backend saw no more of its requests than the row allows,
 // - the proxy grew by less than 64 MB and is back within 30 s,
-// - no request of the second client failed, and its p99 is less than three times what it was in quiet.
+// - no request of the second client failed, and its p99 is less than three times its baseline.
 //
 // To allow for noise, a baseline p99 under 20 ms counts as 20 ms, and `back` means within 24 MB of the earlier value. A
 // row that only misses the p99 or is not back is repeated up to twice with new baselines: real slowdowns and leaks
@@ -101,7 +101,7 @@ interface Ground {
   readonly pid: number;
   readonly second: SecondClient;
   readonly honest: HonestOrigin;
-  /** Milliseconds of the second client's p99 while nobody attacks. */
+  /** The second client's p99 without an attack, in milliseconds. */
   readonly quiet: number;
   readonly judgesLatency: boolean;
 }

@@ -66,7 +66,8 @@ export function compareVerdicts(direct: Verdicts, through: Verdicts, all: boolea
 }
 
 async function startOrigin(): Promise<AsyncDisposable & { readonly port: number }> {
-  // Without its limit of fragments in a message it would fail four cases of section 9 before the gateway could.
+  // With its default limit of fragments per message, the origin would fail four cases of section 9 before the gateway
+  // could.
   const options = { host: '127.0.0.1', port: 0, perMessageDeflate: false, maxFragments: 0, maxBufferedChunks: 0 };
   const server = new WebSocketServer(options);
   server.on('connection', (socket) => {

@@ -15,7 +15,7 @@ export class Draw {
     for (let i = 0; i < 4; i++) this.below(2);
   }
 
-  /** 0 … limit - 1. */
+  /** An integer from 0 to limit - 1. */
   below(limit: number): number {
     this.state = (Math.imul(this.state, 1664525) + 1013904223) >>> 0;
     return Math.floor((this.state / 2 ** 32) * limit);
@@ -52,12 +52,12 @@ export class Draw {
     return bytes.join('');
   }
 
-  /** Names of fields mean the same in any case (RFC 9110 5.1). */
+  /** Randomises the letter case, since field names are case-insensitive (RFC 9110 5.1). */
   cased(name: string): string {
     return this.pick([name, name.toLowerCase(), name.toUpperCase()]);
   }
 
-  /** `body` in the chunked coding, cut anywhere, sizes in any case. */
+  /** Encodes `body` in randomly sized chunks, with the hex sizes in random letter case. */
   chunked(body: string, trailers = ''): string {
     let text = '';
     for (let at = 0; at < body.length;) {
@@ -69,7 +69,7 @@ export class Draw {
     return `${text}0\r\n${trailers}\r\n`;
   }
 
-  /** Ascending places where `length` bytes are cut. */
+  /** Random offsets at which to split `length` bytes, in ascending order. */
   cuts(length: number): number[] {
     const places = Array.from({ length: Math.min(12, Math.max(0, length - 1)) }, () => 1 + this.below(length - 1));
     return [...new Set(places)].toSorted((a, b) => a - b);

@@ -15,7 +15,7 @@ export function all(...expectations: readonly Expectation[]): Expectation {
   };
 }
 
-/** The checklist often leaves a choice. */
+/** For rows where the checklist allows more than one behaviour. */
 export function either(...expectations: readonly Expectation[]): Expectation {
   return async (seen) => {
     const wrongs: string[] = [];
@@ -56,12 +56,12 @@ export function refused(...statuses: readonly number[]): Expectation {
   });
 }
 
-/** Refused, and no byte of it reached the origin. */
+/** The request was refused, and no byte of it reached the origin. */
 export function rejected(...statuses: readonly number[]): Expectation {
   return all(refused(...statuses), untouched);
 }
 
-/** Values of a field of answer `index`; none = it must not be there. */
+/** The values of a field in response `index`. An empty list means that the field must be absent. */
 export function answerField(name: string, values: readonly string[], index = 0): Expectation {
   return ({ client }) => fieldIs(client.answers[index], name, values, `answer ${index}`);
 }
@@ -147,7 +147,7 @@ export function originLacks(...texts: readonly string[]): Expectation {
   };
 }
 
-/** 200 with one request at the origin: what most rows begin with. */
+/** A 200 response and exactly one request at the origin. Most rows start with this. */
 export const served: Expectation = all(answered(200), originGot(1));
 
 function fieldIs(message: Message | undefined, name: string, values: readonly string[], what: string): string {

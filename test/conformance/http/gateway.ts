@@ -15,7 +15,7 @@ const authority = testAuthority('conformance');
 
 export interface Gateway extends AsyncDisposable {
   readonly lanes: readonly Lane[];
-  /** Lines of the access log that contain `text`; waits until there is one. */
+  /** Waits for at least one access log line that contains `text`, and returns all such lines. */
   log(text: string): Promise<readonly string[]>;
 }
 
@@ -100,7 +100,7 @@ function laneManifest(index: number, lane: Lane, hasty: boolean): string {
       servers: [{ url: `http://127.0.0.1:${originPort}`, keepHost: true }],
       setUpstreamHost: true,
     }),
-    // Port 1: nobody listens.
+    // Nothing listens on port 1.
     proxying(to('nowhere'), 1),
     proxying(to('late'), originPort, { timeout: '300ms' }),
   );

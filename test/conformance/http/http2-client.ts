@@ -13,14 +13,14 @@ export const protocolError = 1;
 const hello = `PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n${frame(type.settings, 0, 0).toString('latin1')}`;
 const acknowledgement = frame(type.settings, 1, 0).toString('latin1');
 
-/** A request for a.test; `undefined` takes a field out. */
+/** A request for a.test. A value of `undefined` removes the field. */
 export function head(change: Readonly<Record<string, string | undefined>> = {}, more: Fields = []): Fields {
   const fields = { ':method': 'GET', ':scheme': 'http', ':path': '/', ':authority': 'a.test', ...change };
   const kept = Object.entries(fields).flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const]));
   return [...kept, ...more];
 }
 
-/** HEADERS of a stream; the last of it unless `open`. */
+/** A HEADERS frame. It ends the stream unless `open` is set. */
 export function headers(stream: number, fields: Fields, open = false): string {
   return frame(type.headers, endHeaders | (open ? 0 : endStream), stream, fieldBlock(fields)).toString('latin1');
 }
@@ -29,7 +29,7 @@ export function data(stream: number, body: string, end = true): string {
   return frame(type.data, end ? endStream : 0, stream, body).toString('latin1');
 }
 
-/** Sends `frames` behind the preface and waits until every one of `streams` is over, or the connection. */
+/** Sends `frames` after the preface, and waits until all `streams` or the connection have ended. */
 export function http2Client(frames: string, streams: readonly number[] = [1]): (client: ClientSide) => Promise<void> {
   return async (client) => {
     await client.send(hello);
@@ -43,18 +43,18 @@ export function http2Client(frames: string, streams: readonly number[] = [1]): (
 }
 
 export interface Frames {
-  /** All statuses of a stream, interim ones first. */
+  /** All statuses of each stream, starting with the interim statuses. */
   readonly statuses: ReadonlyMap<number, readonly number[]>;
   readonly bodies: ReadonlyMap<number, string>;
-  /** Codes of RST_STREAM. */
+  /** RST_STREAM error codes. */
   readonly resets: ReadonlyMap<number, number>;
-  /** Streams that are over, in whichever way. */
+  /** Streams that have ended, normally or not. */
   readonly ended: ReadonlySet<number>;
-  /** Code of GOAWAY, -1 = none came. */
+  /** The GOAWAY error code, or -1 if none was received. */
   readonly goaway: number;
 }
 
-/** What a client has received, one character per byte; half a frame at the end is left out. */
+/** Parses what a client has received, one character per byte. A trailing partial frame is ignored. */
 export function readFrames(text: string): Frames {
   const bytes = Buffer.from(text, 'latin1');
   const statuses = new Map<number, number[]>();

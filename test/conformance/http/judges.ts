@@ -22,7 +22,7 @@ interface Judgement {
   readonly problem: string;
 }
 
-/** Node's parser knows a closed list of methods; any token is a method (RFC 9110 9.1). */
+/** Node's parser only accepts a fixed list of methods, but any token is a valid method (RFC 9110 9.1). */
 const nodeKnowsNot = 'HPE_INVALID_METHOD';
 
 /** Returns one line per difference. `judges` lists the parsers that were used. */

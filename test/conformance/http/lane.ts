@@ -7,10 +7,10 @@ import { readRequests } from './messages.ts';
 
 const flushTarget = '/flush-the-lane';
 
-/** How bytes are cut into writes. */
+/** Decides how bytes are split into writes. */
 export type Cuts = (length: number) => readonly number[];
 
-/** Writes `text` in pieces that arrive one by one. */
+/** Writes `text` in pieces that arrive separately. */
 export async function writeCut(socket: Socket, text: string, cuts: Cuts): Promise<void> {
   const bytes = Buffer.from(text, 'latin1');
   let from = 0;
@@ -25,7 +25,7 @@ export async function writeCut(socket: Socket, text: string, cuts: Cuts): Promis
 /** The callbacks of the case that runs on a lane. */
 export interface LaneUser {
   readonly cuts: Cuts;
-  /** Called when more has arrived on the connection, or it ended. */
+  /** Called when the connection receives data or ends. */
   changed(connection: OriginSide): void;
 }
 
@@ -35,7 +35,7 @@ export class OriginSide {
   text = '';
   ended = false;
   closed = false;
-  /** Requests handed to the case. */
+  /** The number of requests passed to the case. */
   handled = 0;
   readonly socket: Socket;
   private readonly lane: Lane;
@@ -59,14 +59,14 @@ export class OriginSide {
     });
   }
 
-  /** In pieces, after what was sent before. */
+  /** Sends in pieces, after any pending data. */
   send(text: string): this {
     const { cuts } = this.lane;
     this.writing = this.writing.then(() => writeCut(this.socket, text, cuts));
     return this;
   }
 
-  /** FIN after what was sent. */
+  /** Sends FIN after any pending data. */
   end(): this {
     this.writing = this.writing.then(() => void this.socket.end());
     return this;
@@ -76,7 +76,7 @@ export class OriginSide {
     this.writing = this.writing.then(() => void this.socket.resetAndDestroy());
   }
 
-  /** 200 with Content-Length. `fields` are whole lines. */
+  /** Sends a 200 with Content-Length. `fields` are complete header lines. */
   answer(body = 'ok', ...fields: readonly string[]): this {
     return this.send(
       ['HTTP/1.1 200 OK', `Content-Length: ${body.length}`, ...fields].map((line) => `${line}\r\n`).join('') +
@@ -86,11 +86,11 @@ export class OriginSide {
 }
 
 export class Lane implements AsyncDisposable {
-  /** Of the gateway, in the clear and over TLS. */
+  /** The gateway's cleartext and TLS ports. */
   readonly port: number;
   readonly tlsPort: number;
   user: LaneUser | null = null;
-  /** Connections that live or have lived in this case. */
+  /** The connections of this case, open or closed. */
   connections: OriginSide[] = [];
   private readonly server: Server;
 
@@ -142,7 +142,7 @@ export class Lane implements AsyncDisposable {
     this.user?.changed(connection);
   }
 
-  /** Resolves when everything that was under way has arrived. */
+  /** Resolves when all data in flight has arrived. */
   flush(): Promise<void> {
     const socket = connect({ port: this.port, host: '127.0.0.1' });
     socket.write(`GET ${flushTarget} HTTP/1.1\r\nHost: flush.test\r\nConnection: close\r\n\r\n`);
@@ -154,7 +154,7 @@ export class Lane implements AsyncDisposable {
     });
   }
 
-  /** No connection is left from the case, and the gateway knows it. */
+  /** Resolves when the case's connections are closed and the gateway has noticed. */
   async clear(): Promise<void> {
     this.user = null;
     for (const { socket } of this.connections) socket.destroy();

@@ -10,7 +10,7 @@ const requests = (text: string): string[] => {
 };
 const head = 'POST / HTTP/1.1\r\nHost: a\r\n';
 
-describe('the reader of the suite', () => {
+describe("the suite's message reader", () => {
   it.each<[string, string, string[]]>([
     [
       'two requests',
@@ -39,7 +39,7 @@ describe('the reader of the suite', () => {
     expect(requests(text)).toEqual(expected);
   });
 
-  it('knows which answers have no body, and when one lasts until the end', () => {
+  it('knows which responses have no body, and which bodies end with the connection', () => {
     const text =
       'HTTP/1.1 103 E\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nHTTP/1.1 304 N\r\nContent-Length: 9\r\n\r\nHTTP/1.1 200 OK\r\n\r\nrest';
     const read = (ended: boolean): string[] =>

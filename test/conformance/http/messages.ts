@@ -4,14 +4,14 @@
 export interface Message {
   /** The three parts of the first line. */
   readonly start: readonly [string, string, string];
-  /** In order, names as they came. */
+  /** In the order received, with the names unchanged. */
   readonly fields: readonly (readonly [name: string, value: string])[];
   readonly framing: 'none' | 'length' | 'chunked' | 'close';
   readonly body: string;
   readonly trailers: readonly (readonly [name: string, value: string])[];
   /** Whether chunk lines had anything besides sizes. */
   readonly extensions: boolean;
-  /** False when the bytes end inside it. */
+  /** False if the input ends in the middle of the message. */
   readonly whole: boolean;
 }
 
@@ -22,9 +22,9 @@ export interface Reading {
 }
 
 export interface AnswerSetting {
-  /** Indexes of final answers that answer HEAD. */
+  /** Indexes of the final responses to HEAD requests. */
   readonly heads: readonly number[];
-  /** The sender has ended its direction cleanly. */
+  /** The sender has closed its side of the connection cleanly. */
   readonly ended: boolean;
 }
 
@@ -43,7 +43,7 @@ export function readRequests(text: string): Reading {
   });
 }
 
-/** Interim answers included. Bytes behind a 101 are not looked at. */
+/** Includes interim responses. Bytes after a 101 are ignored. */
 export function readAnswers(text: string, setting: AnswerSetting): Reading {
   let finals = 0;
   return readAll(text, statusLine, (start, fields, at) => {

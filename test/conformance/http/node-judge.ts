@@ -1,5 +1,5 @@
-// Reads recorded bytes as Node's own parser does (llhttp, in its strict mode): through a node:http server or client
-// whose connection is a stream that holds the bytes. No socket, and nothing of ours.
+// Parses recorded bytes with Node's own parser (llhttp in strict mode), by feeding them to a node:http server or client
+// through an in-memory stream. It uses no socket and none of our code.
 
 import { createServer, type IncomingMessage, request as clientRequest, type Server } from 'node:http';
 import { Duplex } from 'node:stream';
@@ -8,7 +8,7 @@ export interface NodeMessage {
   readonly method: string;
   readonly target: string;
   readonly status: number;
-  /** Name, value, name, value …, as they came. */
+  /** Alternating names and values, as received. */
   readonly rawHeaders: readonly string[];
   body: string;
   rawTrailers: readonly string[];
@@ -17,11 +17,11 @@ export interface NodeMessage {
 
 export interface NodeReading {
   readonly messages: NodeMessage[];
-  /** `` or the code of the parser's error. */
+  /** The parser's error code, or an empty string. */
   problem: string;
 }
 
-/** A connection that has received `bytes` and then FIN, and takes everything. */
+/** A connection that has received `bytes` followed by FIN, and accepts all writes. */
 class Recording extends Duplex {
   constructor(bytes: Buffer) {
     super();
@@ -35,7 +35,7 @@ class Recording extends Duplex {
     done();
   }
 
-  // What node:http asks of a socket beyond a stream.
+  // Socket methods that node:http needs in addition to those of a stream.
   setTimeout(): this {
     return this;
   }
@@ -88,7 +88,7 @@ export class NodeServerJudge {
   }
 }
 
-/** Final answers and 1xx before them, as the client side of node:http reads them; it reads one exchange. */
+/** Parses one exchange with the node:http client: the final response and any 1xx responses before it. */
 export async function readAnswerWithNode(bytes: Buffer): Promise<NodeReading> {
   const reading: NodeReading = { messages: [], problem: '' };
   const recording = new Recording(bytes);

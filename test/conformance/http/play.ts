@@ -18,7 +18,7 @@ export class ClientSide {
   ended = false;
   closed = false;
   error = '';
-  /** The last session that the gateway gave, as OpenSSL writes it. */
+  /** The last TLS session that the gateway issued, in OpenSSL's encoding. */
   session: Buffer | null = null;
   private readonly socket: Socket;
   private readonly lane: Lane;
@@ -54,7 +54,7 @@ export class ClientSide {
     return writeCut(this.socket, text, this.cuts);
   }
 
-  /** FIN; it still reads. */
+  /** Sends FIN but keeps reading. */
   end(): void {
     this.socket.end();
   }
@@ -63,7 +63,7 @@ export class ClientSide {
     this.socket.resetAndDestroy();
   }
 
-  /** Final answers so far. */
+  /** The number of final responses so far. */
   get answers(): number {
     return this.read().messages.filter(({ start, whole }) => whole && (start[1] >= '200' || start[1] === '101')).length;
   }
@@ -96,12 +96,12 @@ export class ClientSide {
     return this.until(() => this.ended);
   }
 
-  /** Until so many requests, whole or not, have reached the origin. */
+  /** Waits until `count` requests, complete or not, have reached the origin. */
   reached(count: number): Promise<void> {
     return this.until(() => this.lane.requestCount >= count);
   }
 
-  /** Until something holds for a connection of the origin. */
+  /** Waits until `holds` is true for one of the origin's connections. */
   origin(holds: (connection: OriginSide) => boolean): Promise<void> {
     return this.until(() => this.lane.connections.some((connection) => holds(connection)));
   }
@@ -126,7 +126,7 @@ function openSocket(lane: Lane, { tls, from, address: host = '127.0.0.1' }: Case
     host,
     servername,
     ALPNProtocols: [protocol],
-    // The rows are about what the gateway does, not about whose it is.
+    // The rows test the gateway's behaviour, not its identity.
     rejectUnauthorized: false,
   });
   return socket.setNoDelay(true);
@@ -135,7 +135,7 @@ function openSocket(lane: Lane, { tls, from, address: host = '127.0.0.1' }: Case
 export async function play(one: Case, lane: Lane, cuts: Cuts, log: Seen['log']): Promise<Seen> {
   const begun = performance.now();
   const used: Cuts = one.whole === true ? () => [] : cuts;
-  // The lane first: the client may be answered before anything else happens.
+  // Set up the lane first, because the client may get a response straight away.
   const user: LaneUser = { cuts: used, changed: (connection) => react(connection, one, client) };
   lane.begin(user);
   const client = new ClientSide(lane, used, one);
@@ -173,7 +173,7 @@ export async function play(one: Case, lane: Lane, cuts: Cuts, log: Seen['log']):
   return seen;
 }
 
-/** More has arrived at the origin: whole requests are handed to the case, in order. */
+/** Handles new data at the origin: passes complete requests to the case, in order. */
 function react(connection: OriginSide, one: Case, client: ClientSide): void {
   const origin = one.origin ?? ((side) => side.answer());
   if (one.early !== undefined) {

@@ -5,23 +5,23 @@ import type { Draw } from './draw.ts';
 import type { ClientSide, OriginSide } from './play.ts';
 import type { Message } from './messages.ts';
 
-/** A balancer's address, whose connections begin with a PROXY header. */
+/** The address of a load balancer whose connections begin with a PROXY header. */
 export const relayAddress = '127.0.0.99';
 
 export interface Row {
   readonly row: number;
   readonly id: string;
-  /** Section that asks for it. */
+  /** The section of the specification that requires this behaviour. */
   readonly source: string;
-  /** All of them must hold. */
+  /** All cases must pass. */
   readonly cases: (draw: Draw) => readonly Case[];
-  /** What a reader of the verdict should know. */
+  /** A note for readers of the results. */
   readonly note?: string;
   /** Why the row is unmet on purpose. Such a row fails the run if it passes. */
   readonly decision?: string;
 }
 
-/** A row that needs a part which is not built: it counts as not met. */
+/** A row that needs an unimplemented feature. It counts as unmet. */
 export interface LaterRow {
   readonly row: number;
   readonly id: string;
@@ -30,27 +30,27 @@ export interface LaterRow {
 }
 
 export interface Case {
-  /** Which variant of the row; `` when there is one only. */
+  /** The variant of the row. Empty if the row has only one. */
   readonly name?: string;
-  /** Bytes of the client, one character per byte, or what it does. */
+  /** The bytes that the client sends, one character per byte, or a function that drives the client. */
   readonly client: string | ((client: ClientSide) => Promise<void>);
-  /** What happens when a whole request has arrived. Default: 200 with `ok`. */
+  /** Called when a complete request has arrived. Default: responds 200 with `ok`. */
   readonly origin?: (origin: OriginSide, request: Message) => void;
-  /** In place of `origin`: what happens when the head of the first request of a connection is there. */
+  /** Replaces `origin`. Called as soon as the head of a connection's first request has arrived. */
   readonly early?: (origin: OriginSide) => void;
-  /** Final answers that are waited for when the client has done its part. Default: 1. */
+  /** How many final responses to wait for after the client has finished. Default: 1. */
   readonly answers?: number;
-  /** The gateway must end the connection, and it is waited for. */
+  /** The gateway must close the connection, and the case waits for that. */
   readonly ends?: boolean;
-  /** Indexes of answers that answer HEAD. */
+  /** Indexes of the responses to HEAD requests. */
   readonly heads?: readonly number[];
-  /** Which gateway: `hasty` has short time-outs. */
+  /** Selects the gateway. `hasty` has short timeouts. */
   readonly world?: 'usual' | 'hasty';
-  /** Where the client connects to, and so what its address is. Default: 127.0.0.1. */
+  /** The address that the client connects to, which is also its source address. Default: 127.0.0.1. */
   readonly address?: '127.0.0.1' | '::1';
   /** The client's source address, if it differs from the destination. The gateway accepts a PROXY header from it. */
   readonly from?: typeof relayAddress;
-  /** Over TLS, with this name in the handshake and what ALPN offers. */
+  /** Connects over TLS, with this server name and ALPN protocol. */
   readonly tls?: { readonly servername: string; readonly protocol: 'http/1.1' | 'h2' };
   /** Sent in one piece, because the case is about timing or size. */
   readonly whole?: boolean;
@@ -59,7 +59,7 @@ export interface Case {
   readonly expect: readonly Expectation[];
 }
 
-/** `` when it holds, else what was seen instead. */
+/** Returns an empty string if the expectation holds, and otherwise what was observed. */
 export type Expectation = (seen: Seen) => string | Promise<string>;
 
 export interface Seen {
@@ -71,7 +71,7 @@ export interface Seen {
     /** Empty, or why its bytes are not valid responses. */
     readonly problem: string;
     readonly ended: boolean;
-    /** Code of the socket's error. */
+    /** The socket's error code. */
     readonly error: string;
   };
   readonly origin: {
@@ -79,9 +79,9 @@ export interface Seen {
     readonly connections: readonly OriginConnection[];
     readonly problem: string;
   };
-  /** Milliseconds from the first byte of the client until what was waited for. */
+  /** Milliseconds from the client's first byte until the awaited event. */
   readonly tookMs: number;
-  /** Lines of the access log about `path`. */
+  /** The access log lines for `path`. */
   readonly log: (path: string) => Promise<readonly string[]>;
 }
 

@@ -13,7 +13,7 @@ const page = path.join(import.meta.dirname, '..', 'http.md');
 /** All calibrated rows, and 89 of the others. */
 const bar = calibrated + 89;
 
-/** What the rows of this run have left for the judges. */
+/** The bytes that this run's rows recorded for the other parsers. */
 let left: readonly Recorded[] | null = null;
 
 export const http: Suite = {

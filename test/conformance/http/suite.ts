@@ -11,7 +11,7 @@ import type { RowResult } from './verdict.ts';
 const modes = ['whole', 'bytes', 'cut 1', 'cut 2', 'cut 3'] as const;
 type Mode = (typeof modes)[number];
 
-/** One byte at a time only up to here. */
+/** Longer inputs are not sent byte by byte. */
 const maxBytewise = 4000;
 /** As with socket tests (vitest.config.ts), CI retries a failed case once and reports that. */
 const triesAgain = process.env['CI'] === 'true';
@@ -88,7 +88,7 @@ function jobsOf(row: Row, seed: number, ways: readonly Mode[]): Job[] {
   });
 }
 
-/** Made anew for each play: a case may hold state. */
+/** Creates the case afresh for each run, because a case may hold state. */
 function caseOf({ row, index, seed }: Job): Case | undefined {
   return row.cases(new Draw(seed))[index];
 }

@@ -11,7 +11,7 @@ const row = (number: number, more: Partial<Row> = {}): Row => ({
   ...more,
 });
 const met = (number: number, more: Partial<Row> = {}): RowResult => ({ row: row(number, more), wrongs: [], played: 5 });
-/** All rows are met but those that `change` gives. */
+/** All rows are met, except where `change` overrides them. */
 function results(change: Readonly<Record<number, RowResult | null>> = {}): RowResult[] {
   return Array.from({ length: 160 }, (_, i) => (i + 1 in change ? (change[i + 1] ?? null) : met(i + 1))).filter(
     (result) => result !== null,
@@ -52,11 +52,11 @@ describe('the run', () => {
       '6 rows are unmet, more than 5',
     ],
     ['a row that is forgotten', { 9: null }, 'row 9 is there 0 times'],
-  ])('fails by %s', (_, change, failure) => {
+  ])('fails because of %s', (_, change, failure) => {
     expect(failures(change)).toEqual([failure]);
   });
 
-  it('passes with rows that are listed and unmet, or that wait for a part, and counts them as not met', () => {
+  it('passes with rows that are listed as unmet or need a missing feature, and counts them as unmet', () => {
     const unmet = { 70: { ...met(70, { decision: 'so, by 9110 1' }), wrongs: ['no'] }, 127: null };
     const later = [{ row: 127, id: 'row-127', source: '9113', later: 'HTTP/2, 9113 8' }];
     expect(failures(unmet, later)).toEqual([]);
@@ -65,7 +65,7 @@ describe('the run', () => {
   });
 });
 
-it('every row of the checklist is there once', () => {
+it('every row of the checklist appears exactly once', () => {
   const numbers = [...rows, ...laterRows].map(({ row: number }) => number).toSorted((a, b) => a - b);
   expect(numbers).toEqual(Array.from({ length: 160 }, (_, i) => i + 1));
 });

@@ -15,7 +15,7 @@ export interface RowResult {
   readonly row: Row;
   /** Failures, by case and split; empty if the row passes. */
   readonly wrongs: readonly string[];
-  /** Cases played. */
+  /** The number of cases that ran. */
   readonly played: number;
 }
 
@@ -48,7 +48,7 @@ function verdictOf({ row, wrongs, played }: RowResult): Verdict {
   return { ...facts, verdict: 'MISSED', note: wrongs[0] ?? 'no case was played' };
 }
 
-/** Why the run fails; empty = it passes. */
+/** The reasons why the run fails. Empty if it passes. */
 export function failuresOf(verdicts: readonly Verdict[]): string[] {
   const failures = verdicts
     .filter(({ verdict }) => verdict === 'MISSED' || verdict === 'LISTED BUT PASSES')
@@ -74,7 +74,7 @@ export function metOf(verdicts: readonly Verdict[]): number {
   return verdicts.filter(({ verdict }) => verdict === 'met').length;
 }
 
-/** test/conformance/http.md. */
+/** Renders test/conformance/http.md. */
 export function table(verdicts: readonly Verdict[]): string {
   const first = verdicts.filter(({ row }) => row <= calibrated);
   const lines = [

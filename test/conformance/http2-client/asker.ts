@@ -1,4 +1,4 @@
-// A client of node:http2 that asks the gateway, many requests on one connection.
+// A node:http2 client that sends many requests to the gateway over one connection.
 
 import { once } from 'node:events';
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders, type OutgoingHttpHeaders } from 'node:http2';
@@ -17,7 +17,7 @@ export interface Heard {
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
   readonly trailers: IncomingHttpHeaders;
-  /** Code of the reset, 0 = none. */
+  /** The reset's error code, or 0 if there is none. */
   readonly reset: number;
 }
 
@@ -53,7 +53,7 @@ export class Asker implements AsyncDisposable {
     return new Promise((resolve) => stream.on('close', () => resolve({ ...seen, reset: stream.rstCode })));
   }
 
-  /** Cancels once the answer has begun. */
+  /** Cancels the request once the response has begun. */
   async cancel(path: string): Promise<void> {
     const stream = this.session.request({ ':path': path });
     stream.on('error', () => {});

@@ -10,7 +10,7 @@ export type Cases = Readonly<Record<string, Case>>;
 const long = 'upload '.repeat(200_000);
 const many = Array.from({ length: 100 }, (_, index) => index);
 
-/** The first thing that differs, as text. */
+/** Describes the first difference. */
 function differs(heard: Heard, wanted: Partial<Pick<Heard, 'status' | 'text' | 'reset'>>): string {
   for (const [name, value] of Object.entries(wanted)) {
     const got = heard[name as keyof typeof wanted];

@@ -1,4 +1,4 @@
-// The origins of the suite as processes.
+// Runs the suite's origins as processes.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,7 +21,7 @@ export interface StartedOrigin extends AsyncDisposable {
   readonly tls: boolean;
 }
 
-/** A file of so many bytes stands at `/file`. */
+/** The size of the file served at `/file`. */
 const fileBytes = 5 * 1024 * 1024;
 export const fileText = '0123456789abcdef'.repeat(fileBytes / 16);
 

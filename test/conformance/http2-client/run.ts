@@ -1,5 +1,6 @@
-// The suite `http2-client`: the client role of HTTP/2, which h2spec does not judge, towards nghttpd and Go's net/http,
-// in cleartext and over TLS. A client of node:http2 asks through the whole gateway; each case says what is wrong.
+// The suite `http2-client`: tests the gateway's HTTP/2 client role, which h2spec does not cover, against nghttpd and
+// Go's net/http, in cleartext and over TLS. A node:http2 client sends requests through the whole gateway, and each case
+// reports what is wrong.
 
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -12,7 +13,7 @@ import { Asker } from './asker.ts';
 import { type Cases, goCases, nghttpdCases } from './cases.ts';
 import { type StartedOrigin, startGo, startNghttpd } from './origins.ts';
 
-/** No answer has a limit here. */
+/** Responses have no size limit here. */
 const anySize = { serverMaxBodySize: -1 };
 
 export const http2Client: Suite = {

@@ -1,5 +1,5 @@
-// What people do with a client library, as rules that every library runs. They use only what mosquitto's programs can
-// do: connect to publish one message, or connect to subscribe to one filter.
+// Typical uses of a client library, written as rules that run with every library. They only use what mosquitto's
+// programs can do: connect and publish one message, or connect and subscribe to one filter.
 
 import { deepStrictEqual } from 'node:assert/strict';
 import type { QoS } from 'mqtt-packet';
@@ -91,7 +91,7 @@ export function clientRules(library: Library): Rule[] {
       (await subscribe(t, { willTopic: t.name }))[Symbol.dispose]();
       await expect(t, watcher, { payload: 'gone' });
     }),
-    // With MQTT 5, mosquitto_sub asks for its will when a signal ends it.
+    // With MQTT 5, mosquitto_sub asks the broker to publish its will when a signal stops it.
     rule311('3.14.4', 'DISCONNECT discards the will', async (t) => {
       const watcher = await subscribe(t);
       await (await subscribe(t, { willTopic: t.name })).leave();

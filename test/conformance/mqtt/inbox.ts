@@ -1,6 +1,6 @@
 // What a client has received and a rule has not read yet.
 
-/** Only ends hangs, so it is far above what a busy machine needs. */
+/** This only catches hangs, so it is far above what a busy machine needs. */
 const patienceMs = 15_000;
 
 export class Inbox<T> {

@@ -34,7 +34,7 @@ const topics = matches.map(([filter, matching, others]) =>
     for (const topic of [...others, ...matching]) await sender.publish(own(topic), topic, { retain: true });
     for (const topic of matching) await receiver.receive(topic, { topic: own(topic) });
     await receiver.expectNothing();
-    // Brokers search retained messages with other code than subscriptions.
+    // Brokers use different code to match retained messages than to match subscriptions.
     await sender.subscribe(own(filter));
     const retained: string[] = [];
     while (retained.length < matching.length) retained.push((await sender.expect('publish')).payload.toString());

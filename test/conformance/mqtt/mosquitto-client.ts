@@ -24,7 +24,7 @@ export function mosquittoClient(folder: string): Library {
       const flags = [...target(trial), '-t', filter, '-q', String(qos), '-d', '-F', 'message|%t|%p|%q|%r|%R'];
       if (session !== '') flags.push('-c', '-i', session);
       if (willTopic !== '') flags.push('--will-topic', willTopic, '--will-payload', 'gone', '--will-qos', '1');
-      // Only the debug output tells of SUBACK, and the program does not flush it.
+      // Only the debug output reports SUBACK, and the program does not flush it.
       const child = spawn('stdbuf', ['-oL', path.join(folder, 'mosquitto_sub'), ...flags], {
         stdio: ['ignore', 'pipe', 'ignore'],
       });

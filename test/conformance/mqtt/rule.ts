@@ -1,5 +1,5 @@
-// A rule of the MQTT specifications, and what it runs with. Rules run concurrently, so each has its own topics and
-// client ids.
+// Defines a rule of the MQTT specifications and the context it runs in. Rules run concurrently, so each has its own
+// topics and client ids.
 
 import type { IConnectPacket } from 'mqtt-packet';
 import { Wire, type Version } from './wire.ts';
@@ -29,7 +29,7 @@ export class Trial implements Disposable {
     this.name = name;
   }
 
-  /** With several proxies, each connection goes to the next one. */
+  /** With several proxies, connections go to each proxy in turn. */
   nextPort(): number {
     return this.ports[this.turn++ % this.ports.length] ?? 0;
   }

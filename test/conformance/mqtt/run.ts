@@ -31,10 +31,10 @@ interface Case {
   readonly version: Version;
 }
 
-/** Of each proxy: a broker that allows everything, and one for the rules in forbidden.ts. */
+/** The ports of each proxy's two brokers: one allows everything, and the other is for the rules in forbidden.ts. */
 type Ports = Readonly<Record<'open' | 'guarded', readonly number[]>>;
 
-/** Most rules only wait. */
+/** Most rules spend their time waiting. */
 const concurrency = 16;
 const limitMs = 180_000;
 

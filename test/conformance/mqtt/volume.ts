@@ -1,4 +1,4 @@
-// Rules with large volumes. They run last, so that they do not delay the rules that watch a clock.
+// High-volume rules. They run last, so that they do not delay the timing-sensitive rules.
 
 import { equal } from 'node:assert/strict';
 import { rule311, rule5, type Rule } from './rule.ts';

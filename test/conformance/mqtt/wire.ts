@@ -55,7 +55,7 @@ export class Wire implements Disposable {
     return arrival as Extract<Arrival, { cmd: Type }>; // its type was just compared
   }
 
-  /** Nothing arrives for a moment, and the connection still answers. */
+  /** Expects that nothing arrives for a moment, and that the connection still responds. */
   async expectNothing(): Promise<void> {
     await sleep(150);
     this.send({ cmd: 'pingreq' });
@@ -83,7 +83,7 @@ export class Wire implements Disposable {
     await this.expect('close');
   }
 
-  /** The broker closes the connection, at most after a CONNACK that refuses it. */
+  /** Expects the broker to close the connection, optionally after a CONNACK that refuses it. */
   async expectRefusal(): Promise<void> {
     const arrival = await this.next('a refusal');
     if (arrival.cmd === 'close') return;
@@ -99,7 +99,7 @@ export class Wire implements Disposable {
     await this.expect('suback', { messageId, granted: [qos] });
   }
 
-  /** Completes the flow of its QoS, which is 1 by default. */
+  /** Publishes a message and completes its QoS flow. The default QoS is 1. */
   async publish(topic: string, payload: string | Buffer, fields: PublishFields = {}): Promise<void> {
     const { qos = 1 } = fields;
     const messageId = ++this.lastId;
@@ -144,7 +144,7 @@ export class Wire implements Disposable {
   }
 }
 
-/** A packet from its first byte and its content: bytes as numbers, and strings, which get their length. */
+/** Builds a packet from its first byte and its content. Numbers are single bytes, and strings get a length prefix. */
 export function bytes(first: number, ...parts: readonly (number | string | Buffer)[]): Buffer {
   const content = Buffer.concat(parts.map(encode));
   if (content.length > 127) throw new RangeError('only packets with a length of one byte are supported');

@@ -1,5 +1,6 @@
-// The nginx.conf that ingress-nginx would make of the sites, with its default options. It shares no code with operator/nginx:
-// values go into directives as they are, so nginx itself decides what they mean. Its Lua balancer is replaced by fixed ports.
+// The nginx.conf that ingress-nginx would generate for the sites, with its default options. It shares no code with
+// operator/nginx: values go into directives unchanged, so nginx itself decides what they mean. The Lua balancer is
+// replaced by fixed ports.
 
 import type { Site, SiteIngress, Texts } from './sites.ts';
 
@@ -8,7 +9,7 @@ export interface Setup {
   readonly modules: readonly string[];
   readonly http: number;
   readonly https: number;
-  /** Ports by the name of the Service. */
+  /** Ports by Service name. */
   readonly services: Readonly<Record<string, number>>;
 }
 
@@ -31,7 +32,7 @@ function listen({ http, https }: Setup): string {
   return `listen 127.0.0.1:${http}; listen 127.0.0.1:${https} ssl;`;
 }
 
-/** The directives, with the value in place of `%`; nothing without a value. */
+/** Returns the directives with the value in place of `%`, or nothing if there is no value. */
 function given(value: string | undefined, directives: string): string {
   return value === undefined ? '' : directives.replaceAll('%', () => value);
 }

@@ -3,7 +3,7 @@
 export interface Difference {
   /** Matches `host request # field: value of nginx => value of the gateway`. */
   readonly lines: RegExp;
-  /** How many requests show it; `many` for those that concern all requests to a backend. */
+  /** How many requests show the difference. `many` means that it affects all requests to a backend. */
   readonly requests: number | 'many';
   readonly reason: string;
 }

@@ -108,7 +108,7 @@ async function compare(
 
 function differing(expected: Texts, actual: Texts): string[] {
   const names = Object.keys({ ...expected, ...actual }).filter((name) => expected[name] !== actual[name]);
-  // With another status, the other differences follow from it.
+  // If the status differs, all other differences follow from that.
   return (names.includes('status') ? ['status'] : names).map(
     (name) => `${name}: ${expected[name] ?? 'none'} => ${actual[name] ?? 'none'}`,
   );

@@ -37,7 +37,7 @@ const requests = [
   'TRACE / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n',
 ];
 
-/** It says what is wrong on standard error. */
+/** promtool reports problems on standard error. */
 async function check(command: string, page: string): Promise<string> {
   const child = spawn(command, ['check', 'metrics'], { stdio: 'pipe' });
   const [said] = await Promise.all([

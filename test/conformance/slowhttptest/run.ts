@@ -68,7 +68,7 @@ async function endure(command: string, attack: Attack, port: number): Promise<{ 
   return { wrongs, note: `${exit}; ${own.asked} probes of ours, the longest ${longest} ms` };
 }
 
-/** A client that goes on asking until it is told to end. */
+/** A client that keeps sending requests until it is stopped. */
 class Probes {
   private readonly port: number;
   private readonly over = Promise.withResolvers<void>();
@@ -103,7 +103,7 @@ class Probes {
   }
 }
 
-/** `` or what was seen instead of a whole 200. */
+/** Returns an empty string for a complete 200 response, and otherwise what was observed. */
 function probe(port: number): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect({ host: '127.0.0.1', port });

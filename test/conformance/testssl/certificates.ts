@@ -35,7 +35,7 @@ subjectAltName = DNS:${host}, IP:127.0.0.1
 crlDistributionPoints = URI:http://authority.test/list.crl
 `;
 
-/** Writes it to `dir`. It is valid for 90 days and issued by a new CA. */
+/** Writes a certificate to `dir`. It is valid for 90 days and issued by a new CA. */
 export async function issue(dir: string, kind: KeyKind): Promise<Issued> {
   const file = (name: string): string => path.join(dir, `${kind}-${name}`);
   const [settings, caFile] = [file('settings'), file('ca.pem')];

@@ -14,11 +14,11 @@ export interface Question {
 export interface Reply {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  /** As it was sent. After a 101, the server's side of the tunnel. */
+  /** The body as it was sent. After a 101, the server's side of the tunnel. */
   readonly body: Readable;
   /** After a 101, the client's side of the tunnel. */
   readonly tunnel?: Writable;
-  /** Once the body has ended. */
+  /** Available once the body has ended. */
   readonly trailers: () => NodeJS.Dict<unknown>;
 }
 
@@ -26,7 +26,7 @@ export interface Call {
   /** The caller ends it. */
   readonly upload: Writable;
   readonly reply: Promise<Reply>;
-  /** Gives up the request. */
+  /** Aborts the request. */
   readonly leave: () => void;
 }
 
@@ -46,7 +46,7 @@ export const protocols: readonly Protocol[] = [
   { name: 'HTTP/2', upgrades: false, carriesGrpc: true, connect: http2 },
 ];
 
-/** Connections are reused, so bytes after a response that has no body break a later one. */
+/** Connections are reused, so stray bytes after a bodiless response break a later response. */
 function http1(port: number): Client {
   const agent = new Agent({ keepAlive: true });
   return {
@@ -69,7 +69,7 @@ function http1(port: number): Client {
   };
 }
 
-/** One connection for each host, because the gateway limits the streams that a connection has and resets. */
+/** Uses one connection per host, because the gateway limits the open streams and the resets of each connection. */
 function http2(port: number): Client {
   const sessions = new Map<string, ReturnType<typeof connect>>();
   return {

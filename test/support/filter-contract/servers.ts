@@ -67,7 +67,7 @@ export class Servers implements Disposable {
   }
 
   private serve(request: IncomingMessage | Http2ServerRequest, reply: ServerResponse | Http2ServerResponse): void {
-    // The two have the same methods, with overloads that do not unite.
+    // Both types have the same methods, but their overloads cannot be called on a union.
     const response = reply as ServerResponse;
     const path = request.url ?? '';
     const closed = new Promise((resolve) => response.on('close', resolve));
@@ -105,7 +105,7 @@ export class Servers implements Disposable {
   }
 }
 
-/** With validators and ranges, as a file server does it. `packed`: compressed, whatever the client accepts. */
+/** Supports validators and ranges, like a file server. `packed` compresses the page, whatever the client accepts. */
 function servePage(asked: IncomingMessage['headers'], response: ServerResponse, packed: boolean): void {
   const validators = { etag: '"v1"', 'last-modified': modified, 'cache-control': 'public, max-age=600' };
   if (asked['if-none-match']?.includes('"v1"') ?? asked['if-modified-since'] === modified) {

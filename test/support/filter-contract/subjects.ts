@@ -13,26 +13,26 @@ import { page, type Servers } from './servers.ts';
 type Fields = Readonly<Record<string, unknown>>;
 
 interface Traits {
-  /** Replace those of the sample. */
+  /** These override the sample's fields. */
   readonly fields?: Fields;
   /** What a client sends to get past the filter. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly logsIn?: true;
-  /** It runs after the Proxy. Default: as in the sample. */
+  /** The filter runs after the Proxy. Default: as in the sample. */
   readonly after?: boolean;
   /** The body that the client gets for the origin's page. */
   readonly page?: string;
-  /** Parts and compressed bodies are documented to pass unchanged. */
+  /** Partial and compressed bodies are documented to pass unchanged. */
   readonly editsPlainOnly?: true;
-  /** Its own answer, whatever the origin says. */
+  /** The filter's own response, whatever the origin sends. */
   readonly answers?: { readonly status: number; readonly body: string };
-  /** It waits for the end of the request's body. */
+  /** The filter waits for the end of the request body. */
   readonly readsRequest?: true;
-  /** It waits for the end of the response's body. */
+  /** The filter waits for the end of the response body. */
   readonly readsResponse?: true;
-  /** The status for an upgrade, if it is not that of its answer or 101. */
+  /** The status for an upgrade, if it is neither 101 nor the status of the filter's own response. */
   readonly upgrade?: number;
-  /** The status with which it refuses an upload itself. */
+  /** The status with which the filter itself refuses an upload. */
   readonly upload?: number;
   /** Replaces the flow, in which the filter is `it`. */
   readonly flow?: readonly Fields[];
@@ -43,7 +43,7 @@ interface Traits {
 export interface Subject extends Traits {
   readonly name: string;
   readonly filter: Fields;
-  /** It takes the place of the Proxy. */
+  /** The filter takes the place of the Proxy. */
   readonly forwards: boolean;
 }
 
@@ -80,7 +80,7 @@ const edited = page.replaceAll('internal', 'public');
 const editing = `{{ if eq (.resp.Header.Get "Content-Type") "text/html" }}
 body: {{ .resp.Body | replace "internal" "public" | toJson }}
 {{ end }}`;
-/** Asking for the body of a stream is an error, so it leaves events and gRPC alone. */
+/** Reading the body of a stream is an error, so this module skips events and gRPC. */
 const rewriting = wasmModule(
   when(has('Accept'), returns(0)),
   when(has('Content-Type'), returns(0)),
@@ -89,7 +89,7 @@ const rewriting = wasmModule(
 );
 const joining = 'body: {{ print (len .responses.a.Body) " " .responses.b.StatusCode | toJson }}';
 
-/** A name with a space is one more use of the kind that it starts with. */
+/** A name with a space is an additional use of the kind named by its first word. */
 function traits({ http1, http2, companion }: Servers['ports'], closedPort: number): Record<string, Traits> {
   const beside = `http://127.0.0.1:${companion}`;
   const token = /Bearer ey[\w.-]+/.exec(readFileSync(path.join(samples, 'filters/validator.yaml'), 'utf8'))?.[0] ?? '';

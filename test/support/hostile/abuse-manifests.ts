@@ -1,4 +1,4 @@
-// The gateway that is attacked: one port with TLS, honest back ends behind / and hostile ones behind /http1/, /http2/.
+// The gateway under attack: one TLS port, with well-behaved backends at / and hostile backends at /http1/ and /http2/.
 
 import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import { manifest, object, pipeline, proxying } from '#test/support/manifests.ts';

@@ -1,5 +1,6 @@
-// What one hostile connection does, and how it ended. Attacks send bytes of their own making over a bare socket, in the
-// clear or through TLS; each is bounded in time and in frames. The abuse suite, its tests and the chaos run share them.
+// Describes what one hostile connection does, and how it ended. Attacks send hand-built bytes over a raw socket, in
+// cleartext or over TLS, and each is limited in time and in frames. The abuse suite, its tests and the chaos run share
+// them.
 
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
@@ -8,15 +9,15 @@ import { Http2Peer } from '#test/support/http2-peer.ts';
 
 export interface Place {
   readonly port: number;
-  /** Speak TLS. */
+  /** Whether to use TLS. */
   readonly secure: boolean;
-  /** Of the certificate, and in requests. */
+  /** The host name in the certificate and in requests. */
   readonly host: string;
 }
 
 /**
- * `told`: a GOAWAY with ENHANCE_YOUR_CALM or PROTOCOL_ERROR, or an answer of HTTP/1.1 with 4xx and then the end;
- * `closed`: just the end; `served`: all was answered as it should be; `open`: nothing of that.
+ * `told`: a GOAWAY with ENHANCE_YOUR_CALM or PROTOCOL_ERROR, or an HTTP/1.1 4xx response followed by a close. `closed`:
+ * just a close. `served`: every request got the right response. `open`: none of these.
  */
 export type Ending = 'told' | 'closed' | 'served' | 'open';
 
@@ -25,10 +26,13 @@ export interface Attack {
   /** The common name of the attack. */
   readonly known: string;
   readonly protocol: 'http1' | 'http2';
-  /** Requests of it that may reach the back end, at most. */
+  /** The maximum number of its requests that may reach the backend. */
   readonly requests: number;
   readonly ends: readonly Ending[];
-  /** Seconds within which the gateway must close it. Longer than the flood for attacks that only a timeout ends. */
+  /**
+   * Seconds within which the gateway must close the connection. Longer than the flood for attacks that only a timeout
+   * ends.
+   */
   readonly patience: number;
   run(place: Place): Promise<Ending>;
 }
@@ -36,7 +40,7 @@ export interface Attack {
 /** Maximum duration of a flood. */
 export const floodMs = 10_000;
 
-/** `raw` is what is under TLS, or the same. */
+/** `raw` is the socket underneath TLS, or the same socket in cleartext. */
 export async function openSocket(
   { port, secure, host }: Place,
   protocol: 'http1' | 'http2',
@@ -82,7 +86,10 @@ async function drained(socket: Socket, ms: number): Promise<void> {
   for (const name of ['drain', 'close', 'end'] as const) socket.off(name, resolve);
 }
 
-/** How the connection of `peer` ended, within so many seconds; it is closed by us in the end. */
+/**
+ * Waits up to `seconds` for the connection of `peer` to end, and returns how it ended. The connection is always closed
+ * afterwards.
+ */
 export async function endingOf(peer: Http2Peer, seconds: number): Promise<Ending> {
   await within(
     seconds,
@@ -98,7 +105,7 @@ function isPunished({ goaway }: Http2Peer): boolean {
   return goaway === errorCode.enhanceYourCalm || goaway === errorCode.protocolError;
 }
 
-/** False when the time was up first. */
+/** Resolves with false if the time ran out first. */
 export async function within(seconds: number, what: Promise<unknown>): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>();
   const timer = setTimeout(resolve, seconds * 1000, false);
@@ -111,7 +118,7 @@ export async function within(seconds: number, what: Promise<unknown>): Promise<b
   return intime;
 }
 
-/** Of a connection of HTTP/1.1: everything that came, until it ended or the time was up. */
+/** Collects everything received on an HTTP/1.1 connection, until it ends or the time runs out. */
 export class Http1Listener {
   received = '';
   private readonly over: Promise<void>;

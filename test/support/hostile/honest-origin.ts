@@ -18,7 +18,7 @@ export class HonestOrigin implements AsyncDisposable {
     return new HonestOrigin(worker, port);
   }
 
-  /** Requests for /hostile that have come since the last call. */
+  /** The number of requests for /hostile since the last call. */
   async hostile(): Promise<number> {
     const answered = once(this.worker, 'message') as Promise<[number]>;
     this.worker.postMessage(null);

@@ -62,7 +62,7 @@ const http2Origins: Readonly<Record<string, (peer: Http2Peer, stream: number) =>
   },
 };
 
-/** `told`: 5xx; `closed`: the answer had begun and was cut off. */
+/** `told`: a 5xx response. `closed`: the response had begun and was aborted. */
 async function askFor(port: number, host: string, path: string): Promise<Ending> {
   const session = connectHttp2(`https://127.0.0.1:${port}`, { servername: host, rejectUnauthorized: false });
   session.on('error', () => {});
@@ -91,7 +91,7 @@ function row(id: string, protocol: 'http1' | 'http2'): Attack {
   };
 }
 
-/** To run against a gateway that sends /http1/ and /http2/ to the two ports of `HostileOrigins`, over TLS. */
+/** These run over TLS, against a gateway that routes /http1/ and /http2/ to the two ports of `HostileOrigins`. */
 export const originAttacks: readonly Attack[] = [
   ...Object.keys(http1Origins).map((id) => row(id, 'http1')),
   ...Object.keys(http2Origins).map((id) => row(id, 'http2')),

@@ -92,7 +92,7 @@ function idle(id: string, known: string, each: Buffer): Attack {
 const onItself = (stream: number): Buffer =>
   frame(frameType.priority, 0, stream, Buffer.concat([number(stream), Buffer.of(1)]));
 
-/** Cookie `a`, as literal with the name from the static table. */
+/** The cookie `a`, as a literal with its name from the static table. */
 const crumb = Buffer.of(0x0f, 0x11, 1, 0x61);
 
 export const http2Attacks: readonly Attack[] = [
@@ -178,7 +178,7 @@ export const http2Attacks: readonly Attack[] = [
     id: 'HPACK bomb',
     known: 'CVE-2016-6581',
     async act(peer, place) {
-      // Of 3,900 = 127 + 3,773 bytes, put into the table and named 4,000 times.
+      // An entry of 3,900 = 127 + 3,773 bytes, which is added to the table and referenced 4,000 times.
       const entry = [Buffer.of(0x40, 1), Buffer.from('x'), Buffer.of(0x7f, 0xbd, 0x1d), Buffer.alloc(3900, 'a')];
       const block = Buffer.concat([fieldBlock(fieldsOf(place)), ...entry, Buffer.alloc(4000, 0x80 | 62)]);
       await flood(peer.socket, 10, (i) => frame(frameType.headers, flag.endStream | flag.endHeaders, 2 * i + 1, block));
@@ -213,7 +213,10 @@ export const http2Attacks: readonly Attack[] = [
   },
 ];
 
-/** Ten windows of bodies to a path that has no reader: each is answered, and the window comes back every time. */
+/**
+ * Sends ten windows' worth of bodies to a path that does not read them. Each request must get a response, and the
+ * window must be restored every time.
+ */
 async function leakWindow(place: Place): Promise<Ending> {
   const peer = await openPeer(place);
   peer.acknowledge = true;

@@ -12,7 +12,7 @@ export interface SecondClientStart {
 }
 
 export interface Span {
-  /** Milliseconds of each answer. */
+  /** The latency of each response, in milliseconds. */
   readonly times: readonly number[];
   readonly faults: readonly string[];
 }

@@ -17,7 +17,7 @@ export class SecondClient implements AsyncDisposable {
     return answered;
   }
 
-  /** Until so many more answers have come, right or not. */
+  /** Waits for `count` more responses, correct or not. */
   async answered(count: number): Promise<void> {
     const answered = new Promise((resolve) => this.worker.once('message', resolve));
     this.worker.postMessage({ type: 'answered', count });

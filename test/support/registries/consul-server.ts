@@ -9,7 +9,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { Program } from '#test/support/program.ts';
 import { adminToken, consulClient, type ConsulServer } from './consul.ts';
 
-/** `port` is that of the HTTP API. */
+/** `port` is the port of the HTTP API. */
 export async function startConsul(port?: number): Promise<ConsulServer> {
   const script = path.join(import.meta.dirname, '../../../hack/test-servers/consul.sh');
   const command = execFileSync('bash', [script], { encoding: 'utf8' }).trim();

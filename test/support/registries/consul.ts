@@ -53,7 +53,7 @@ const admin = { 'x-consul-token': adminToken };
 
 export interface FakeConsul extends ConsulServer {
   readonly calls: readonly Call[];
-  /** False: like a proxy that passes neither the list of nodes nor that of services. */
+  /** If false, it acts like a proxy that forwards neither the node list nor the service list. */
   hasInternalApi: boolean;
   /** Loses the catalog and the index, without closing a connection. */
   restart(): void;

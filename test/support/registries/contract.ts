@@ -1,5 +1,5 @@
-// What every driver must do, with the real watcher and the real announcer around it. The numbers in the titles are the
-// same for all registries. Intervals are short, and times are only reported with EASEGRESS_JUDGE=figures.
+// What every driver must do, tested with the real watcher and the real announcer. Intervals are short, and times are
+// only reported with EASEGRESS_JUDGE=figures.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { trimHeap } from '#proxy/process/trim.ts';
@@ -20,7 +20,7 @@ const changeMs = 1050;
 const instance = (n: number, port = 8080): TestInstance => ({ id: `i${n}`, address: `192.0.2.${n}`, port });
 const at = (...numbers: number[]): string[] => numbers.map((n) => `192.0.2.${n}:8080`);
 
-/** `more` adds tests of this registry alone, on the same server. */
+/** `more` adds tests that are specific to this registry, on the same server. */
 export function registryContract<S extends RegistryServer>(
   title: string,
   options: Omit<ContractOptions, 'start'> & { start(): Promise<S> },
@@ -39,7 +39,7 @@ export function registryContract<S extends RegistryServer>(
     announcements(() => server);
     more?.(() => server);
     if (options.isFullSize === true) gatewayCases(() => server);
-    // Last, because Eureka sends all recent changes with each poll.
+    // This runs last, because Eureka sends all recent changes with each poll.
     manyServices(() => server, options.isFullSize === true ? 2000 : 50);
   });
 }
@@ -49,7 +49,7 @@ async function fill(server: RegistryServer, service: string, ...numbers: number[
 }
 
 function changes(server: Server, { refusesName }: ContractOptions): void {
-  test('follows instances that appear, go, move and stop being routable (D1)', async () => {
+  test('follows instances that appear, go, move and stop being routable', async () => {
     await using seen = await follow(server(), ['d1']);
     await seen.is('live');
     await fill(server(), 'd1', 1, 2, 3);
@@ -62,7 +62,7 @@ function changes(server: Server, { refusesName }: ContractOptions): void {
     await within(changeMs, seen.has('d1', ['192.0.2.2:9090']));
   });
 
-  test('follows a service that a pool names later, also for the second time (D1)', async () => {
+  test('follows a service that a pool names later, also for the second time', async () => {
     await fill(server(), 'early', 1);
     await fill(server(), 'late', 2);
     await using seen = await follow(server(), ['early']);
@@ -75,7 +75,7 @@ function changes(server: Server, { refusesName }: ContractOptions): void {
     await seen.has('late', at(2, 3));
   });
 
-  test('empties a service that drains, and fills it again (D8)', async () => {
+  test('empties a service that drains, and fills it again', async () => {
     await fill(server(), 'd8', 1, 2);
     await using seen = await follow(server(), ['d8']);
     await seen.has('d8', at(1, 2));
@@ -86,7 +86,7 @@ function changes(server: Server, { refusesName }: ContractOptions): void {
     await seen.has('d8', at(3));
   });
 
-  test('gives a replica that starts later the whole list at once, and nothing before (D9)', async () => {
+  test('gives a replica that starts later the whole list at once, and nothing before', async () => {
     await fill(server(), 'd9', 1, 2, 3);
     await using first = await follow(server(), ['d9']);
     await first.has('d9', at(1, 2, 3));
@@ -97,7 +97,7 @@ function changes(server: Server, { refusesName }: ContractOptions): void {
     for (const replica of [first, second]) await replica.has('d9', at(1, 2, 3, 4));
   });
 
-  test('keeps unusual names apart (D10)', async () => {
+  test('keeps unusual names apart', async () => {
     const names = ['n', 'n/b', 'n b', 'n%20b', 'n%', 'g@@n', 'n:1', 'n?x=1&y#z', 'n+b', '订单-é', 'n'.repeat(255)];
     const held = names.filter((name) => refusesName?.(name) !== true);
     for (const [i, name] of held.entries()) await fill(server(), name, i + 1);
@@ -109,7 +109,7 @@ function changes(server: Server, { refusesName }: ContractOptions): void {
 }
 
 function manyServices(server: Server, count: number): void {
-  test(`reads ${count} services, and one change touches one of them (D5)`, { timeout: 600_000 }, async () => {
+  test(`reads ${count} services, and one change touches one of them`, { timeout: 600_000 }, async () => {
     const names = Array.from({ length: count }, (_, i) => `d5-${i}`);
     for (let i = 0; i < names.length; i += 25) {
       await Promise.all(names.slice(i, i + 25).map((name) => fill(server(), name, 1, 2, 3, 4, 5)));
@@ -136,7 +136,7 @@ function liveBytes(): number {
 }
 
 function outages(server: Server): void {
-  test('keeps the instances through an outage, backs off, and catches up (D2)', async () => {
+  test('keeps the instances through an outage, backs off, and catches up', async () => {
     await fill(server(), 'd2', 1, 2);
     await using seen = await follow(server(), ['d2']);
     await seen.has('d2', at(1, 2));
@@ -145,7 +145,7 @@ function outages(server: Server): void {
     await seen.is('stale', 'Unreachable');
     await fill(server(), 'd2', 3);
     await expect.poll(() => seen.relay.made - made, soon).toBeGreaterThan(8);
-    // Even with three connections for each attempt, two pauses lie between them.
+    // Even at three connections per attempt, these connections span two backoff delays.
     expect(performance.now() - begun).toBeGreaterThan(15);
     expect(seen.history).toHaveLength(before);
     seen.relay.play('pass');
@@ -153,7 +153,7 @@ function outages(server: Server): void {
     await seen.has('d2', at(1, 2, 3));
   });
 
-  test('gives up on a silent server, and tries the next endpoint (D2)', async () => {
+  test('gives up on a silent server, and tries the next endpoint', async () => {
     await fill(server(), 'slow', 1);
     await using seen = await follow(server(), [], { spec: () => ({ timeout: '300ms' }) });
     seen.relay.play('silent');
@@ -168,7 +168,7 @@ function outages(server: Server): void {
     await other.has('slow', at(1));
   });
 
-  test('reads everything again when it cannot resume, without a gap or a duplicate (D4)', async () => {
+  test('reads everything again when it cannot resume, without a gap or a duplicate', async () => {
     await fill(server(), 'd4', 1, 2);
     await using seen = await follow(server(), ['d4']);
     await seen.has('d4', at(1, 2));
@@ -190,7 +190,7 @@ function badAnswers(server: Server): void {
   const http = (status: number, body: string, length = body.length): string =>
     `HTTP/1.1 ${status} X\r\nContent-Length: ${length}\r\nConnection: close\r\n\r\n${body}`;
 
-  test('keeps the instances when answers are broken, and logs each reason once (D3)', async () => {
+  test('keeps the instances when answers are broken, and logs each reason once', async () => {
     await fill(server(), 'd3', 1, 2);
     await using seen = await follow(server(), ['d3']);
     await seen.has('d3', at(1, 2));
@@ -210,7 +210,7 @@ function badAnswers(server: Server): void {
     expect(reasons).toEqual([...new Set(reasons)]);
   });
 
-  test('keeps the instances when the registry comes back empty (D3)', async () => {
+  test('keeps the instances when the registry comes back empty', async () => {
     await fill(server(), 'restart', 1, 2);
     await using seen = await follow(server(), ['restart']);
     await seen.has('restart', at(1, 2));
@@ -230,7 +230,7 @@ function badAnswers(server: Server): void {
 }
 
 function security(server: Server): void {
-  test('verifies the certificate of the registry, and presents its own (D6)', async () => {
+  test('verifies the certificate of the registry, and presents its own', async () => {
     await fill(server(), 'tls', 1);
     const [authority, stranger] = [testAuthority('registry'), testAuthority('stranger')];
     const { ca } = authority;
@@ -247,7 +247,7 @@ function security(server: Server): void {
     expect([...distrusting.history, ...anonymous.history]).toEqual([]);
   });
 
-  test('reports wrong credentials, and logs in again when its token expires (D6)', async ({ skip }) => {
+  test('reports wrong credentials, and logs in again when its token expires', async ({ skip }) => {
     await fill(server(), 'd6', 1);
     await using protection = await server().protect?.('d6');
     if (protection === undefined) return skip('this server runs without authentication');
@@ -278,7 +278,7 @@ function announcements(server: Server): void {
   const lists = (service: string, places: readonly string[]): Promise<void> =>
     expect.poll(async () => (await server().list(service)).toSorted(), soon).toEqual(places);
 
-  test('announces beyond its own end, and a successor withdraws only its own entries (D7, D9)', async () => {
+  test('announces beyond its own end, and a successor withdraws only its own entries', async () => {
     await fill(server(), 'd7', 1);
     {
       await using _ours = keeper('one', [entry('d7', 2), entry('d7', 3), entry('d7-gone', 3)]);
@@ -297,7 +297,7 @@ function announcements(server: Server): void {
     await lists('d7', at(1, 4));
   });
 
-  test('announces again when the registry has forgotten (D7)', async () => {
+  test('announces again when the registry has forgotten', async () => {
     await using _keeper = keeper('three', [entry('again', 1)]);
     await lists('again', at(1));
     await server().forget('again');

@@ -57,7 +57,9 @@ export function eurekaClient(port: number): Omit<EurekaServer, 'breakHistory' | 
 
 export interface FakeEureka extends EurekaServer {
   readonly calls: readonly Call[];
-  /** Like old servers, it then has no list of changes, and writes a list of one as its element. */
+  /**
+   * If true, it acts like an old server: it has no list of changes, and writes a one-element list as the bare element.
+   */
   isOld: boolean;
   /** Loses all instances and changes, without closing a connection, and registers itself as `self`. */
   restart(self: string): void;

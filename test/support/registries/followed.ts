@@ -25,7 +25,7 @@ export interface Followed extends AsyncDisposable {
   /** Each list that was delivered, as sorted `address:port`. */
   readonly history: readonly (readonly [service: string, places: readonly string[]])[];
   readonly warnings: readonly LogFields[];
-  /** These wait. */
+  /** These methods wait until the expected state is reached. */
   has(service: string, places: readonly string[]): Promise<void>;
   is(state: string, reason?: string): Promise<void>;
 }
@@ -33,7 +33,7 @@ export interface Followed extends AsyncDisposable {
 export const soon = { interval: 10, timeout: 20_000 };
 const timing = { firstMs: 10, unreachableMs: 80, longestMs: 80, confirmMs: 20, startMs: 60_000 };
 
-/** Waits for `outcome`. With EASEGRESS_JUDGE=figures, it is reported if it takes longer than `ms`. */
+/** Waits for `outcome`. With EASEGRESS_JUDGE=figures, a wait longer than `ms` is reported. */
 export async function within(ms: number, outcome: Promise<unknown>): Promise<void> {
   const begun = performance.now();
   await outcome;

@@ -1,4 +1,4 @@
-// The checks of a registry from manifests to the servers that get the requests, with the intervals of the product.
+// Tests a registry end to end, from manifests to the servers that get the requests, with the product's real intervals.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
@@ -16,7 +16,7 @@ const changeMs = 1000 + pollMs;
 const outageMs = judgesFigures ? 60_000 : 1000;
 
 export function gatewayCases(server: () => RegistryServer): void {
-  test('a pool follows it, serves through an outage, and drains (D1, D2, D8)', { timeout: 300_000 }, async () => {
+  test('a pool follows it, serves through an outage, and drains', { timeout: 300_000 }, async () => {
     await using gateway = await startGateway(server(), 'served');
     await gateway.is('Live');
     for (const name of ['a', 'b'] as const) await gateway.register(name);
@@ -39,7 +39,7 @@ export function gatewayCases(server: () => RegistryServer): void {
     await expect.poll(() => gateway.ready()?.message, soon).toContain('no instance of "served"');
   });
 
-  test('a pool gets its instances when the Secret is corrected (D6)', async ({ skip }) => {
+  test('a pool gets its instances when the Secret is corrected', async ({ skip }) => {
     // ZooKeeper can only protect a service that exists.
     await server().put('guarded', { id: 'a', address: '127.0.0.1', port: 1 });
     await using protection = await server().protect?.('guarded');

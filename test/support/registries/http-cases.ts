@@ -46,7 +46,7 @@ export function consulCases(server: () => ConsulServer): void {
     expect(await read({ includeWarning: true, serviceTags: ['blue'] })).toMatchObject([a]);
   });
 
-  test('learns of a change without waiting for the interval (D1)', async () => {
+  test('learns of a change without waiting for the interval', async () => {
     await using seen = await follow(server(), ['blocking'], { spec: () => ({ syncInterval: '1h' }) });
     await seen.is('live');
     await server().put('blocking', { id: 'a', address: '192.0.2.1', port: 1 });
@@ -90,7 +90,7 @@ export function consulCases(server: () => ConsulServer): void {
     await server().remove('first', 'a');
   });
 
-  test('follows a name that does not fit in a path (D10)', async () => {
+  test('follows a name that does not fit in a path', async () => {
     await server().put('a//b', { id: 'a', address: '192.0.2.1', port: 1 });
     await using seen = await follow(server(), ['a//b']);
     await seen.has('a//b', ['192.0.2.1:1']);
@@ -98,7 +98,7 @@ export function consulCases(server: () => ConsulServer): void {
     await seen.has('a//b', []);
   });
 
-  test('reports a token that Consul does not know (D6)', async () => {
+  test('reports a token that Consul does not know', async () => {
     await using seen = await follow(server(), ['any'], { credentials: { token: 'unknown' } });
     await seen.is('syncing', 'Unauthorized');
   });

@@ -1,4 +1,5 @@
-// A real Nacos 3 for the contract suite. Its Raft port listens on all interfaces, for which it has no setting.
+// A real Nacos 3 for the contract suite. Its Raft port listens on all interfaces, and there is no setting to change
+// that.
 
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -13,7 +14,7 @@ import { Program } from '#test/support/program.ts';
 import type { RegistryServer } from './registry-server.ts';
 
 const credentials = { username: 'nacos', password: 'p&ss=w#rd/+@' };
-/** Requests with this header pass as those of another Nacos server, which needs no login. */
+/** Requests with this header are treated as coming from another Nacos server, which needs no login. */
 const identity = { key: 'test-identity', value: 'of-the-test' };
 const hour = '3600000';
 const metadata = JSON.stringify({ 'preserved.heart.beat.timeout': hour, 'preserved.ip.delete.timeout': hour });
@@ -96,7 +97,7 @@ function nacosClient(
     async forget(service) {
       for (const place of await list(service)) await write('DELETE', service, place);
     },
-    // Nacos asks all its clients to connect again.
+    // Nacos asks all its clients to reconnect.
     breakHistory: async () => void (await send('POST', 'admin/core/loader/reloadCurrent', { count: '0' })),
     async protect() {
       await (admin ??= send('POST', 'auth/user/admin', { password: credentials.password }));
@@ -116,7 +117,7 @@ async function statusOf(port: number): Promise<number> {
   return response.status;
 }
 
-/** Nacos derives the ports of Raft and gRPC from that of HTTP. */
+/** Nacos derives its Raft and gRPC ports from the HTTP port. */
 async function reservePorts(): Promise<number> {
   for (;;) {
     const port = await reservePort();

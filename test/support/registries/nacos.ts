@@ -11,7 +11,7 @@ export interface FakeNacos extends RegistryServer {
   /** The types of the gRPC messages that have arrived. */
   readonly received: readonly string[];
   readonly calls: readonly Call[];
-  /** Adds to the `lastRefTime` of all further answers. */
+  /** An offset for the `lastRefTime` of all further responses. */
   clockMs: number;
   register(service: string, id: string, host: Fields): void;
   hosts(service: string): Fields[];

@@ -1,5 +1,5 @@
-// What the contract suite of the drivers needs from a registry, real or fake. The suite puts a link of its own in front
-// of the server, which plays outages, broken answers and TLS.
+// What the driver contract suite needs from a registry, real or fake. The suite puts its own relay in front of the
+// server, to simulate outages and broken responses and to add TLS.
 
 export interface TestInstance {
   readonly id: string;
@@ -12,7 +12,7 @@ export interface TestInstance {
 /** How the driver reaches the server. */
 export interface Route {
   readonly tls: boolean;
-  /** The port on 127.0.0.1 that leads to a port of the server. */
+  /** The port on 127.0.0.1 that forwards to the given server port. */
   portOf(port: number): number;
 }
 
@@ -20,7 +20,7 @@ export interface Route {
 export type TestCredentials = Readonly<Record<string, string>>;
 
 export interface RegistryServer extends AsyncDisposable {
-  /** Its plain ports on 127.0.0.1. */
+  /** The server's cleartext ports on 127.0.0.1. */
   readonly ports: readonly number[];
   /** The spec of a ServiceRegistry, with short intervals. The suite adds TLS settings and credentials. */
   spec(route: Route): Readonly<Record<string, unknown>>;
@@ -52,6 +52,6 @@ export interface ContractOptions {
   start(): Promise<RegistryServer>;
   /** Names that this registry cannot hold. */
   readonly refusesName?: (name: string) => boolean;
-  /** D5 has 2,000 services instead of 50, and the checks also run through a whole gateway. */
+  /** Tests with 2,000 services instead of 50, and also runs the checks through a whole gateway. */
   readonly isFullSize?: boolean;
 }

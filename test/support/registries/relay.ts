@@ -1,4 +1,5 @@
-// Stands between a driver and a registry. It can end TLS, and play a registry that is down, silent or broken.
+// A relay between a driver and a registry. It can terminate TLS, and simulate a registry that is down, silent or
+// broken.
 
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
@@ -11,7 +12,7 @@ export type RelayMode = 'pass' | 'down' | 'silent' | { readonly answer: string }
 export interface Relay extends Route, Disposable {
   /** Connections so far. */
   readonly made: number;
-  /** Connections at present. */
+  /** Currently open connections. */
   readonly open: number;
   /** Bytes from the registry so far. */
   readonly received: number;

@@ -1,5 +1,5 @@
-// ZooKeeper for the contract suite: the real one, or any server of its protocol. Instances are written as Spring Cloud
-// writes them, in ephemeral nodes.
+// ZooKeeper for the contract suite: the real server, or any server that speaks its protocol. Instances are written as
+// Spring Cloud writes them, in ephemeral nodes.
 
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -19,7 +19,7 @@ import type { RegistryServer, TestInstance } from './registry-server.ts';
 
 export interface ZooKeeperProcess extends AsyncDisposable {
   readonly port: number;
-  /** Ends all sessions but the oldest, which is that of the test. */
+  /** Ends all sessions except the oldest, which is the test's own. */
   expireSessions(): Promise<void>;
 }
 
@@ -48,7 +48,8 @@ export async function startZooKeeper(): Promise<RegistryServer> {
     rmSync(folder, { recursive: true, force: true });
   };
   for (;;) {
-    // ZooKeeper has no command that ends a session. The suite's cut makes the driver lose its session and its watches.
+    // ZooKeeper has no command that ends a session. The driver loses its session and its watches when the suite cuts
+    // the connection.
     const server = await zookeeperAt({
       port,
       expireSessions: () => Promise.resolve(),

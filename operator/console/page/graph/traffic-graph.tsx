@@ -53,7 +53,7 @@ export function TrafficGraphView(props: {
           {edges.toSorted(failingLast).map((placed) => {
             const { edge, from, to, labelRow } = placed;
             const [start, end] = [rightOf(from.column), leftOf(to.column)];
-            // The edge bends at the end that has no figures.
+            // The edge bends at the end that has no label.
             const bend = labelRow === null ? start + 11 : labelRow === to.row ? start + 18 : end - 18;
             const [y1, y2] = [middleOf(from.row), middleOf(to.row)];
             const weight = busiest > 0 ? (edge.traffic?.rate ?? 0) / busiest : 0;
@@ -131,7 +131,7 @@ function elbow([x1, y1]: Point, x: number, [x2, y2]: Point): string {
   return `M${x1} ${y1}H${x - 10}q10 0 10 ${turn}V${y2 - turn}q0 ${turn} 10 ${turn}H${x2}`;
 }
 
-/** Edges share parts of their way, and the one that is drawn last is visible there. */
+/** Edges partly overlap, and only the edge drawn last is visible there. */
 function failingLast(a: PlacedEdge, b: PlacedEdge): number {
   const order = ['idle', 'ok', 'warning', 'error'];
   return order.indexOf(toneOf(a.edge.traffic)) - order.indexOf(toneOf(b.edge.traffic));

@@ -1,6 +1,6 @@
-// Places the traffic graph like an outline: a column for each kind of node, and each node in the row of the first node
-// that leads to it. Most edges are then straight. Rates do not affect the order, so nodes stay where they are while
-// their figures change. A general layout would move them with every new route.
+// Lays out the traffic graph like an outline: a column for each kind of node, and each node in the row of the first
+// node that leads to it. Most edges are then straight. Rates do not affect the order, so nodes stay in place while
+// their stats change. A general-purpose layout would move them with every new route.
 
 import type { GraphEdge, GraphNode, NodeKind, TrafficGraph } from '#operator/console/api.ts';
 import { toneOf } from '../format.ts';
@@ -17,7 +17,7 @@ export interface PlacedEdge {
   readonly edge: GraphEdge;
   readonly from: PlacedNode;
   readonly to: PlacedNode;
-  /** The row that has room for its figures, or null if there is none. */
+  /** The row that has room for the edge's label, or null if there is none. */
   readonly labelRow: number | null;
 }
 

@@ -84,7 +84,7 @@ export function ObjectLink({ object }: { readonly object: ObjectRef | null }) {
   );
 }
 
-/** Messages put names of fields and commands between backticks. */
+/** Messages put field names and commands in backticks. */
 export function Prose({ text }: { readonly text: string }) {
   return <>{text.split(/`([^`]+)`/).map((part, index) => (index % 2 === 1 ? <code>{part}</code> : part))}</>;
 }

@@ -1,4 +1,4 @@
-// The figures of one node of the traffic graph, or of all traffic.
+// The stats of one node of the traffic graph, or of all traffic.
 
 import type { NodeFigures, Percentile, WindowName } from '#operator/console/api.ts';
 import { bytes, clock, count, duration, failureShare, rate, refusalRate, toneOf } from '../format.ts';

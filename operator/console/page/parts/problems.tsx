@@ -1,4 +1,4 @@
-// The head of the start page: what fails or has become slower, since when, and why.
+// The top of the start page: what is failing or has slowed down, since when, and why.
 
 import type { ProblemRow } from '#operator/console/api.ts';
 import { clock, plural } from '../format.ts';

@@ -1,4 +1,4 @@
-// Failed and sampled requests. A request opens in a dialog, which stays as it is while the list moves on.
+// Failed and sampled requests. A request opens in a dialog, which stays unchanged while the list updates.
 
 import { useState } from 'preact/hooks';
 import type { RequestRow } from '#operator/console/api.ts';

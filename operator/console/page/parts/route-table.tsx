@@ -36,7 +36,10 @@ export function Names({ names, none }: { readonly names: readonly string[]; read
   );
 }
 
-/** Asks about a request that fits the route. For a regular expression, the person has to complete the URL. */
+/**
+ * Links to the explanation of a request that matches the route. For a regular expression, the user has to complete the
+ * URL.
+ */
 function whyLink({ hosts, listener, path, methods }: RouteRow): string {
   const host = hosts.find((name) => !name.startsWith('~'))?.replaceAll('*', 'www') ?? 'localhost';
   const port = /:\d+/.exec(listener)?.[0] ?? '';

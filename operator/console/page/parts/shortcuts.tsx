@@ -30,7 +30,7 @@ export function useShortcuts(tabs: Tabs, openHelp: () => void): void {
 
 const searchField = (): HTMLElement | null => document.querySelector<HTMLElement>('[data-search]');
 
-/** Views without a search field lead to the search for routes. */
+/** In a view without a search field, this opens the route search. */
 function focusSearch(): void {
   const field = searchField();
   if (field !== null) return field.focus();

@@ -1,4 +1,4 @@
-// The address after `#` holds the view and all that was selected in it, so every view can be bookmarked and shared.
+// The URL fragment holds the view and all selections in it, so every view can be bookmarked and shared.
 
 import type { ObjectRef } from '#operator/console/api.ts';
 import { Cell, useCell } from './cell.ts';

@@ -20,7 +20,7 @@ export class Cell<Value> {
     for (const listener of this.listeners) listener();
   }
 
-  /** Returns the function that unsubscribes. */
+  /** Returns an unsubscribe function. */
   subscribe(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);

@@ -9,10 +9,10 @@ const storageKey = 'easegress-token';
 /** Empty while nobody is signed in. */
 export const token = new Cell(sessionStorage.getItem(storageKey) ?? localStorage.getItem(storageKey) ?? '');
 
-// A link that is opened in another tab also signs in this one.
+// Opening a sign-in link in another tab also signs in this tab.
 addEventListener('storage', ({ key, newValue }) => key === storageKey && token.set(newValue ?? ''));
 
-/** A cluster's token opens more than the console, so it belongs in the storage that ends with the tab. */
+/** A cluster token grants access to more than the console, so it belongs in storage that is cleared with the tab. */
 export function signIn(value: string, storage: Storage): void {
   storage.setItem(storageKey, value);
   token.set(value);

@@ -1,4 +1,4 @@
-// The page follows the system's color scheme until the person chooses one.
+// The page follows the system's color scheme until the user chooses one.
 
 import { Cell } from './cell.ts';
 

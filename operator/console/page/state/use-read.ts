@@ -1,4 +1,4 @@
-// Keeps a view current by polling. A hidden or paused page asks for nothing, so it costs the proxies nothing.
+// Keeps a view current by polling. A hidden or paused page sends no requests, so it costs the proxies nothing.
 
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { ConsoleReads } from '#operator/console/api.ts';

@@ -1,4 +1,4 @@
-// Headers as people type them: one `Name: value` per line.
+// Headers as users type them: one `Name: value` per line.
 
 /** Returns a message if a line is not a header. */
 export function headerPairs(text: string): [name: string, value: string][] | string {
@@ -13,7 +13,9 @@ export function headerPairs(text: string): [name: string, value: string][] | str
   return pairs;
 }
 
-/** The address is kept in the browser's history and is shared, so it gets no header that looks like a credential. */
+/**
+ * The URL ends up in the browser's history and gets shared, so headers that look like credentials are left out of it.
+ */
 export function withoutCredentials(text: string): string {
   const isHarmless = (line: string): boolean =>
     line.includes(':') && !/^[^:]*(?:auth|cookie|token|key|secret|session|passw|signature|jwt|credential)/i.test(line);

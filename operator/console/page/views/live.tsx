@@ -1,4 +1,4 @@
-// A live sample of requests. Proxies only take samples while this view asks for them.
+// A live sample of requests. Proxies only sample while this view is polling.
 
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { RequestRow } from '#operator/console/api.ts';

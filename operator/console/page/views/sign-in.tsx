@@ -1,4 +1,4 @@
-// Signs in with a one-time link on a laptop, and with the person's own token in a cluster.
+// Signs in with a one-time link on a laptop, and with the user's own token in a cluster.
 
 import { useEffect, useState } from 'preact/hooks';
 import { Loaded, Notice, Prose } from '../parts/basics.tsx';

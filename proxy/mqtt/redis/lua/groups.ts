@@ -1,5 +1,5 @@
-// The script's part that chooses a member of a shared subscription. `connected:SHARE` has the connected members in the
-// order of their turns, so that the absent members of a large group cost nothing.
+// The part of the script that selects a member of a shared subscription. `connected:SHARE` has the connected members in
+// round-robin order, so that the absent members of a large group cost nothing.
 
 import { NODE_PREFIX } from '../protocol.ts';
 

@@ -1,5 +1,6 @@
-// The script's part for the messages of one session. A message waits in `queue:ID`, moves to `inflight:ID` when it gets
-// a packet identifier, and is deleted when the client has acknowledged it. A proxy only ever holds copies.
+// The part of the script that handles the messages of one session. A message waits in `queue:ID`, moves to
+// `inflight:ID` when it gets a packet identifier, and is deleted when the client has acknowledged it. A proxy only ever
+// holds copies.
 
 export const queues = /* lua */ `
 -- These bound what a proxy holds for a client that does not read.

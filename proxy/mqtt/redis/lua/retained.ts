@@ -1,5 +1,5 @@
-// The script's part for retained messages. A new subscriber gets them in pages, which its proxy asks for as fast as the
-// client reads, so a large tree neither blocks the server nor fills the client's queue.
+// The part of the script that handles retained messages. A new subscriber gets them in pages, which its proxy requests
+// as fast as the client reads, so a large tree neither blocks the server nor fills the client's queue.
 
 export const retained = /* lua */ `
 local PAGE_TOPICS, PAGE_BYTES = 500, 256 * 1024

@@ -1,5 +1,6 @@
-// The script's part for the life of a session: connections, takeover, wills, expiry, and the clients of a dead proxy.
-// Whatever depends on the number of a session's subscriptions or messages is done in steps, which `sweep` continues.
+// The part of the script that handles the session lifecycle: connections, takeover, wills, expiry, and the clients of a
+// dead proxy. Work that depends on the number of a session's subscriptions or messages is done in steps, which `sweep`
+// continues.
 
 export const sessions = /* lua */ `
 -- Each step has to skip the messages that stay in the queue.

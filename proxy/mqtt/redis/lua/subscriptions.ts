@@ -1,5 +1,6 @@
-// The script's part that keeps subscriptions and finds them. Filters with wildcards form a tree in the hash `tree`. A node
-// is named by a digest of its path, so that its size does not depend on its depth, and counts the subscriptions below it.
+// The part of the script that stores and matches subscriptions. Filters with wildcards form a tree in the hash `tree`.
+// A node is named by a digest of its path, so that its size does not depend on its depth, and counts the subscriptions
+// below it.
 
 export const subscriptions = /* lua */ `
 local function levelsOf(text)

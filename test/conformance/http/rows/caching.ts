@@ -6,7 +6,7 @@ import { valuesOf } from '../messages.ts';
 import type { Case, Expectation, Row } from '../row.ts';
 import { get, message, ok } from './requests.ts';
 
-/** Sends the requests one after the other. The origin must be asked once for each of `answers`. */
+/** Sends the requests in sequence. The origin must get one request for each of `answers`. */
 function asked(requests: readonly string[], answers: readonly string[], heads: readonly number[] = []): Case {
   let count = 0;
   return {

@@ -7,7 +7,7 @@ import { get, post } from './requests.ts';
 
 const coding = ['Transfer-Encoding: chunked'];
 
-/** Refused, and what had been sent upstream of it never became a whole request. */
+/** The request must be refused, and whatever was already forwarded must not form a complete request. */
 function broken(bodies: readonly string[], ...statuses: readonly number[]): Case[] {
   return bodies.map((body, index) => ({
     name: `${index}`,
@@ -167,7 +167,7 @@ export const chunked: readonly Row[] = [
         'Content-Type',
       ];
       const kept = `${draw.name()}k`;
-      // So long that no request id begins with it.
+      // Long enough that no request ID starts with it by chance.
       const value = '7700770077007700';
       const trailers = names.map((name) => `${draw.cased(name)}: ${value}\r\n`).join('');
       return [

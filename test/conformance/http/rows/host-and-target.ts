@@ -17,7 +17,7 @@ import {
 import type { Case, Row } from '../row.ts';
 import { get, message } from './requests.ts';
 
-/** Refused with 400, whatever else is in the request. */
+/** Each request must be refused with 400, whatever else it contains. */
 function bad(row: number, id: string, source: string, requests: (word: string) => readonly string[]): Row {
   return {
     row,

@@ -1,5 +1,5 @@
-// HTTP/2 on both sides: rows 127, 141 and 143. They have a gateway of their own, whose pool speaks HTTP/2 to an origin
-// that is nothing but frames.
+// HTTP/2 on both sides: rows 127, 141 and 143. They have their own gateway, whose pool speaks HTTP/2 to an origin that
+// works with raw frames.
 
 import { errorCode, flag, frameType, setting } from '#proxy/http2/frames.ts';
 import { uint32 } from '#proxy/http2/frame-reader.ts';
@@ -35,7 +35,7 @@ async function playOwn(script: Script, draw: Draw): Promise<string> {
   return await script({ client, origin }, draw);
 }
 
-/** All scripts of a row, one case each. */
+/** Makes one case for each script of a row. */
 function cases(draw: Draw, scripts: Readonly<Record<string, Script>>): Case[] {
   return Object.entries(scripts).map(([name, script]) => {
     let wrong = 'it was not played';
@@ -52,7 +52,7 @@ function cases(draw: Draw, scripts: Readonly<Record<string, Script>>): Case[] {
   });
 }
 
-/** Fields of the first head of a connection as they stand in it, `te` among them. */
+/** The raw values of a field in the connection's first header block. This also works for `te`. */
 function fieldsOf(peer: Http2Peer, name: string): string[] {
   const block = peer.frames.find(({ type }) => type === frameType.headers)?.payload ?? Buffer.alloc(0);
   const found: string[] = [];

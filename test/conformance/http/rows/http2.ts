@@ -1,5 +1,5 @@
-// HTTP/2 from the client, HTTP/1.1 to the origin: rows 128 to 139 and 142. What HTTP/1.1 could not carry, or would read
-// otherwise, ends its stream before a byte of it is forwarded.
+// HTTP/2 from the client, HTTP/1.1 to the origin: rows 128 to 139 and 142. If HTTP/1.1 cannot carry a request, or would
+// interpret it differently, its stream must end before any byte is forwarded.
 
 import { all, originBody, originField, originGot, originLine, unfinished } from '../expectations.ts';
 import { data, head, headers, http2Client, protocolError, readFrames } from '../http2-client.ts';
@@ -8,7 +8,7 @@ import { message } from './requests.ts';
 
 type Fields = Parameters<typeof headers>[1];
 
-/** The stream is reset, or it has this answer; the connection goes on. */
+/** The stream is reset or gets one of these statuses, and the connection stays open. */
 function stream(...statuses: readonly number[]): Expectation {
   return ({ client }) => {
     const { statuses: got, resets, goaway } = readFrames(client.text);
@@ -28,7 +28,7 @@ function answered(status: number, interim: readonly number[] = []): Expectation 
   };
 }
 
-/** A second stream shows that the connection goes on. */
+/** A second stream shows that the connection is still usable. */
 const after = headers(3, head({ ':path': '/after' }));
 const goesOn: Expectation = ({ client, origin }) => {
   const served = origin.requests.map(({ start }) => start[1]).join();

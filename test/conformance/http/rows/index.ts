@@ -1,4 +1,4 @@
-// All rows of the checklist. A number that is missing or there twice fails the run.
+// All rows of the checklist. A missing or duplicate row number fails the run.
 
 import type { LaterRow, Row } from '../row.ts';
 import { caching } from './caching.ts';

@@ -1,4 +1,4 @@
-// Expect and interim answers: rows 34 to 39, 113, 156.
+// Expect and interim responses: rows 34 to 39, 113, 156.
 
 import {
   answered,

@@ -15,7 +15,7 @@ import {
 import type { Expectation, Row } from '../row.ts';
 import { get, message, post } from './requests.ts';
 
-/** Nothing that the client did not wait for took long. */
+/** The case took between `least` and `most` milliseconds. */
 const within =
   (least: number, most: number): Expectation =>
   ({ tookMs }) =>
@@ -196,7 +196,7 @@ export const limits: readonly Row[] = [
     id: 'keepalive-race',
     source: '9112 9.3.1',
     cases: (draw) => {
-      // The first answer leaves a kept connection, which dies under the second request.
+      // The first response leaves a keep-alive connection, which dies during the second request.
       const dies =
         (method: string): Row['cases'] =>
         () => {

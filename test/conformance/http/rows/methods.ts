@@ -19,10 +19,10 @@ import { get, message } from './requests.ts';
 
 const line = (text: string): string => message(text, ['Host: a.test']);
 
-/** Closed without a byte. */
+/** The connection is closed without a response. */
 const silent: Expectation = all(closed, clientLacks('HTTP/'));
 
-/** With an empty SETTINGS frame. */
+/** Includes an empty SETTINGS frame. */
 const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0';
 
 export const methods: readonly Row[] = [

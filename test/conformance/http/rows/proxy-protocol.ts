@@ -12,7 +12,7 @@ function block(verb: number, family: number, body: string): string {
   return `\r\n\r\n\0\r\nQUIT\n${String.fromCharCode(verb, family, body.length >> 8, body.length & 255)}${body}`;
 }
 
-/** The address counts as that of the client, so the origin sees it in X-Forwarded-For. */
+/** The address is treated as the client's, so the origin sees it in X-Forwarded-For. */
 function used(name: string, header: string, address: string, target: string): Case {
   return {
     name,

@@ -1,4 +1,5 @@
-// Where a request ends: rows 18 to 29, 93 to 95, 102 to 104. What two readers could frame differently is refused.
+// Request framing: rows 18 to 29, 93 to 95, 102 to 104. A request that two parsers could frame differently must be
+// refused.
 
 import {
   all,
@@ -17,7 +18,7 @@ import type { Draw } from '../draw.ts';
 import type { Case, Row } from '../row.ts';
 import { get, message, post } from './requests.ts';
 
-/** A second request behind a refused one, which must not be answered. */
+/** A second request that follows a refused request. It must get no response. */
 const follower = get('/smuggled');
 
 function refusedCases(texts: readonly string[], ...statuses: readonly number[]): Case[] {

@@ -1,6 +1,6 @@
-// Bytes of requests and answers as rows write them.
+// Builds the raw requests and responses that rows use.
 
-/** `line` and whole header lines, CRLF everywhere, then the body. */
+/** Joins `line` and complete header lines with CRLF, and appends the body. */
 export function message(line: string, fields: readonly string[], body = ''): string {
   return `${[line, ...fields].map((each) => `${each}\r\n`).join('')}\r\n${body}`;
 }
@@ -10,7 +10,7 @@ export function get(target: string, ...fields: readonly string[]): string {
   return message(`GET ${target} HTTP/1.1`, ['Host: a.test', ...fields]);
 }
 
-/** A POST for a.test; `fields` frame it. */
+/** A POST for a.test. `fields` must supply the framing. */
 export function post(target: string, fields: readonly string[], body: string): string {
   return message(`POST ${target} HTTP/1.1`, ['Host: a.test', ...fields], body);
 }

@@ -1,4 +1,4 @@
-// Where an answer ends, and what becomes of one that is broken: rows 40 to 50, 64 to 66.
+// Response framing and the handling of malformed responses: rows 40 to 50, 64 to 66.
 
 import {
   all,
@@ -20,7 +20,9 @@ import { get, message, ok, post } from './requests.ts';
 const get10 = (path: string): string => message(`GET ${path} HTTP/1.0`, ['Host: a.test']);
 const chunkedField = 'Transfer-Encoding: chunked';
 
-/** Answers that are refused: 502, nothing of them reaches the client, their connection is never used again. */
+/**
+ * Responses that must be refused: the client gets a 502 and none of their bytes, and their connection is never reused.
+ */
 function refusedAnswers(answers: readonly string[], canary: string): Case[] {
   return answers.map((text, index) => ({
     name: `${index}`,

@@ -32,7 +32,7 @@ function status(wanted: number): Expectation {
   };
 }
 
-/** RFC 8446 4.2.10: a client may send early data only where the ticket says how much. */
+/** RFC 8446 4.2.10: a client may only send early data if the ticket states a maximum size for it. */
 async function withoutEarlyData(client: ClientSide): Promise<void> {
   await client.until(() => client.session !== null);
   if (client.session === null) throw new Error('the gateway gave no session');
@@ -40,9 +40,9 @@ async function withoutEarlyData(client: ClientSide): Promise<void> {
   await client.send(message('POST / HTTP/1.1', ['Host: a.test', 'Content-Length: 2'], 'ok'));
 }
 
-/** `max_early_data`, field 15 of what OpenSSL writes of a session, is there only where it is not 0. */
+/** `max_early_data`, field 15 of OpenSSL's session encoding, is only present if it is not 0. */
 function early(noted: Buffer): boolean {
-  // Node puts the host before it. Then a sequence: its own tag and length, and one field after the other.
+  // Node prefixes the session with the host. The session is a sequence: a tag and a length, followed by the fields.
   const session = noted.subarray(noted.indexOf(Buffer.from([0x30, 0x82])));
   for (let at = contentAt(session, 0); at < session.length;) {
     if (session[at] === 0xaf) return true;

@@ -120,7 +120,7 @@ export const tunnels: readonly Row[] = [
     id: 'ws-early-data',
     source: '9110 7.8',
     cases: (draw) => {
-      // Looks like a request, and is none.
+      // Tunnel data that only looks like a request.
       const early = get(`/early/${draw.word()}`);
       return [
         {
