@@ -97,14 +97,14 @@ async function demandGreen(tests: readonly string[]): Promise<void> {
 async function work(tree: string, queue: Mutant[]): Promise<Mutant[]> {
   const left: Mutant[] = [];
   for (let mutant = queue.shift(); mutant !== undefined; mutant = queue.shift()) {
-    const { caught, reason } = await judge(tree, mutant);
+    const { caught, reason } = await checkMutant(tree, mutant);
     if (!caught) left.push(mutant);
     console.log(`${caught ? 'caught ' : 'MISSED '} ${mutant.name}${reason === '' ? '' : ` (${reason})`}`);
   }
   return left;
 }
 
-async function judge(tree: string, mutant: Mutant): Promise<Verdict> {
+async function checkMutant(tree: string, mutant: Mutant): Promise<Verdict> {
   const file = path.join(tree, mutant.file);
   const text = readFileSync(file, 'utf8');
   writeFileSync(

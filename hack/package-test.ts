@@ -163,9 +163,9 @@ filters:
     const body = await firstAnswer(port);
     if (body !== 'hello') throw new Error(`the answer was ${body}`);
     // Checks the metrics of both halves and of the process, which come from bundled packages.
-    const figures = await (await fetch(`http://127.0.0.1:${adminPort}/metrics`)).text();
+    const metricsText = await (await fetch(`http://127.0.0.1:${adminPort}/metrics`)).text();
     for (const name of ['easegress_', 'process_cpu_seconds_total ', 'nodejs_eventloop_lag_seconds '])
-      if (!figures.includes(`\n${name}`)) throw new Error(`/metrics has no ${name}: ${figures.slice(0, 200)}`);
+      if (!metricsText.includes(`\n${name}`)) throw new Error(`/metrics has no ${name}: ${metricsText.slice(0, 200)}`);
   } finally {
     child.kill('SIGINT');
   }

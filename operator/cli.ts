@@ -89,7 +89,7 @@ function endOfPipe(error: NodeJS.ErrnoException): void {
 const remoteSettings = ['operator', 'tokenFile', 'caFile', 'ca', 'units'];
 
 /** Prints the final message before the process exits. */
-let lastWord = (text: string): void => terminal.err(`${text}\n`);
+let printFatal = (text: string): void => terminal.err(`${text}\n`);
 
 if (isMainThread) {
   void main(process.argv.slice(2)).then((code) => {
@@ -136,7 +136,7 @@ async function runDataThread(): Promise<void> {
 async function runOperatorCommand(argv: readonly string[]): Promise<number> {
   const { readOperatorSettings } = await import('./settings/settings.ts');
   const settings = readOperatorSettings(argv.map(longFlag), process.env);
-  await speak(settings);
+  await useJsonLog(settings);
   const { runOperator } = await import('./main.ts');
   await runOperator(settings, loadRouter);
   return 0;
@@ -147,7 +147,7 @@ async function runProxyCommand(argv: readonly string[]): Promise<number> {
   const settings = readProxySettings(argv, process.env);
   const fault = settings.units === '' ? missing(settings) : null;
   if (fault !== null) return complain(`easegress proxy: ${fault}`, 2);
-  await speak(settings);
+  await useJsonLog(settings);
   const { runProxy } = await import('#proxy/main.ts');
   await runProxy(settings);
   return 0;
@@ -166,7 +166,7 @@ async function runSidecarCommand(argv: readonly string[]): Promise<number> {
   suspendCompilers();
   const { readSidecarSettings } = await import('#proxy/sidecar/settings.ts');
   const settings = readSidecarSettings(argv, process.env);
-  await speak(settings);
+  await useJsonLog(settings);
   const { runSidecar } = await import('#proxy/sidecar/main.ts');
   await runSidecar(settings);
   return 0;
@@ -218,7 +218,7 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   const { readProxySettings } = await import('#proxy/settings.ts');
   const { runEnvironment } = await import('./settings/run-environment.ts');
   const settings = readProxySettings(ofProxy, runEnvironment(process.env, process.stderr));
-  await speak(settings);
+  await useJsonLog(settings);
   const { runProxy } = await import('#proxy/main.ts');
   const { localSource } = await import('./startup/local-source.ts');
   const operator = await openBesideProxy({ settings: { ...own, files }, loadRouter, proxy: settings });
@@ -312,16 +312,16 @@ async function faultOf(command: string, error: unknown): Promise<number> {
 }
 
 /** If the log is JSON, prints later messages as JSON too, because a collector parses every line. */
-async function speak({
+async function useJsonLog({
   logLevel: level,
   logFormat: format,
 }: Pick<ProxySettings, 'logLevel' | 'logFormat'>): Promise<void> {
   if (format === 'text') return;
   const { createLogger } = await import('#proxy/process/logger.ts');
-  lastWord = (text) => createLogger({ level, format }).error({}, text);
+  printFatal = (text) => createLogger({ level, format }).error({}, text);
 }
 
 function complain(text: string, code: number): number {
-  lastWord(text);
+  printFatal(text);
   return code;
 }

@@ -16,7 +16,7 @@ import type { AccessRule } from '#operator/kubernetes/access.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
 import type { FleetSharing } from '#operator/peers/fleet-sharing.ts';
-import type { StreamDoor } from '#operator/publish/door.ts';
+import type { StreamHandler } from '#operator/publish/door.ts';
 import type { Identity } from '#operator/publish/identity/identity.ts';
 import type { IdentityVerifier } from '#operator/publish/verifier.ts';
 import type { FleetPort } from '#operator/resources/fleet-port.ts';
@@ -108,7 +108,7 @@ export interface FleetContext {
   /** The reports of proxies. */
   readonly sharing: FleetSharing;
   /** The push port opens with these. An extension may wrap the verifier, and add handlers by path. */
-  readonly push: { verifier: IdentityVerifier; readonly handlers: Map<string, StreamDoor> };
+  readonly push: { verifier: IdentityVerifier; readonly handlers: Map<string, StreamHandler> };
   /** An extension may set the handler of the mutating webhook. */
   readonly webhook: { inject?: (request: AdmissionRequest) => Verdict };
 }

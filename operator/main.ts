@@ -24,11 +24,11 @@ import { registerWatchMetrics } from './sources/watch-metrics.ts';
 import { startControl, type Control, type ControlOptions } from './startup/control.ts';
 import { registerPages, registerUnitsPage } from './startup/debug-pages.ts';
 import { watchDefaultCertificate } from './startup/default-certificate-watch.ts';
-import type { OperatorKit } from './startup/kit.ts';
+import type { OperatorDeps } from './startup/kit.ts';
 import { prepareAdminApi } from './startup/open-admin-api.ts';
 import { openAdmission } from './startup/open-admission.ts';
 import { announceConsole, openConsole } from './startup/open-console.ts';
-import { joinFleet, openPush, type Fleet, type FleetKit } from './startup/open-fleet.ts';
+import { joinFleet, openPush, type Fleet, type FleetDeps } from './startup/open-fleet.ts';
 import { openIdentity } from './startup/open-identity.ts';
 import { joinReplicas } from './startup/open-replicas.ts';
 import { clusterSource, openClient, openSource } from './startup/open-source.ts';
@@ -76,15 +76,24 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const admin = run.use(await startAdmin({ address, debugPort, metrics, log, notReady: () => notReady() }));
   const replica = joinReplicas(settings, client, { log, run });
   const abortable = options.signal === undefined ? {} : { signal: options.signal };
-  const kit: OperatorKit = { client, cluster, leadership: replica.leadership, admin, metrics, log, run, ...abortable };
+  const deps: OperatorDeps = {
+    client,
+    cluster,
+    leadership: replica.leadership,
+    admin,
+    metrics,
+    log,
+    run,
+    ...abortable,
+  };
 
-  const identity = await openIdentity(settings, kit);
-  const hosts = await openHostRecord(settings, kit);
-  const objects = await openSource(settings, compiling, kit);
+  const identity = await openIdentity(settings, deps);
+  const hosts = await openHostRecord(settings, deps);
+  const objects = await openSource(settings, compiling, deps);
   const recorded = hosts?.join(objects) ?? { source: objects };
   let fleet: Fleet | null = null;
   const fleetKnown = (): boolean => replica.elected === null || fleet?.peers?.complete === true;
-  const { cluster: inCluster, ...writing } = openStatusWriting(settings, fleetKnown, kit);
+  const { cluster: inCluster, ...writing } = openStatusWriting(settings, fleetKnown, deps);
   const start = options.control ?? startControl;
   const { leadership } = replica;
   const extended = new RunningExtensions(list, {
@@ -99,9 +108,9 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   );
   await hosts?.start();
 
-  const parts: FleetKit = { ...kit, replica, identity, control };
+  const parts: FleetDeps = { ...deps, replica, identity, control };
   fleet = joinFleet(settings, parts);
-  const offered = { verifier: identity.verifier, handlers: new Map(fleet.doors) };
+  const offered = { verifier: identity.verifier, handlers: new Map(fleet.handlers) };
   const webhook = {};
   await extended.open({
     control,
@@ -112,7 +121,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   });
   const push = await openPush(settings, fleet, offered, parts);
   const { store, compiler: compiled } = control;
-  await openAdmission(settings, { ...kit, store, compiling, compiled, authority: identity.authority, webhook });
+  await openAdmission(settings, { ...deps, store, compiling, compiled, authority: identity.authority, webhook });
   openMonitoring(settings, fleet, parts);
   const consoleLink = await openOperatorConsole(settings, options.loadRouter, parts);
   run.use(await api.open({ control, files: settings.files, compiling, metrics: () => metrics.render() }, extended));
@@ -136,22 +145,22 @@ export async function startOperator(settings: OperatorSettings, options: Operato
 function openStatusWriting(
   settings: OperatorSettings,
   fleetKnown: () => boolean,
-  kit: OperatorKit,
+  deps: OperatorDeps,
 ): Pick<ControlOptions, 'writing'> & Pick<StartContext, 'cluster'> {
-  const { client, cluster: source, leadership, log, run } = kit;
+  const { client, cluster: source, leadership, log, run } = deps;
   if (client === null || source === null) return { cluster: null };
   const writing = run.use(openWriting(settings, { client, source, leadership, fleetKnown, clock: systemClock, log }));
   return { writing, cluster: { client, source, addresses: writing.addresses } };
 }
 
 /** Metrics, debug pages and the expiry check of the default certificate. */
-function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: Fleet, kit: FleetKit): void {
-  const { client, cluster, control, admin, metrics, log, run } = kit;
+function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: Fleet, deps: FleetDeps): void {
+  const { client, cluster, control, admin, metrics, log, run } = deps;
   if (client !== null && cluster !== null) registerWatchMetrics(metrics, cluster, client);
   if (control.writer !== null) registerWriterMetrics(metrics, control.writer);
   const wallClock = (): number => client?.serverClock.now() ?? Date.now();
-  const certificateKit = { store: control.store, metrics, clock: systemClock, wallClock, log };
-  if (defaultCertificate !== '') run.use(watchDefaultCertificate(defaultCertificate, certificateKit));
+  const certificateDeps = { store: control.store, metrics, clock: systemClock, wallClock, log };
+  if (defaultCertificate !== '') run.use(watchDefaultCertificate(defaultCertificate, certificateDeps));
   registerPages(admin, control, fleet.sharing);
   registerUnitsPage(admin, control);
 }
@@ -160,9 +169,9 @@ function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: Fleet, 
 async function openOperatorConsole(
   settings: OperatorSettings,
   loadRouter: LoadRouter,
-  kit: FleetKit,
+  deps: FleetDeps,
 ): Promise<string | null> {
-  const { client, control, admin, metrics, log, run } = kit;
+  const { client, control, admin, metrics, log, run } = deps;
   if (settings.console === null) return null;
   const now = (): number => client?.serverClock.now() ?? Date.now();
   const source = { control, loadRouter, portOffset: 0, now };

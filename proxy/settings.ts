@@ -167,13 +167,13 @@ export function readProxySettings(
  * limit it is the CPU request passed by the chart, because the node is shared and an idle thread takes 45 MB. The
  * minimum is then two, if the CPUs allow it, since one may be busy.
  */
-export function usualThreads({ usable, all, request }: CpuFigures): number {
-  const most = Math.max(1, usable - 1);
+export function usualThreads({ usable, all, request }: CpuStats): number {
+  const maxThreads = Math.max(1, usable - 1);
   const requested = Number(request);
-  return Number.isNaN(requested) || usable < all ? most : Math.min(most, Math.max(2, requested));
+  return Number.isNaN(requested) || usable < all ? maxThreads : Math.min(maxThreads, Math.max(2, requested));
 }
 
-interface CpuFigures {
+interface CpuStats {
   readonly usable: number;
   /** The machine's CPU count. */
   readonly all: number;

@@ -43,7 +43,7 @@ const programs = [
   'kubectl',
   'helm',
 ];
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 
 export async function startNode(env: NodeJS.ProcessEnv = process.env): Promise<Node> {
   const address = env['EASEGRESS_NODE_ADDRESS'] ?? '';
@@ -131,7 +131,7 @@ async function startContainerd(run: AsyncDisposableStack, dir: string): Promise<
   const pause = join(dir, 'pause.tar');
   const busybox = { '/bin/busybox': '/bin/busybox' };
   await makeImage(pause, 'easegress.test/pause:1', { files: busybox, entry: ['/bin/busybox', 'sleep', '2147483647'] });
-  for (const end = performance.now() + patienceMs; ; await sleep(20)) {
+  for (const end = performance.now() + timeoutMs; ; await sleep(20)) {
     await containerd.check();
     const open = await access('/run/containerd/containerd.sock').then(
       () => true,
@@ -269,7 +269,7 @@ function kubeProxyConfig(kubeconfig: string): object {
 
 async function ready(kubeconfig: string, running: readonly Program[]): Promise<void> {
   using client = await clientFor(kubeconfig);
-  for (const end = performance.now() + patienceMs; ; await sleep(50)) {
+  for (const end = performance.now() + timeoutMs; ; await sleep(50)) {
     for (const program of running) await program.check();
     const node = await client.request({ path: `/api/v1/nodes/${name}` }).catch(() => null);
     if (isReady(node)) return;

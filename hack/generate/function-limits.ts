@@ -1,12 +1,12 @@
 // The rows of the limits page for functions.
 
 import { usualMaxWorkers } from '#proxy/contract/function-unit.ts';
-import { mostAsyncBytes } from '#proxy/filters/function/async-queue.ts';
-import { longestAsyncBody } from '#proxy/filters/function/async-run.ts';
+import { maxAsyncBytes } from '#proxy/filters/function/async-queue.ts';
+import { maxAsyncBodyBytes } from '#proxy/filters/function/async-run.ts';
 import { runnerSettingsSchema } from '#proxy/runner/settings.ts';
-import { mostReplicas } from '#operator/functions/manifests.ts';
+import { defaultMaxReplicas } from '#operator/functions/manifests.ts';
 import { functionSpecSchema } from '#operator/resources/function/spec.ts';
-import { mostCode } from '#operator/resources/function/template.ts';
+import { maxCodeLength } from '#operator/resources/function/template.ts';
 
 export function functionRows(size: (bytes: number) => string): (readonly [string, string, string, string])[] {
   const { timeout, coldStart, async } = functionSpecSchema.parse({ runtime: 'inline' });
@@ -22,16 +22,16 @@ export function functionRows(size: (bytes: number) => string): (readonly [string
     ],
     [
       'instances of a revision: Pods; workers in a runner',
-      `${count(mostReplicas)}; ${usualMaxWorkers}`,
+      `${count(defaultMaxReplicas)}; ${usualMaxWorkers}`,
       '`scale.max`',
       'the instances share the load, up to their `concurrency`',
     ],
-    ['characters of inline code', count(mostCode), 'none', '`InvalidField`: the route answers 503'],
+    ['characters of inline code', count(maxCodeLength), 'none', '`InvalidField`: the route answers 503'],
     ['memory of a worker', `${functionMemory} MiB`, '`resources.limits.memory`', '500, and the worker is replaced'],
     ['unfinished asynchronous calls, per proxy', count(async.queue), '`async.queue`', '503'],
     [
       'asynchronous calls: one body; memory per data thread',
-      `${size(longestAsyncBody)}; ${size(mostAsyncBytes)}, at most a quarter of the memory for clients, and half of that per function`,
+      `${size(maxAsyncBodyBytes)}; ${size(maxAsyncBytes)}, at most a quarter of the memory for clients, and half of that per function`,
       '`--memory-budget`',
       '413; 503; `easegress_function_async_events_total{event="refused"}`',
     ],

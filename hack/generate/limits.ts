@@ -12,27 +12,27 @@ import { answerLimits, connectionLimits as http } from '#proxy/http/limits.ts';
 import { maxUntaken } from '#proxy/http2/connection.ts';
 import { http2Limits as http2 } from '#proxy/http2/limits.ts';
 import { maxBudgets } from '#proxy/limits/budget-table.ts';
-import { longestHello } from '#proxy/listeners/client-hello.ts';
-import { longestHandshakeMs } from '#proxy/listeners/listener.ts';
+import { maxClientHelloBytes } from '#proxy/listeners/client-hello.ts';
+import { maxHandshakeMs } from '#proxy/listeners/listener.ts';
 import { maxBlock } from '#proxy/listeners/proxy-header.ts';
 import { builtLimits } from '#proxy/pipeline/built-memory.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { maxEffort, maxPatternLength } from '#proxy/primitives/regexp.ts';
 import { defaultEntryBytes } from '#proxy/cache/policy.ts';
 import { defaultCacheBytes } from '#proxy/runtime/cache.ts';
-import { mostBytes } from '#proxy/process/memory-room.ts';
+import { maxBytes } from '#proxy/process/memory-room.ts';
 import { defaultMaxBody } from '#proxy/requests/request-run.ts';
 import { proxySettingsSchema } from '#proxy/settings.ts';
 import { connectTimeoutMs } from '#proxy/upstream/connect.ts';
 import { concurrentChecks } from '#proxy/upstream/health-checker.ts';
 import { checkedBodyBytes } from '#proxy/upstream/health-probe.ts';
-import { freelyKept, mostKept } from '#proxy/upstream/idle.ts';
+import { freelyKept, maxIdleConnections } from '#proxy/upstream/idle.ts';
 import { idleTimeoutMs } from '#proxy/upstream/pool.ts';
 import { webhookBounds } from '#operator/admission/server.ts';
 import { defaultTimeout } from '#operator/compile/ingress/backends.ts';
-import { mostMembers } from '#operator/compile/ingress/hosts.ts';
+import { maxMembers } from '#operator/compile/ingress/hosts.ts';
 import { purgeLimits } from '#operator/purge/messages.ts';
-import { httpServerSchema, mostHosts, mostRules } from '#operator/resources/http-server.ts';
+import { httpServerSchema, maxHosts, maxRules } from '#operator/resources/http-server.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
 import { ingressBounds } from '#operator/resources/ingress/bounds.ts';
 import { regexpBounds } from '#operator/resources/regexp-bounds.ts';
@@ -43,7 +43,7 @@ import { count, size, time } from './amounts.ts';
 import { loginRows } from './login-limits.ts';
 import { consoleRows } from './console-limits.ts';
 import { mqttSections } from './mqtt-limits.ts';
-import { figureRows } from './figure-limits.ts';
+import { statsLimitRows } from './figure-limits.ts';
 import { functionRows } from './function-limits.ts';
 import { table } from './markdown.ts';
 import { structuralSchema, type Structural } from './structural.ts';
@@ -55,7 +55,7 @@ import { tenancyRows } from './tenancy-limits.ts';
 import { registryRows } from './registry-limits.ts';
 import { tracingRows } from './tracing-limits.ts';
 
-type Row = readonly [what: string, most: string, setting: string, above: string];
+type Row = readonly [what: string, maxSize: string, setting: string, above: string];
 
 const head = ['Limit', 'Default', 'Setting', 'When exceeded'];
 
@@ -232,13 +232,13 @@ function connections(): Row[] {
     ],
     [
       'duration of a TLS handshake',
-      time(longestHandshakeMs),
+      time(maxHandshakeMs),
       none,
       'closed; `easegress_tls_handshake_failures_total{reason="timeout"}`',
     ],
     [
       'size of a ClientHello that selects TLS settings of a host',
-      size(longestHello),
+      size(maxClientHelloBytes),
       none,
       'treated as one without SNI',
     ],
@@ -294,7 +294,7 @@ function connections(): Row[] {
       'idle upstream connections per data thread',
       count(freelyKept),
       '`maxIdleConns` of a pool',
-      `the ones idle for longest are closed after a second, above ${count(mostKept)} at once; \`easegress_upstream_idle_connections\``,
+      `the ones idle for longest are closed after a second, above ${count(maxIdleConnections)} at once; \`easegress_upstream_idle_connections\``,
     ],
   ];
 }
@@ -302,7 +302,7 @@ function connections(): Row[] {
 function processes(): Row[] {
   return [
     ...accessLogRows(size),
-    ...figureRows(size),
+    ...statsLimitRows(size),
     ...tracingRows,
     [
       'cached responses of a proxy',
@@ -319,7 +319,7 @@ function processes(): Row[] {
     ...loginRows,
     [
       'memory for clients per data thread',
-      `${size(mostBytes)}, or its share of an eighth of the container's memory limit if that is less`,
+      `${size(maxBytes)}, or its share of an eighth of the container's memory limit if that is less`,
       '`--memory-budget`',
       `the connections that use most are closed, and new requests get ${refused('Overloaded')}; \`easegress_shed_total\``,
     ],
@@ -331,7 +331,7 @@ function processes(): Row[] {
     ],
     [
       'memory for the JSON and YAML that one run of a template or of HeaderToJSON parses',
-      `${builtLimits.perByte} times the bodies as they were sent; at least ${size(builtLimits.least)}; at most ${size(builtLimits.most)}, or three quarters of the memory for clients if that is more`,
+      `${builtLimits.perByte} times the bodies as they were sent; at least ${size(builtLimits.least)}; at most ${size(builtLimits.maxSize)}, or three quarters of the memory for clients if that is more`,
       '`--memory-budget`',
       "413 for the client's body, otherwise 503; the result `buildErr` or `jsonEncodeDecodeErr`",
     ],
@@ -415,10 +415,10 @@ function objects(): Row[] {
       none,
       '`FileUnreadable`: further files are not read',
     ],
-    ['rules of an HTTPServer', count(mostRules), none, all],
-    ['hosts in all rules of an HTTPServer', count(mostHosts), none, all],
-    ['paths of a rule', count(most(web, 'rules', 'paths')), none, closed('the hosts of that rule answer 503')],
-    ['certificates of an HTTPServer', count(most(web, 'certificateRefs')), none, all],
+    ['rules of an HTTPServer', count(maxRules), none, all],
+    ['hosts in all rules of an HTTPServer', count(maxHosts), none, all],
+    ['paths of a rule', count(maxSize(web, 'rules', 'paths')), none, closed('the hosts of that rule answer 503')],
+    ['certificates of an HTTPServer', count(maxSize(web, 'certificateRefs')), none, all],
     [
       'regular expressions in an object',
       `${count(regexpBounds.count)}; ${count(regexpBounds.size)} characters after expanding repetitions`,
@@ -426,15 +426,15 @@ function objects(): Row[] {
       all,
     ],
     ['length of a regular expression', count(maxPatternLength), none, closed('the rule or path with it answers 503')],
-    ['filters of a pipeline', count(most(pipeline, 'filters')), none, refusedPipeline],
-    ['nodes in the flow of a pipeline', count(most(pipeline, 'flow')), none, refusedPipeline],
+    ['filters of a pipeline', count(maxSize(pipeline, 'filters')), none, refusedPipeline],
+    ['nodes in the flow of a pipeline', count(maxSize(pipeline, 'flow')), none, refusedPipeline],
     [
       'pools of a Proxy filter; servers of a pool',
-      `${count(most(proxy, 'pools'))}; ${count(most(proxy, 'pools', 'servers'))}`,
+      `${count(maxSize(proxy, 'pools'))}; ${count(maxSize(proxy, 'pools', 'servers'))}`,
       none,
       refusedPipeline,
     ],
-    ['entries in `urls` of a RateLimiter', count(most(filterBounds('RateLimiter'), 'urls')), none, refusedPipeline],
+    ['entries in `urls` of a RateLimiter', count(maxSize(filterBounds('RateLimiter'), 'urls')), none, refusedPipeline],
     [
       'size of a compiled rule, or of a compiled pipeline without its pools',
       size(maxUnitBytes),
@@ -456,7 +456,7 @@ function objects(): Row[] {
     ],
     [
       'Ingresses and functions with the same host, or without one',
-      count(mostMembers),
+      count(maxMembers),
       none,
       '`HostConflict`: the oldest ones are served',
     ],
@@ -472,7 +472,7 @@ function refused(code: ProxyErrorCode): string {
 }
 
 /** Maximum length of a list. Each name is a field in the entries of the previous one. */
-function most(schema: Structural, ...names: readonly string[]): number {
+function maxSize(schema: Structural, ...names: readonly string[]): number {
   let node = schema;
   for (const [i, name] of names.entries()) {
     const within = (i === 0 ? node : node['items']) as Structural;

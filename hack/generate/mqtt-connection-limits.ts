@@ -1,8 +1,8 @@
 // The rows of docs/limits.md for the connections of an MQTTProxy.
 
-import { mostHeld } from '#proxy/filters/kafka-batches.ts';
+import { maxHeldBytes } from '#proxy/filters/kafka-batches.ts';
 import { defaultBrokerSettings as defaults, fixedLimits as fixed } from '#proxy/mqtt/broker-settings.ts';
-import { longestRunMs, mostWaitingBytes, runBytes } from '#proxy/mqtt/packet-pipelines.ts';
+import { maxRunMs, maxWaitingBytes, runBytes } from '#proxy/mqtt/packet-pipelines.ts';
 
 type Format = (value: number) => string;
 
@@ -22,19 +22,19 @@ export function mqttConnectionRows(count: Format, size: Format): (readonly [stri
     ],
     [
       'time of a packet in its pipeline',
-      `${longestRunMs / 1000} s`,
+      `${maxRunMs / 1000} s`,
       'none',
       '[the packet is refused](mqtt-pipelines.md#verdicts)',
     ],
     [
       `packets of one type that wait in their pipeline; each counts ${size(runBytes)} more than its topic and payload`,
-      size(mostWaitingBytes),
+      size(maxWaitingBytes),
       'none',
       '[further packets are refused](mqtt-pipelines.md#verdicts)',
     ],
     [
       'messages that wait in a Kafka or KafkaMQTT filter',
-      `${size(mostHeld)}; up to as much again while some partitions are stalled`,
+      `${size(maxHeldBytes)}; up to as much again while some partitions are stalled`,
       'none',
       'further messages are refused; `easegress_filter_events_total` with the event `full`',
     ],

@@ -1,9 +1,9 @@
 // The rows of the limits page for service registries.
 
-import { mostRegistries } from '#operator/compile/registries/admitted.ts';
-import { mostInstances, mostTags } from '#operator/registries/instances.ts';
-import { mostResponseBytes } from '#operator/registries/link.ts';
-import { mostInstancesOfNamespace } from '#operator/registries/namespace-budget.ts';
+import { maxRegistries } from '#operator/compile/registries/admitted.ts';
+import { maxInstances, maxTags } from '#operator/registries/instances.ts';
+import { maxResponseBytes } from '#operator/registries/link.ts';
+import { maxInstancesPerNamespace } from '#operator/registries/namespace-budget.ts';
 
 type Format = (value: number) => string;
 
@@ -11,22 +11,22 @@ export function registryRows(count: Format, size: Format): (readonly [string, st
   return [
     [
       'ServiceRegistries of a namespace',
-      count(mostRegistries),
+      count(maxRegistries),
       'none',
       '`TooManyRegistries`: the newer ones are not read',
     ],
     [
       'instances from all registries of a namespace; each KiB of tags counts as one more',
-      count(mostInstancesOfNamespace),
+      count(maxInstancesPerNamespace),
       'none',
       '`TooMany`: a service that would grow keeps its instances (`easegress_registry_failures_total`)',
     ],
     [
       'instances of a service; tags of an instance',
-      `${count(mostInstances)}; ${count(mostTags)}`,
+      `${count(maxInstances)}; ${count(maxTags)}`,
       'none',
       'further ones are ignored (`easegress_registry_instances_ignored` counts the instances)',
     ],
-    ['size of a response of a registry', size(mostResponseBytes), 'none', '`BadResponse`: the last instances stay'],
+    ['size of a response of a registry', size(maxResponseBytes), 'none', '`BadResponse`: the last instances stay'],
   ];
 }

@@ -4,7 +4,7 @@ import { signingBounds } from '#operator/publish/mesh-identity/signing-door.ts';
 import { sidecarShares } from '#operator/publish/sidecar-sessions.ts';
 import { meshBounds } from '#operator/resources/service-mesh.ts';
 import { instanceBounds } from '#operator/sidecars/instances.ts';
-import { mostPeers } from '#proxy/sidecar/call-metrics.ts';
+import { maxPeers } from '#proxy/sidecar/call-metrics.ts';
 import { registryBounds } from '#proxy/sidecar/registry/bounds.ts';
 
 export function sidecarRows(count: (value: number) => string): (readonly [string, string, string, string])[] {
@@ -39,7 +39,7 @@ export function sidecarRows(count: (value: number) => string): (readonly [string
       'none',
       'it is refused, and the sidecar tries again',
     ],
-    ['callers or called pools with their own metrics in a sidecar', count(mostPeers), 'none', 'they count as `other`'],
+    ['callers or called pools with their own metrics in a sidecar', count(maxPeers), 'none', 'they count as `other`'],
     [
       'the registry that a sidecar emulates: services; connections per port; Nacos subscriptions per connection',
       [registryBounds.services, registryBounds.connections, registryBounds.subscriptions].map(count).join('; '),

@@ -13,7 +13,7 @@ import { objectRoutes } from './object-routes.ts';
 import type { Route } from './route.ts';
 import { wasmRoutes } from './wasm-routes.ts';
 
-export interface AdminApiKit {
+export interface AdminApiDeps {
   readonly control: Parameters<typeof objectStatuses>[0] & {
     readonly store: Store;
     readonly statuses: StatusTable;
@@ -26,7 +26,7 @@ export interface AdminApiKit {
   readonly metrics: () => Promise<string>;
 }
 
-export function adminRoutes({ control, files, compiling, metrics }: AdminApiKit): Route[] {
+export function adminRoutes({ control, files, compiling, metrics }: AdminApiDeps): Route[] {
   const { store, statuses, sessions, loop } = control;
   const isServed = (): boolean =>
     loop.quiet && sessions.rows().every(({ quarantined, version, wanted }) => quarantined || version === wanted);

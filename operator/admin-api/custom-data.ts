@@ -6,7 +6,7 @@ import { isMapping } from '#proxy/primitives/mapping.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { readYaml, writeYaml } from '#operator/sources/yaml.ts';
 import { storedForm } from './forms.ts';
-import { save, sentIn, type ObjectKit } from './objects.ts';
+import { save, sentIn, type ObjectDeps } from './objects.ts';
 import { ApiError } from './route.ts';
 
 export const dataKind = z.object({
@@ -27,10 +27,10 @@ const kindsKey = '_kinds';
 const texts = z.record(z.string(), z.string()).nullish();
 
 export class CustomData {
-  private readonly kit: ObjectKit;
+  private readonly deps: ObjectDeps;
 
-  constructor(kit: ObjectKit) {
-    this.kit = kit;
+  constructor(deps: ObjectDeps) {
+    this.deps = deps;
   }
 
   /** Includes kinds that were written by hand, which have no definition. */
@@ -90,7 +90,7 @@ export class CustomData {
   }
 
   private holder(kind: Holder): RawObject | undefined {
-    return this.kit.store.get(keyOf({ kind, namespace: 'default', name }));
+    return this.deps.store.get(keyOf({ kind, namespace: 'default', name }));
   }
 
   /** The entries as written in the manifest. Treating unreadable entries as empty would lose them on the next write. */
@@ -131,9 +131,9 @@ export class CustomData {
     const body = writeYaml(
       holder === undefined
         ? { apiVersion: 'v1', kind, metadata: { name }, ...spec }
-        : storedForm({ ...holder, spec }, this.kit.compiling.kinds),
+        : storedForm({ ...holder, spec }, this.deps.compiling.kinds),
     );
-    await save(sentIn({ body, query: {} }, this.kit.compiling.kinds), this.kit);
+    await save(sentIn({ body, query: {} }, this.deps.compiling.kinds), this.deps);
   }
 }
 

@@ -9,7 +9,7 @@ import { readYaml } from '#operator/sources/yaml.ts';
 import type { Store } from '#operator/store/store.ts';
 import { CustomData } from './custom-data.ts';
 import { ManifestFolder } from './folder.ts';
-import type { ObjectKit } from './objects.ts';
+import type { ObjectDeps } from './objects.ts';
 import { readDocument, optionsOf } from '#test/support/extensions.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 
@@ -59,12 +59,12 @@ function customData(kind: string, fields: string): { data: CustomData; saved: Ra
   const metadata = 'metadata: { name: custom-data, labels: { team: a } }';
   const [holder] = objectsIn(`apiVersion: v1\nkind: ${kind}\n${metadata}\n${fields}`);
   const saved: RawObject[] = [];
-  const kit = {
+  const deps = {
     store: { get: (key: string) => (key.startsWith(kind) ? holder : undefined) },
     folder: { put: (object: RawObject) => Promise.resolve(void saved.push(object)) },
     compiling: optionsOf(),
   };
-  return { data: new CustomData(kit as unknown as ObjectKit), saved };
+  return { data: new CustomData(deps as unknown as ObjectDeps), saved };
 }
 
 it.each([

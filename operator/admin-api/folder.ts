@@ -13,7 +13,7 @@ import type { Store } from '#operator/store/store.ts';
 import { withDocument, withDocumentAdded } from './manifest-edits.ts';
 import { ApiError } from './route.ts';
 
-export interface FolderKit {
+export interface FolderDeps {
   readonly kinds: Kinds;
   /** The folder or file with manifests. */
   readonly files: string;
@@ -29,16 +29,16 @@ const servedMs = 2_000;
 const pollMs = 5;
 
 export class ManifestFolder {
-  private readonly kit: FolderKit;
+  private readonly deps: FolderDeps;
 
-  constructor(kit: FolderKit) {
-    this.kit = kit;
+  constructor(deps: FolderDeps) {
+    this.deps = deps;
   }
 
   /** `document` is the text that defines `object`. */
   async put(object: RawObject, document: string): Promise<void> {
     const key = keyOf(object);
-    const known = this.kit.store.get(key);
+    const known = this.deps.store.get(key);
     const file = await (known === undefined ? this.newFile(object) : this.fileAt(placeOf(known)));
     const name = path.basename(file);
     const text = await readText(file);
@@ -47,13 +47,13 @@ export class ManifestFolder {
     const edited =
       known === undefined
         ? withDocumentAdded(text, stored)
-        : withDocument(text, { keys: [key], file: name, kinds: this.kit.kinds }, stored);
+        : withDocument(text, { keys: [key], file: name, kinds: this.deps.kinds }, stored);
     await writeText(file, edited);
-    await this.takesEffect(name, () => sameObject(this.kit.store.get(key), object));
+    await this.takesEffect(name, () => sameObject(this.deps.store.get(key), object));
   }
 
   async remove(objects: readonly RawObject[]): Promise<void> {
-    const { store } = this.kit;
+    const { store } = this.deps;
     const root = await this.root();
     // All files are edited in memory first, so that a refusal changes none of them.
     const edits: { place: string; file: string; left: string }[] = [];
@@ -61,7 +61,7 @@ export class ManifestFolder {
       const file = await this.fileAt(place);
       const left = withDocument(
         await readText(file),
-        { keys: some.map(keyOf), file: path.basename(file), kinds: this.kit.kinds },
+        { keys: some.map(keyOf), file: path.basename(file), kinds: this.deps.kinds },
         null,
       );
       edits.push({ place, file, left });
@@ -90,7 +90,7 @@ export class ManifestFolder {
   }
 
   private async root(): Promise<{ folder: string; file: string | null }> {
-    const real = await realpath(this.kit.files);
+    const real = await realpath(this.deps.files);
     return (await stat(real)).isDirectory() ? { folder: real, file: null } : { folder: path.dirname(real), file: real };
   }
 
@@ -111,7 +111,7 @@ export class ManifestFolder {
     if (!(await until(isRead, readBackMs))) {
       throw new ApiError(409, `the change is saved in ${file}, but not in effect; \`easegress validate\` shows why`);
     }
-    await until(this.kit.isServed, servedMs);
+    await until(this.deps.isServed, servedMs);
   }
 }
 

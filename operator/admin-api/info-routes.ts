@@ -11,7 +11,7 @@ import { writeYaml } from '#operator/sources/yaml.ts';
 import { aliasesOf, kindNamed } from './objects.ts';
 import { ApiError, route, type Call, type Route } from './route.ts';
 
-export interface InfoKit {
+export interface InfoDeps {
   readonly kinds: Kinds;
   readonly proxies: () => readonly SessionRow[];
   readonly metrics: () => Promise<string>;
@@ -31,7 +31,7 @@ const templates: Readonly<Record<string, object>> = {
   Pipeline: { filters: [{ name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: 'http://127.0.0.1:3000' }] }] }] },
 };
 
-export function infoRoutes({ kinds, proxies, metrics }: InfoKit): Route[] {
+export function infoRoutes({ kinds, proxies, metrics }: InfoDeps): Route[] {
   const ownKinds = kinds.all.filter(({ group }) => group === ownGroup);
   return [
     route('GET', '/healthz', () => null),

@@ -15,7 +15,7 @@ import { placeOf, type ManifestFolder } from './folder.ts';
 import { isOwnKind, placeholderIn, storedForm, withStoredSecrets } from './forms.ts';
 import { ApiError, type Call } from './route.ts';
 
-export interface ObjectKit {
+export interface ObjectDeps {
   readonly store: Store;
   readonly folder: ManifestFolder;
   readonly compiling: CompilerOptions;
@@ -27,7 +27,7 @@ export interface Sent {
 }
 
 /** The objects that `?namespace`, `?all-namespaces` and `?kind` select. Without a kind, only those of our own kinds. */
-export function selected({ store, compiling: { kinds } }: ObjectKit, query: Call['query']): RawObject[] {
+export function selected({ store, compiling: { kinds } }: ObjectDeps, query: Call['query']): RawObject[] {
   const everywhere = isTrue(query['all-namespaces']);
   const { namespace = '', kind: typed = '' } = query;
   if (everywhere && namespace !== '') {
@@ -42,7 +42,7 @@ export function selected({ store, compiling: { kinds } }: ObjectKit, query: Call
 }
 
 /** Easegress has one object per name. Here two kinds can share a name, and `?kind` chooses between them. */
-export function named(kit: ObjectKit, { params: { name = '' }, query }: Pick<Call, 'params' | 'query'>): RawObject {
+export function named(kit: ObjectDeps, { params: { name = '' }, query }: Pick<Call, 'params' | 'query'>): RawObject {
   const all = selected(kit, query);
   const [object, other] = all.filter((one) => one.name === name);
   if (object === undefined) {
@@ -89,7 +89,7 @@ export function sentIn({ body, query }: Pick<Call, 'body' | 'query'>, kinds: Kin
 }
 
 /** Validates and stores an object. As in a cluster, an update may keep errors that the object had before. */
-export async function save(sent: Sent, { store, folder, compiling }: ObjectKit): Promise<void> {
+export async function save(sent: Sent, { store, folder, compiling }: ObjectDeps): Promise<void> {
   const known = store.get(keyOf(sent.object));
   const { object, document } = known === undefined ? sent : asUpdateOf(known, sent, compiling.kinds);
   const title = `${object.kind} ${object.name}`;

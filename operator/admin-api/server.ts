@@ -8,7 +8,7 @@ import { whyNotLocal } from '#operator/console/local-guard.ts';
 import { decodeText } from '#operator/sources/text.ts';
 import { maxFileBytes, writeYaml } from '#operator/sources/yaml.ts';
 import type { Log } from '#proxy/process/log.ts';
-import { Newcomers } from '#proxy/process/newcomers.ts';
+import { UnverifiedConnections } from '#proxy/process/newcomers.ts';
 import { ApiError, route, type Answer, type Call, type Route } from './route.ts';
 
 /** Runs before the body is read. Rejects with an ApiError, or resolves with whether the caller was authorized. */
@@ -48,7 +48,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     routerOptions: { ignoreTrailingSlash: true, maxParamLength: 1024 },
   });
   server.server.maxConnections = maxConnections.all;
-  const newcomers = new Newcomers(server.server, maxConnections.unverified);
+  const unverifiedSockets = new UnverifiedConnections(server.server, maxConnections.unverified);
   const responses = new Map<number, number>();
   // Scripts send YAML with any content type, often curl's default for forms.
   server.removeAllContentTypeParsers();
@@ -56,7 +56,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   server.addHook('onRequest', async (request, reply) => {
     if (guard !== undefined) {
       const authorization = request.headers.authorization ?? '';
-      if (await guard({ ...targetOf(request), authorization })) newcomers.vouch(request.socket);
+      if (await guard({ ...targetOf(request), authorization })) unverifiedSockets.vouch(request.socket);
       return;
     }
     const refusal = whyNotLocal(request.raw);

@@ -14,21 +14,21 @@ export function registerAdmissionMetrics(metrics: Metrics, webhook: Webhook, bun
   });
   metrics.counter(
     { name: 'easegress_operator_admission_judging_seconds_total', help: 'Time spent on validating objects.' },
-    () => webhook.counts.judgedMs / 1000,
+    () => webhook.counts.validationMs / 1000,
   );
   metrics.counter(
     {
       name: 'easegress_operator_admission_connections_turned_out_total',
       help: 'Connections to the webhook closed to make room for newer ones.',
     },
-    () => webhook.newcomers.turnedOut,
+    () => webhook.unverifiedSockets.turnedOut,
   );
   metrics.gauge(
     {
       name: 'easegress_operator_admission_newcomers',
       help: 'Connections to the webhook that have not been identified as the API server.',
     },
-    () => webhook.newcomers.held,
+    () => webhook.unverifiedSockets.held,
   );
   if (bundles.length === 0) return;
   metrics.counter(

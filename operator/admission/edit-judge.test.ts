@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { mostRules } from '#operator/resources/http-server.ts';
+import { maxRules } from '#operator/resources/http-server.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { objectsFromYaml } from '#test/support/objects.ts';
-import { editJudge } from './edit-judge.ts';
+import { editValidator } from './edit-judge.ts';
 import { optionsOf } from '#test/support/extensions.ts';
 
 const object = (text: string): RawObject => objectsFromYaml(text)[0] as RawObject;
@@ -12,7 +12,7 @@ const filters = (kind: string, more = ''): RawObject =>
   object(`{kind: Pipeline, name: a, filters: [{name: m, kind: ${kind}, rules: []}]${more}}`);
 
 const codes = (known: RawObject, edited: RawObject, className = 'easegress'): string[] =>
-  editJudge(optionsOf({ portMode: 'files', className }))(known, edited).map(({ code, path }) => `${code} ${path}`);
+  editValidator(optionsOf({ portMode: 'files', className }))(known, edited).map(({ code, path }) => `${code} ${path}`);
 
 describe('an edit in a folder', () => {
   it.each<[string, RawObject, RawObject]>([
@@ -51,14 +51,14 @@ describe('an edit in a folder', () => {
     expect(told).toContain(finding);
     expect(told.at(-1)).toBe('EarlierVersionServed ');
     // The next edit is compared with what is served, not with what was refused.
-    expect(codes({ ...known, refusedEdit: editJudge(optionsOf())(known, edited) }, edited)).toEqual(told);
+    expect(codes({ ...known, refusedEdit: editValidator(optionsOf())(known, edited) }, edited)).toEqual(told);
   });
 
   it('is not reported as closing routes that are still served', () => {
-    const rules = Array.from({ length: mostRules + 1 }, () => ({ paths: [{ backend: 'a' }] }));
-    const [finding] = editJudge(optionsOf())(server(), { ...server(), spec: { port: 80, rules } });
+    const rules = Array.from({ length: maxRules + 1 }, () => ({ paths: [{ backend: 'a' }] }));
+    const [finding] = editValidator(optionsOf())(server(), { ...server(), spec: { port: 80, rules } });
     expect(finding?.message).toBe(
-      `\`rules\` has ${mostRules + 1} entries; expected at most ${mostRules}; split them into several HTTPServers`,
+      `\`rules\` has ${maxRules + 1} entries; expected at most ${maxRules}; split them into several HTTPServers`,
     );
   });
 });

@@ -13,10 +13,10 @@ import { isMisspelt } from '#operator/resources/inspect.ts';
 import { newFindings } from '#operator/resources/new-findings.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
-import type { EditJudge } from '#operator/sources/file-table.ts';
+import type { EditValidator } from '#operator/sources/file-table.ts';
 import { sortFindings } from './own-findings.ts';
 
-export function editJudge(compiling: CompilerOptions): EditJudge {
+export function editValidator(compiling: CompilerOptions): EditValidator {
   return (known, edited) => {
     const whose = classOf(edited, compiling);
     if (whose !== classOf(known, compiling) || !isOurs(edited, compiling)) return [];
@@ -41,12 +41,12 @@ export function errorsOf(
   compiling: CompilerOptions,
 ): readonly Diagnostic[] {
   const errors = parseObject(object, compiling).diagnostics.filter(isSlip);
-  if (errors.some(isError) || !judgedTogether.has(object.kind)) return errors;
+  if (errors.some(isError) || !validatedTogether.has(object.kind)) return errors;
   return sortFindings(object, compiling).own.filter(isSlip);
 }
 
 /** Whether the flow matches the filters is only known after they are compiled. */
-const judgedTogether: ReadonlySet<string> = new Set(['Pipeline', 'GlobalFilter']);
+const validatedTogether: ReadonlySet<string> = new Set(['Pipeline', 'GlobalFilter']);
 
 function isSlip(one: Diagnostic): boolean {
   return isError(one) || isMisspelt(one);

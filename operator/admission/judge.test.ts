@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { mostRules } from '#operator/resources/http-server.ts';
+import { maxRules } from '#operator/resources/http-server.ts';
 import { type RawObject, keyOf } from '#operator/resources/object.ts';
 import { functionsOfFiles } from '#operator/compile/functions/options.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { objectsFromYaml, rawObject } from '#test/support/objects.ts';
-import { judge, type JudgeKit } from './judge.ts';
+import { validateAdmission, type ValidationDeps } from './judge.ts';
 import type { AdmissionRequest, Verdict } from './review.ts';
 import { createCompiler, type TestOptions, optionsOf } from '#test/support/extensions.ts';
 
@@ -24,7 +24,7 @@ metadata: { name: theirs }
 spec: { controller: example.com/other }
 `);
 
-function kitOf(objects: readonly RawObject[], compiler: TestOptions = { portMode: 'files' }): JudgeKit {
+function depsOf(objects: readonly RawObject[], compiler: TestOptions = { portMode: 'files' }): ValidationDeps {
   const compiled = createCompiler(compiler);
   compiled.update(objects.map((object) => ({ type: 'upsert', object })));
   const table = new Map(objects.map((object) => [keyOf(object), object]));
@@ -44,13 +44,16 @@ function objectOf(kind: string, spec: Spec, more: Spec = {}): Spec {
   return { apiVersion, kind, metadata: { name: 'web', namespace: 'team', ...more }, spec };
 }
 
-function ask(request: Partial<AdmissionRequest>, kit = kitOf(known)): Verdict {
+function ask(request: Partial<AdmissionRequest>, deps = depsOf(known)): Verdict {
   const { object, oldObject } = request;
   const stated = object ?? oldObject;
   const [group = '', version = ''] = String(stated?.['apiVersion']).split('/');
   const kind = { group, version, kind: String(stated?.['kind']) };
   const operation = request.oldObject === undefined ? 'CREATE' : 'UPDATE';
-  return judge({ uid: 'u', kind, subResource: '', operation, name: 'web', namespace: 'team', ...request }, kit);
+  return validateAdmission(
+    { uid: 'u', kind, subResource: '', operation, name: 'web', namespace: 'team', ...request },
+    deps,
+  );
 }
 
 const server = (spec: Spec, more: Spec = {}): Spec => objectOf('HTTPServer', { port: 80, ...spec }, more);
@@ -117,7 +120,7 @@ describe('an object of one of our kinds', () => {
   it('gets one warning for each Pipeline that does not exist yet', () => {
     const rules = [{ paths: ['hello', 'helo', 'helo'].map((backend, index) => ({ path: `/${index}`, backend })) }];
     const pipeline = { ...known[0], namespace: 'team' } as RawObject;
-    expect(ask({ object: server({ globalFilter: 'g', rules }) }, kitOf([pipeline])).warnings).toEqual([
+    expect(ask({ object: server({ globalFilter: 'g', rules }) }, depsOf([pipeline])).warnings).toEqual([
       'spec.globalFilter: GlobalFilter team/g does not exist yet; all paths answer 503 until it does',
       'spec.rules[0].paths[1].backend: Pipeline team/helo does not exist yet; its paths answer 503 until it does',
     ]);
@@ -159,7 +162,7 @@ describe('an update', () => {
   it.each<[string, Spec, string]>([
     [
       'a rule too many',
-      { rules: Array.from({ length: mostRules + 1 }, (_, n) => ({ host: `h${n}.test`, paths: [path] })) },
+      { rules: Array.from({ length: maxRules + 1 }, (_, n) => ({ host: `h${n}.test`, paths: [path] })) },
       'spec.rules',
     ],
     ['10,001 blocked addresses', { rules: [{ paths: [path] }], ipFilter: { blockIPs } }, 'spec.ipFilter.blockIPs'],
@@ -233,7 +236,7 @@ describe('an Ingress', () => {
     const object = objectOf('Ingress', { ...spec, ingressClassName: 'theirs' }, { annotations: keys });
     const verdict = ask(
       { object },
-      { ...kitOf(known), tellsNames: false, compiler: optionsOf({ portMode: 'files', ingress }) },
+      { ...depsOf(known), tellsNames: false, compiler: optionsOf({ portMode: 'files', ingress }) },
     );
     expect(verdict).toEqual({
       errors: [],
@@ -281,15 +284,15 @@ describe('an oversized object', () => {
 
 it('warns about hosts of other namespaces only if the caller may see names', () => {
   const old = rawObject('HTTPServer', 'old', { port: 80, rules: [{ host: 'x.test' }] }, { namespace: 'other' });
-  const kit = kitOf([old], { portMode: 'files', tenancy: 'strict' });
+  const deps = depsOf([old], { portMode: 'files', tenancy: 'strict' });
   const object = server({ rules: [{ host: 'b.test' }, { host: 'x.test' }] });
-  expect(ask({ object }, kit)).toEqual({
+  expect(ask({ object }, deps)).toEqual({
     errors: [],
     warnings: [
       expect.stringMatching(/^spec\.rules\[1\]\.host: x\.test belongs to namespace other.* \[HostNotGranted\]$/),
     ],
   });
-  expect(ask({ object }, { ...kit, tellsNames: false })).toEqual({ errors: [], warnings: [] });
+  expect(ask({ object }, { ...deps, tellsNames: false })).toEqual({ errors: [], warnings: [] });
 });
 
 describe('an object that depends on others', () => {
@@ -307,8 +310,8 @@ describe('an object that depends on others', () => {
     ['stock is not in the mesh', objectOf('ServiceMesh', { services: [{ name: 'orders', calls: ['stock'] }] })],
     ['ServiceRegistry team/consul does not exist yet', proxy({ serviceRegistry: 'consul', serviceName: 'a' })],
   ])('is admitted, with only a warning while they are missing: %s', (text, object) => {
-    expect(ask({ object }, kitOf(stored))).toEqual({ errors: [], warnings: [] });
-    expect(ask({ object }, kitOf([]))).toEqual({ errors: [], warnings: [expect.stringContaining(text)] });
+    expect(ask({ object }, depsOf(stored))).toEqual({ errors: [], warnings: [] });
+    expect(ask({ object }, depsOf([]))).toEqual({ errors: [], warnings: [expect.stringContaining(text)] });
   });
 
   it('is denied for a mistake of its own, also one that has the name of a missing object', () => {
@@ -331,14 +334,14 @@ describe('an object that depends on others', () => {
       { namespace: 'shared' },
     );
     const object = server({ port: 443, https: true, certificateRefs: [{ name: 'tls', namespace: 'shared' }] });
-    expect(ask({ object }, kitOf([grant])).warnings.join()).not.toContain('shared/tls');
+    expect(ask({ object }, depsOf([grant])).warnings.join()).not.toContain('shared/tls');
   });
 
   it('leaves no claim behind', () => {
-    const kit = kitOf(stored);
-    ask({ object: objectOf('ServiceMesh', { services: [{ name: 'orders' }] }) }, kit);
+    const deps = depsOf(stored);
+    ask({ object: objectOf('ServiceMesh', { services: [{ name: 'orders' }] }) }, deps);
     const object = server({ rules: [{ paths: [{ meshService: 'orders' }] }] });
-    expect(ask({ object }, kit).warnings).toEqual([expect.stringContaining('no ServiceMesh')]);
+    expect(ask({ object }, deps).warnings).toEqual([expect.stringContaining('no ServiceMesh')]);
   });
 });
 
@@ -367,7 +370,7 @@ describe('a function', () => {
 
   it('is admitted with a warning where functions are not enabled yet', () => {
     const functions = { ...functionsOfFiles, namespaces: [] };
-    const verdict = ask({ object: inline(good) }, kitOf(known, { portMode: 'files', functions }));
+    const verdict = ask({ object: inline(good) }, depsOf(known, { portMode: 'files', functions }));
     expect(verdict).toEqual({ errors: [], warnings: [expect.stringContaining('`functions.namespaces`')] });
   });
 
@@ -377,7 +380,7 @@ describe('a function', () => {
 });
 
 describe('an ineffective protection', () => {
-  const stored = kitOf(
+  const stored = depsOf(
     objectsFromYaml(`
 { kind: Filter, metadata: { name: key, namespace: team }, spec: { kind: Validator, headers: { A: { values: [a] } } } }
 ---

@@ -28,7 +28,7 @@ import { sizeFault } from './size.ts';
 import { warningOf } from './warning-text.ts';
 import { texts } from '#operator/resources/documents.ts';
 
-export interface JudgeKit {
+export interface ValidationDeps {
   /** Looks up an object by its key. */
   readonly find: (key: string) => RawObject | undefined;
   readonly compiler: CompilerOptions;
@@ -38,38 +38,40 @@ export interface JudgeKit {
   readonly tellsNames: boolean;
 }
 
-export function judge(request: AdmissionRequest, kit: JudgeKit): Verdict {
+export function validateAdmission(request: AdmissionRequest, deps: ValidationDeps): Verdict {
   const { operation, subResource, object, oldObject } = request;
   if (subResource !== '' || (operation !== 'CREATE' && operation !== 'UPDATE')) return admitted;
-  const kind = kindOf(request, kit.compiler.kinds);
+  const kind = kindOf(request, deps.compiler.kinds);
   if (kind === null || object === null || object === undefined) return admitted;
   // Other gateways may have many objects, so read no further.
-  if (!isReviewed(kind, object, kit)) return admitted;
+  if (!isReviewed(kind, object, deps)) return admitted;
   const before = operation === 'UPDATE' ? (oldObject ?? null) : null;
-  const fault = sizeFault(judged(object));
-  const known = before === null ? null : sizeFault(judged(before));
+  const fault = sizeFault(validatedPart(object));
+  const known = before === null ? null : sizeFault(validatedPart(before));
   if (fault !== null) return tooMuch(request, fault, kind.shared !== undefined || known !== null);
   // An object that could not be validated before may be fixed step by step, since its earlier errors are unknown.
   if (before !== null && known !== null) return admitted;
   if (before !== null && sameMeaning(kind, object, before)) return admitted;
-  const read = readObject(request, object, kit.compiler.kinds);
-  const found = findingsOf(read, kit);
+  const read = readObject(request, object, deps.compiler.kinds);
+  const found = findingsOf(read, deps);
   const { shared } = kind;
   if (shared !== undefined) {
     const adapted = (text: string): string =>
-      read.object === null ? text : shared.warning(text, read.object, kit.compiler);
-    return { errors: [], warnings: warningsOf(read.object, found, kit).map(adapted) };
+      read.object === null ? text : shared.warning(text, read.object, deps.compiler);
+    return { errors: [], warnings: warningsOf(read.object, found, deps).map(adapted) };
   }
   const denying = found.own.filter(denies);
   const earlier =
-    before === null || denying.length === 0 ? [] : findingsOf(readObject(request, before, kit.compiler.kinds), kit).own;
+    before === null || denying.length === 0
+      ? []
+      : findingsOf(readObject(request, before, deps.compiler.kinds), deps).own;
   // Errors that an update may keep are still reported, as warnings.
   const errors = newFindings(denying, earlier.filter(denies));
-  return { errors: errors.map(causeOf), warnings: warningsOf(read.object, { ...found, errors }, kit) };
+  return { errors: errors.map(causeOf), warnings: warningsOf(read.object, { ...found, errors }, deps) };
 }
 
 /** The part of the object that is validated: everything except status and the API server's own metadata. */
-function judged({ metadata, status: _status, ...rest }: Mapping): Mapping {
+function validatedPart({ metadata, status: _status, ...rest }: Mapping): Mapping {
   return { ...rest, annotations: isMapping(metadata) ? metadata['annotations'] : metadata };
 }
 
@@ -128,14 +130,14 @@ interface Findings extends SortedFindings {
 }
 
 /** Compiled only once it is known to be ours. */
-function findingsOf({ object, strays }: Reading, { find, compiler }: JudgeKit): Findings {
+function findingsOf({ object, strays }: Reading, { find, compiler }: ValidationDeps): Findings {
   if (object === null) return { own: strays, dependent: new Map(), strays };
   const context = compiler.kinds.get(object.kind)?.shared?.context(object, find) ?? [];
   const { own, dependent } = sortFindings(object, compiler, context);
   return { own: [...strays, ...own], dependent, strays };
 }
 
-function isReviewed({ kind, shared }: ResourceKind, object: Mapping, { find, compiler }: JudgeKit): boolean {
+function isReviewed({ kind, shared }: ResourceKind, object: Mapping, { find, compiler }: ValidationDeps): boolean {
   const stated = { spec: mappingOf(object['spec']), annotations: texts(mappingOf(object['metadata'])['annotations']) };
   return shared?.isOurs(stated, find, compiler) ?? isOurs({ kind, ...stated }, compiler);
 }
@@ -165,7 +167,7 @@ const maxPreviewSteps = 500;
 function warningsOf(
   object: RawObject | null,
   found: Findings,
-  { find, compiler, compiled, tellsNames }: JudgeKit,
+  { find, compiler, compiled, tellsNames }: ValidationDeps,
 ): string[] {
   const { own, dependent, strays, errors = [] } = found;
   const texts = (all: readonly Diagnostic[]): string[] =>

@@ -5,8 +5,8 @@ import type { FindObject, Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 
 /** Limits on the names looked up and on those reported. */
-const mostNames = 10_000;
-const mostTold = 8;
+const maxNames = 10_000;
+const maxReported = 8;
 
 export function missingReferences(object: RawObject, find: FindObject, kinds: Kinds): string[] {
   const { namespace } = object;
@@ -16,7 +16,7 @@ export function missingReferences(object: RawObject, find: FindObject, kinds: Ki
     const key = keyOf({ kind, namespace, name });
     if (seen.has(key)) continue;
     seen.add(key);
-    if (seen.size > mostNames || told.length >= mostTold) break;
+    if (seen.size > maxNames || told.length >= maxReported) break;
     if (find(key) !== undefined) continue;
     told.push(`${path}: ${kind} ${namespace}/${name.slice(0, 253)} does not exist yet; ${result} until it does`);
   }

@@ -86,9 +86,9 @@ function textOf({ field, message }: Cause): string {
 }
 
 /** The API server truncates long warnings once they total 4,096 characters. */
-const mostWarnings = 16;
+const maxWarnings = 16;
 
 function bounded(warnings: readonly string[]): string[] {
-  const shown = warnings.slice(0, mostWarnings).map(fitted);
+  const shown = warnings.slice(0, maxWarnings).map(fitted);
   return warnings.length > shown.length ? [...shown, `and ${warnings.length - shown.length} more warnings`] : shown;
 }

@@ -8,7 +8,7 @@ import { optionsOf } from '#test/support/extensions.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { fc } from '#test/support/property.ts';
 import { testAuthority } from '#test/support/tls.ts';
-import { judge } from './judge.ts';
+import { validateAdmission } from './judge.ts';
 import { startWebhook, webhookBounds, webhookPath, type Webhook, type WebhookOptions } from './server.ts';
 
 const authority = testAuthority('operator');
@@ -17,8 +17,8 @@ function start(options: Partial<WebhookOptions> = {}): Promise<Webhook> {
   return startWebhook({
     address: { host: '127.0.0.1', port: 0 },
     certificate: () => authority.server('127.0.0.1'),
-    judge: (asked, proven) =>
-      judge(asked, {
+    validateAdmission: (asked, proven) =>
+      validateAdmission(asked, {
         find: () => undefined,
         compiler: optionsOf(),
         compiled: { lostHosts: () => [], preview: () => null },
@@ -170,7 +170,7 @@ describe('the webhook', () => {
     const clock = new FakeClock();
     await using webhook = await start({
       clock,
-      judge: () => (clock.advance(10), { errors: [], warnings: [] }),
+      validateAdmission: () => (clock.advance(10), { errors: [], warnings: [] }),
       bounds: { ...webhookBounds, bodies: 8000, connections: 4 },
     });
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
@@ -187,7 +187,7 @@ describe('the webhook', () => {
     expect(answered).toBeLessThanOrEqual(120);
     const slow = Array.from({ length: 6 }, () => open(webhook, { path, headers: { 'content-length': 1900 } }));
     for (const one of slow) one.on('error', () => undefined).write('{');
-    await expect.poll(() => webhook.newcomers.turnedOut).toBeGreaterThan(0);
+    await expect.poll(() => webhook.unverifiedSockets.turnedOut).toBeGreaterThan(0);
     for (let i = 0; i < 8; i++) {
       expect((await send(webhook, review({ port: 80 }), { agent })).body.response).toMatchObject({ allowed: true });
     }
@@ -201,16 +201,16 @@ describe('the webhook', () => {
   /** Each validation takes `ms` on a fake clock, so the test does not wait. */
   function slowly(clock: FakeClock, msOf: (namespace: string) => number): Partial<WebhookOptions> {
     const errors = [{ field: '', message: 'judged', reason: 'InvalidField' }] as const;
-    return { clock, judge: ({ namespace }) => (clock.advance(msOf(namespace)), { errors, warnings: [] }) };
+    return { clock, validateAdmission: ({ namespace }) => (clock.advance(msOf(namespace)), { errors, warnings: [] }) };
   }
 
   it('admits objects unchecked from a namespace that takes too long to validate, and still validates other namespaces', async () => {
     await using webhook = await start(slowly(new FakeClock(), (namespace) => (namespace === 'slow' ? 600 : 0)));
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     const ask = async (namespace: string) => (await send(webhook, review({}, { namespace }), { agent })).body.response;
-    let judged = 0;
-    while ((await ask('slow'))?.allowed === false) judged++;
-    expect(judged).toBeLessThan(20);
+    let validated = 0;
+    while ((await ask('slow'))?.allowed === false) validated++;
+    expect(validated).toBeLessThan(20);
     expect(await ask('slow')).toMatchObject({ allowed: true, warnings: [expect.stringContaining('not validated')] });
     expect(await ask('other')).toMatchObject({ allowed: false });
     expect(webhook.counts.unjudged).toBeGreaterThan(0);
@@ -229,7 +229,7 @@ describe('the webhook', () => {
       clock.advance(10);
     }
     const passed = clock.now() - begun;
-    expect(webhook.counts.judgedMs).toBeLessThan(6_200 + passed / 2);
+    expect(webhook.counts.validationMs).toBeLessThan(6_200 + passed / 2);
     expect((await ask()).body.response).toMatchObject({
       allowed: true,
       warnings: [expect.stringContaining('of all namespaces has taken too long')],
@@ -270,7 +270,7 @@ describe('the webhook', () => {
     let faults = 1;
     const logged: unknown[] = [];
     await using webhook = await start({
-      judge: () => {
+      validateAdmission: () => {
         if (faults-- > 0) throw new Error('a secret of the operator');
         return { errors: [], warnings: [] };
       },

@@ -14,8 +14,8 @@ import { fastify, type FastifyInstance, type FastifyReply, type FastifyRequest }
 import type { Clock } from '#proxy/process/clock.ts';
 import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import type { Log } from '#proxy/process/log.ts';
-import { Newcomers } from '#proxy/process/newcomers.ts';
-import { certificateMs, oldestTls, strangerBounds } from '#proxy/process/stranger-bounds.ts';
+import { UnverifiedConnections } from '#proxy/process/newcomers.ts';
+import { certificateMs, oldestTls, unverifiedLimits } from '#proxy/process/stranger-bounds.ts';
 import { TimeShares, type TimeShare } from '#proxy/process/time-shares.ts';
 import { type AdmissionRequest, answerTo, readReview, type Verdict } from './review.ts';
 
@@ -24,7 +24,7 @@ export interface WebhookOptions {
   /** Called at startup, daily, and on renew(). */
   readonly certificate: () => KeyedCertificate;
   /** `proven` is true if the caller is the API server. */
-  readonly judge: (request: AdmissionRequest, proven: boolean) => Verdict;
+  readonly validateAdmission: (request: AdmissionRequest, proven: boolean) => Verdict;
   /** Handles reviews of Pods. Absent if sidecar injection is off. */
   readonly inject?: (request: AdmissionRequest) => Verdict;
   /** The secret path segment below `webhookPath`, known only to the API server. */
@@ -38,7 +38,7 @@ export interface WebhookOptions {
 export const webhookBounds = {
   body: 3.25 * 1024 * 1024,
   bodies: 16 * 1024 * 1024,
-  connections: strangerBounds.connections,
+  connections: unverifiedLimits.connections,
 };
 export type WebhookBounds = typeof webhookBounds;
 
@@ -54,13 +54,13 @@ export interface WebhookCounts {
   /** Internal errors. */
   failed: number;
   /** Total validation time in milliseconds. */
-  judgedMs: number;
+  validationMs: number;
 }
 
 export interface Webhook extends AsyncDisposable {
   readonly port: number;
   readonly counts: Readonly<WebhookCounts>;
-  readonly newcomers: Readonly<Newcomers>;
+  readonly unverifiedSockets: Readonly<UnverifiedConnections>;
   /** Reloads the certificate without closing connections. */
   renew(): void;
 }
@@ -73,7 +73,15 @@ export const injectionPath = '/inject';
 /** Resolves once the server is listening. */
 export async function startWebhook(options: WebhookOptions): Promise<Webhook> {
   const { address, certificate, clock, bounds = webhookBounds } = options;
-  const counts: WebhookCounts = { allowed: 0, denied: 0, malformed: 0, shed: 0, unjudged: 0, failed: 0, judgedMs: 0 };
+  const counts: WebhookCounts = {
+    allowed: 0,
+    denied: 0,
+    malformed: 0,
+    shed: 0,
+    unjudged: 0,
+    failed: 0,
+    validationMs: 0,
+  };
   const issued = certificate();
   const server = fastify({
     logger: false,
@@ -85,16 +93,16 @@ export async function startWebhook(options: WebhookOptions): Promise<Webhook> {
       cert: issued.certificate,
       key: issued.key,
       minVersion: oldestTls,
-      handshakeTimeout: strangerBounds.stepMs,
-      headersTimeout: strangerBounds.stepMs,
-      requestTimeout: 2 * strangerBounds.stepMs,
+      handshakeTimeout: unverifiedLimits.stepMs,
+      headersTimeout: unverifiedLimits.stepMs,
+      requestTimeout: 2 * unverifiedLimits.stepMs,
       connectionsCheckingInterval: 1_000,
     },
   });
-  const newcomers = new Newcomers(server.server, bounds.connections);
+  const unverifiedSockets = new UnverifiedConnections(server.server, bounds.connections);
   // A failed handshake is the client's problem, so it is only counted.
   server.server.on('tlsClientError', () => counts.malformed++);
-  answerReviews(server, { ...options, bounds, counts, newcomers });
+  answerReviews(server, { ...options, bounds, counts, unverifiedSockets });
   const renew = (): void => {
     const { certificate: cert, key } = certificate();
     server.server.setSecureContext({ cert, key, minVersion: oldestTls });
@@ -113,7 +121,7 @@ export async function startWebhook(options: WebhookOptions): Promise<Webhook> {
   return {
     port,
     counts,
-    newcomers,
+    unverifiedSockets,
     renew,
     async [Symbol.asyncDispose]() {
       cancel();
@@ -141,11 +149,13 @@ function unjudged(whose: string): Verdict {
   return { errors: [], warnings: [warning] };
 }
 
-type Answering = Pick<WebhookOptions, 'judge' | 'inject' | 'log' | 'proof'> & { readonly bounds: WebhookBounds };
+type Answering = Pick<WebhookOptions, 'validateAdmission' | 'inject' | 'log' | 'proof'> & {
+  readonly bounds: WebhookBounds;
+};
 
 function answerReviews(
   server: FastifyInstance<Server>,
-  { judge, inject, log, proof, bounds, counts, newcomers, clock }: Answering & AnsweringCounts,
+  { validateAdmission, inject, log, proof, bounds, counts, unverifiedSockets, clock }: Answering & AnsweringCounts,
 ): void {
   const held = { proven: 0, strangers: 0 };
   const strangers = new TimeShares(() => clock.now(), shares.strangers, 1);
@@ -157,14 +167,14 @@ function answerReviews(
     const proven = isProven(request);
     const of = proven ? 'proven' : 'strangers';
     // The API server keeps its connection no matter how many other clients connect.
-    if (proven) newcomers.vouch(request.socket);
+    if (proven) unverifiedSockets.vouch(request.socket);
     // Reserve before reading the body. Without a declared length, assume the maximum.
     const bytes = Math.min(Number(request.headers['content-length'] ?? bounds.body) || 0, bounds.body);
-    const most = proven ? bounds.bodies : bounds.bodies / 4;
+    const maxBytes = proven ? bounds.bodies : bounds.bodies / 4;
     // A Pod must not lose its sidecar because validation has used up its time.
     const mayWait = bytes > shortReview && !request.url.startsWith(injectionPath);
     const late = proven ? mayWait && !all.mayAsk('') : !strangers.mayAsk('');
-    if (held[of] + bytes > most || late) {
+    if (held[of] + bytes > maxBytes || late) {
       counts.shed++;
       await reply.code(503).send({ error: 'too many concurrent reviews' });
       return;
@@ -207,13 +217,13 @@ function answerReviews(
         counts.unjudged++;
         return reply.send(answerTo(review, unjudged(late)));
       }
-      const verdict = judge(review, proven);
+      const verdict = validateAdmission(review, proven);
       if (verdict.errors.length === 0) counts.allowed++;
       else counts.denied++;
       return reply.send(answerTo(review, verdict));
     } finally {
       const ms = clock.now() - begun;
-      counts.judgedMs += ms;
+      counts.validationMs += ms;
       if (proven) {
         namespaces.take(namespace, ms);
         all.take('', ms);
@@ -233,7 +243,7 @@ function answerReviews(
 
 interface AnsweringCounts {
   readonly counts: WebhookCounts;
-  readonly newcomers: Newcomers;
+  readonly unverifiedSockets: UnverifiedConnections;
   readonly clock: Clock;
 }
 

@@ -4,8 +4,8 @@
 import { visible } from '#proxy/primitives/control-characters.ts';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 
-const longestWarning = 256;
-const longestRemedy = 200;
+const maxWarningLength = 256;
+const maxRemedyLength = 200;
 
 export function warningOf({ code, path, message }: Diagnostic): string {
   // No path is needed if the message starts with the annotation's name.
@@ -16,9 +16,9 @@ export function warningOf({ code, path, message }: Diagnostic): string {
 
 /** Shortens a long text before its remedy, never in the middle of a character. */
 export function fitted(text: string): string {
-  if (text.length <= longestWarning) return text;
+  if (text.length <= maxWarningLength) return text;
   const at = text.lastIndexOf('; ');
-  const remedy = at < 0 || text.length - at > longestRemedy ? '' : text.slice(at);
-  const rest = text.slice(0, longestWarning - 1 - remedy.length);
+  const remedy = at < 0 || text.length - at > maxRemedyLength ? '' : text.slice(at);
+  const rest = text.slice(0, maxWarningLength - 1 - remedy.length);
   return `${rest.replace(/[\uD800-\uDBFF]$/, '')}…${remedy}`;
 }

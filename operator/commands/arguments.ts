@@ -78,7 +78,7 @@ export function readArguments<F extends typeof commandFields>(
   fields: F,
   argv: readonly string[],
   { env }: Pick<Terminal, 'env'>,
-  { several: repeatable = [], words: mostWords = 0 }: Grammar = {},
+  { several: repeatable = [], words: maxWords = 0 }: Grammar = {},
 ): CommandArguments<z.infer<z.ZodObject<F>>> {
   const schema = z.strictObject(fields);
   const { several, words, rest } = sorted(argv, ['--files', ...repeatable], flagsOf(schema));
@@ -89,8 +89,8 @@ export function readArguments<F extends typeof commandFields>(
   const read = (all: readonly string[]) =>
     readSettings(schema, all, env) as z.infer<typeof schema> & CommandSettings & Settings;
   const settings = read(rest);
-  if (words.length > mostWords) {
-    throw new SettingsError(`unexpected argument ${words[mostWords] ?? ''}; use -f for files and folders`);
+  if (words.length > maxWords) {
+    throw new SettingsError(`unexpected argument ${words[maxWords] ?? ''}; use -f for files and folders`);
   }
   const adopt = (flags: readonly string[], operator = usualOperator) => {
     const adopted = read([...flags, ...rest]);

@@ -3,14 +3,14 @@
 
 import { redactedUnit } from '#operator/resources/redacted.ts';
 import { commandFields, readArguments } from './arguments.ts';
-import { hasErrors, judge } from './judge.ts';
+import { hasErrors, checkInput } from './judge.ts';
 import { findingLines, lines, printed } from './print.ts';
 import { readInput } from './read-input.ts';
 import type { Terminal } from './terminal.ts';
 
 export async function compileCommand(argv: readonly string[], terminal: Terminal): Promise<number> {
   const asked = readArguments(commandFields, argv, terminal);
-  const { units, findings } = judge(await readInput(asked, terminal), terminal.now);
+  const { units, findings } = checkInput(await readInput(asked, terminal), terminal.now);
   terminal.err(lines(findingLines(findings)));
   const shown = [...units.values()].map(({ unit }) => unit).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const { output } = asked.settings;

@@ -14,11 +14,14 @@ export interface FromEasegress {
   readonly unchanged: readonly ObjectKey[];
 }
 
-export function fromEasegress({ objects, judged, compiler }: Input, findings: readonly PlacedFinding[]): FromEasegress {
+export function fromEasegress(
+  { objects, checked, compiler }: Input,
+  findings: readonly PlacedFinding[],
+): FromEasegress {
   const found = new Set(findings.map(({ object }) => keyOf(object)));
   const brought = objects.flatMap((raw) => {
     const { kind, namespace, name, imported } = raw;
-    if (!imported || !judged.has(keyOf(raw))) return [];
+    if (!imported || !checked.has(keyOf(raw))) return [];
     return [{ object: { kind, namespace, name }, raw, differences: unlikeEasegress(raw, compiler) }];
   });
   const unchanged = brought.filter(({ object, differences }) => differences.length === 0 && !found.has(keyOf(object)));

@@ -20,9 +20,9 @@ export interface GatewayApiRow {
   readonly outdated: boolean;
 }
 
-/** `judged` is the status that this command computed, and `status` is the one stored in the cluster. */
+/** `checked` is the status that this command computed, and `status` is the one stored in the cluster. */
 export function gatewayApiRow(
-  judged: Pick<ObjectStatus, 'conditions' | 'gatewayApi'>,
+  checked: Pick<ObjectStatus, 'conditions' | 'gatewayApi'>,
   status: unknown,
   { controllers, generation }: { readonly controllers: readonly (string | null)[]; readonly generation: number },
 ): GatewayApiRow {
@@ -31,11 +31,11 @@ export function gatewayApiRow(
     controllers.includes(controllerName),
   );
   const all = [...stored.conditions, ...ours.flatMap((entry) => entry.conditions)];
-  const { gatewayApi: wanted } = judged;
+  const { gatewayApi: wanted } = checked;
   // A route without a Gateway and a policy that no route uses get no status.
   if (all.length === 0 && (wanted === undefined || ('entries' in wanted && wanted.entries.length === 0))) {
     return {
-      conditions: judged.conditions.filter(({ type }) => type !== 'Programmed'),
+      conditions: checked.conditions.filter(({ type }) => type !== 'Programmed'),
       addresses: [],
       outdated: false,
     };

@@ -14,7 +14,7 @@ import { createStatusTable, type ObjectStatus } from '#operator/status/status.ts
 import type { PlacedFinding } from './placed-finding.ts';
 import { asChanges, type Input } from './read-input.ts';
 
-export interface Judgement {
+export interface CheckResult {
   readonly units: ReadonlyMap<string, CompiledUnit>;
   /** Statuses by object key, for the kinds that have one. */
   readonly statuses: ReadonlyMap<string, ObjectStatus>;
@@ -22,7 +22,7 @@ export interface Judgement {
   readonly findings: readonly PlacedFinding[];
 }
 
-export function judge(input: Input, now: () => number): Judgement {
+export function checkInput(input: Input, now: () => number): CheckResult {
   const compiler = createCompiler(input.compiler);
   const changes = asChanges(input.objects);
   const delta = compiler.update(changes);
@@ -32,7 +32,7 @@ export function judge(input: Input, now: () => number): Judgement {
   const unsent = Map.groupBy(unsendableOf(compiler.units().values()), ({ object }) => keyOf(object));
   for (const object of input.objects.toSorted(causesFirst)) {
     const key = keyOf(object);
-    if (!input.judged.has(key)) continue;
+    if (!input.checked.has(key)) continue;
     // Time-dependent findings come from the status. Kinds without one have only compile's findings.
     const found = table.all.get(key)?.diagnostics ?? compiler.diagnostics().get(key) ?? [];
     addAll(

@@ -9,7 +9,7 @@ import type { Observed } from '#operator/kubernetes/read-object.ts';
 import { gatewayApiKinds } from '#operator/resources/gateway/shared.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import { gatewayApiRow } from './gateway-api-rows.ts';
-import type { Judgement } from './judge.ts';
+import type { CheckResult } from './judge.ts';
 import { whyNotOurs } from './not-ours.ts';
 import type { PlacedFinding } from './placed-finding.ts';
 import { type ConditionRow, conditionRow, type OperatorPages } from './read-debug.ts';
@@ -27,10 +27,10 @@ export interface ObjectRow extends ObjectKey {
   readonly notOurs: string | null;
 }
 
-export function rowsOfFiles(input: Input, { statuses }: Judgement): ObjectRow[] {
+export function rowsOfFiles(input: Input, { statuses }: CheckResult): ObjectRow[] {
   const why = reasons(input);
   return [...statuses.values()]
-    .filter(({ object }) => input.judged.has(keyOf(object)))
+    .filter(({ object }) => input.checked.has(keyOf(object)))
     .map(({ object, conditions, diagnostics }) => {
       const notOurs = why.get(keyOf(object)) ?? null;
       // Whether the object runs is unknown here.
@@ -67,26 +67,26 @@ export function rowsOfOperator({ statuses }: OperatorPages): ObjectRow[] {
 }
 
 /** Uses the conditions stored in the objects. An Ingress stores none, so its conditions are computed here. */
-export function rowsOfCluster(input: Input, { statuses }: Judgement): ObjectRow[] {
+export function rowsOfCluster(input: Input, { statuses }: CheckResult): ObjectRow[] {
   const why = reasons(input);
   const { ingress = ingressOfFiles, gateways } = input.compiler;
   const controllers = [ingress.controller, adoptedController(gateways)];
   return input.objects.flatMap((object): ObjectRow[] => {
     const key = keyOf(object);
     const observed = input.observed.get(key);
-    const judged = statuses.get(key);
-    if (observed === undefined || judged === undefined || !input.judged.has(key)) return [];
+    const checked = statuses.get(key);
+    if (observed === undefined || checked === undefined || !input.checked.has(key)) return [];
     const { kind, namespace, name, generation } = object;
-    const findings = judged.diagnostics;
+    const findings = checked.diagnostics;
     const notOurs = why.get(key) ?? null;
     if (kind === 'Ingress') {
-      const about = isOurs(notOurs, findings) ? judged.conditions.filter(({ type }) => type !== 'Programmed') : [];
+      const about = isOurs(notOurs, findings) ? checked.conditions.filter(({ type }) => type !== 'Programmed') : [];
       const conditions = about.map((condition) => ({ ...condition, observedGeneration: generation }));
       const addresses = addressesOf(observed);
       return [{ kind, namespace, name, conditions, addresses, findings, outdated: false, notOurs }];
     }
     if (kind === 'KnativeIngress' && notOurs === null) {
-      const about = judged.conditions.filter(({ type }) => type !== 'Programmed');
+      const about = checked.conditions.filter(({ type }) => type !== 'Programmed');
       const { conditions: stored, observedGeneration } = knativeStatus.parse(observed.status);
       const ready = stored.filter(({ type }) => type === 'Ready');
       const conditions = [...about, ...ready.map((one) => ({ ...one, type: 'Programmed', observedGeneration }))];
@@ -94,7 +94,7 @@ export function rowsOfCluster(input: Input, { statuses }: Judgement): ObjectRow[
       return [{ kind, namespace, name, conditions, addresses: [], findings, outdated, notOurs }];
     }
     if (gatewayApiKinds.has(kind) && notOurs === null) {
-      const stored = gatewayApiRow(judged, observed.status, { controllers, generation });
+      const stored = gatewayApiRow(checked, observed.status, { controllers, generation });
       return [{ kind, namespace, name, ...stored, findings, notOurs }];
     }
     const conditions = notOurs === null ? conditionsOf(observed, input.className) : [];

@@ -48,7 +48,7 @@ export function lines(all: readonly string[]): string {
 /** Aligns columns, each as wide as its widest cell. */
 export function aligned(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) =>
-    rows.reduce((most, row) => Math.max(most, row[column]?.length ?? 0), 0),
+    rows.reduce((maxWidth, row) => Math.max(maxWidth, row[column]?.length ?? 0), 0),
   );
   const line = (row: readonly string[]): string =>
     row

@@ -23,7 +23,7 @@ const sessionRow = z.object({
 });
 
 /** A proxy's response. Older proxies do not respond. */
-const figuresRow = z.object({
+const statsRow = z.object({
   session: z.string(),
   value: z
     .object({ requests: z.record(z.string(), z.number()) })
@@ -71,7 +71,7 @@ export interface OperatorPages {
   readonly address: string;
   readonly sessions: readonly z.infer<typeof sessionRow>[];
   /** Null for an older operator, which does not query its proxies. */
-  readonly figures: readonly z.infer<typeof figuresRow>[] | null;
+  readonly figures: readonly z.infer<typeof statsRow>[] | null;
   readonly statuses: readonly z.infer<typeof statusRow>[];
   readonly files: readonly z.infer<typeof fileRow>[];
   /** Null if the operator runs alone and is therefore the leader. */
@@ -82,15 +82,15 @@ export interface OperatorPages {
 
 const pagesShape = z.object({
   sessions: z.array(sessionRow),
-  figures: z.array(figuresRow).nullable(),
+  figures: z.array(statsRow).nullable(),
   statuses: z.array(statusRow),
   files: z.array(fileRow).nullable(),
   others: z.array(replicaRow).nullable(),
   led: leaderRow.nullable(),
 });
 
-const patienceMs = 5_000;
-const longestPage = 256 * 1024 * 1024;
+const timeoutMs = 5_000;
+const maxPageBytes = 256 * 1024 * 1024;
 
 export async function readOperator(address: string): Promise<OperatorPages> {
   const base = debugUrl(address);
@@ -130,7 +130,7 @@ export async function readPage(base: string, name: string, { absent, signal }: P
   const url = `${base}/debug/${name.replace(/\?.*/, '')}`;
   let response: Response;
   try {
-    response = await fetch(`${base}/debug/${name}`, { signal: signal ?? AbortSignal.timeout(patienceMs) });
+    response = await fetch(`${base}/debug/${name}`, { signal: signal ?? AbortSignal.timeout(timeoutMs) });
   } catch (error) {
     const reason = error instanceof Error ? (error.cause instanceof Error ? error.cause.message : error.message) : '';
     const hint =
@@ -143,7 +143,7 @@ export async function readPage(base: string, name: string, { absent, signal }: P
   const chunks: Uint8Array[] = [];
   for await (const chunk of response.body ?? []) {
     length += chunk.length;
-    if (length > longestPage) throw new Error(`${url} is too long`);
+    if (length > maxPageBytes) throw new Error(`${url} is too long`);
     chunks.push(chunk);
   }
   try {

@@ -28,7 +28,7 @@ export interface Input {
   /** The keys of `objects`. */
   readonly keys: readonly string[];
   /** Keys of the objects that the command reports on. */
-  readonly judged: ReadonlySet<string>;
+  readonly checked: ReadonlySet<string>;
   /** Findings about files and documents rather than objects. */
   readonly places: readonly PlacedFinding[];
   /** Status of a cluster's objects, by key. */
@@ -50,13 +50,13 @@ export async function readInput(asked: CommandArguments, terminal: Terminal): Pr
   const applied = (event: ObjectEvent): ObjectEvent => asApplied(event, store, terminal.now());
   // With a cluster, the objects are treated as if applied there, where file paths cannot be resolved.
   store.apply(cluster ? events.filter((event) => !isFile(event)).map(applied) : events);
-  const judged = files.length === 0 ? before.map(keyOf) : stated.filter((key) => store.get(key) !== undefined);
+  const checked = files.length === 0 ? before.map(keyOf) : stated.filter((key) => store.get(key) !== undefined);
   store.apply(await compilePolicies(store.list(), cluster));
   const objects = store.list();
   return {
     objects,
     keys: objects.map(keyOf),
-    judged: new Set(judged),
+    checked: new Set(checked),
     places: [...store.placeDiagnostics()].flatMap(([place, found]) => found.map((one) => placed(place, one))),
     observed: known?.observed ?? new Map<string, Observed>(),
     compiler,

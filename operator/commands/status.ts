@@ -4,7 +4,7 @@
 import { intendedReasons } from '#operator/status/conditions.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
 import { commandFields, readArguments } from './arguments.ts';
-import { judge, type Judgement } from './judge.ts';
+import { checkInput, type CheckResult } from './judge.ts';
 import { type ObjectRow, rowsOfCluster, rowsOfFiles, rowsOfOperator } from './object-rows.ts';
 import { aligned, lines, printed, tellUnread } from './print.ts';
 import { debugAddresses, type OperatorPages, readOperator, readStates } from './read-debug.ts';
@@ -45,7 +45,7 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   }
   // An operator on a laptop is queried on its own. A cluster is only read if the user names one.
   const alone = operators.length > 0 && !asked.clusterNamed;
-  let judged: Judgement | null = null;
+  let checked: CheckResult | null = null;
   let objects: ObjectRow[];
   let unread = 0;
   if (alone) {
@@ -56,10 +56,10 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   } else {
     const input = await readInput(asked, terminal);
     unread = tellUnread(input, terminal);
-    judged = judge(input, terminal.now);
-    objects = asked.files.length > 0 ? rowsOfFiles(input, judged) : rowsOfCluster(input, judged);
+    checked = checkInput(input, terminal.now);
+    objects = asked.files.length > 0 ? rowsOfFiles(input, checked) : rowsOfCluster(input, checked);
   }
-  const proxies = proxyRows(operators, judged);
+  const proxies = proxyRows(operators, checked);
   const unknown = unknownNote(operators);
   if (unknown !== '') terminal.err(lines([unknown]));
   const live = await readStates(debug);
@@ -79,10 +79,10 @@ function isBehind({ state, rejected }: ProxyRow): boolean {
 }
 
 /** Lists each proxy once, preferring its own operator's data to the leader's. */
-function proxyRows(operators: readonly OperatorPages[], judged: Judgement | null): ProxyRow[] {
+function proxyRows(operators: readonly OperatorPages[], checked: CheckResult | null): ProxyRow[] {
   const rows = new Map<string, ProxyRow>();
   const rejections = (rejected: Readonly<Record<string, readonly string[]>>): ProxyRow['rejected'] =>
-    Object.entries(rejected).map(([unit, reasons]) => ({ unit, objects: objectsOf(unit, judged), reasons }));
+    Object.entries(rejected).map(([unit, reasons]) => ({ unit, objects: objectsOf(unit, checked), reasons }));
   for (const { others } of operators) {
     for (const { identity: operator, sessions } of others ?? []) {
       for (const { session, proxy: identity, quarantined, behind, rejected } of sessions) {
@@ -119,8 +119,8 @@ function unknownNote(operators: readonly OperatorPages[]): string {
   return `note: only proxies of ${operators.map(({ address }) => address).join(', ')} are shown; the replica at ${at} is the leader and knows all of them`;
 }
 
-function objectsOf(unit: string, judged: Judgement | null): string {
-  const origins = judged?.units.get(unit)?.unit.origins ?? [];
+function objectsOf(unit: string, checked: CheckResult | null): string {
+  const origins = checked?.units.get(unit)?.unit.origins ?? [];
   return origins.map(({ kind, namespace, name }) => `${kind} ${namespace}/${name}`).join(', ');
 }
 

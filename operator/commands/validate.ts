@@ -4,7 +4,7 @@
 // field is misspelt.
 
 import { commandFields, readArguments } from './arguments.ts';
-import { hasErrors, judge } from './judge.ts';
+import { hasErrors, checkInput } from './judge.ts';
 import { findingLines, lines, placeOf, printed } from './print.ts';
 import { whyNotOurs } from './not-ours.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
@@ -15,18 +15,18 @@ import type { Terminal } from './terminal.ts';
 export async function validate(argv: readonly string[], terminal: Terminal): Promise<number> {
   const asked = readArguments(commandFields, argv, terminal);
   const input = await readInput(asked, terminal);
-  const { findings } = judge(input, terminal.now);
+  const { findings } = checkInput(input, terminal.now);
   const errors = findings.filter(({ severity }) => severity === 'error').length;
   const warnings = findings.filter(({ severity }) => severity === 'warning').length;
-  const counts = `${counted(input.judged.size, 'object')}, ${counted(errors, 'error')}, ${counted(warnings, 'warning')}`;
+  const counts = `${counted(input.checked.size, 'object')}, ${counted(errors, 'error')}, ${counted(warnings, 'warning')}`;
   const why = whyNotOurs(input.objects, input.compiler);
   const notOurs = input.objects.flatMap((object) => {
-    const reason = input.judged.has(keyOf(object)) ? why(object) : null;
+    const reason = input.checked.has(keyOf(object)) ? why(object) : null;
     const { kind, namespace, name, location } = object;
     return reason === null ? [] : [{ object: { kind, namespace, name }, location, reason }];
   });
   const easegress = fromEasegress(input, findings);
-  const value = { objects: input.judged.size, errors, warnings, findings, notOurs, ...easegress };
+  const value = { objects: input.checked.size, errors, warnings, findings, notOurs, ...easegress };
   const notes = [...notOurs.map(noteOf), ...easegressNotes(easegress)];
   const isMisspelt = findings.some(({ code }) => code === 'MisspeltRestriction');
   if (isMisspelt) notes.push('note: validation fails, because a field that restricts is misspelt');

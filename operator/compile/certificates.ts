@@ -82,10 +82,10 @@ export function defaultCertificateOf(
   return first === undefined ? null : certificateName(first, source);
 }
 
-const longestLabel = 253;
+const maxLabelLength = 253;
 
 function certificateName(label: string, { origin }: Source): string {
   // An HTTPServer may have the same name.
   const kind = origin.kind === 'MQTTProxy' ? 'MQTTProxy/' : '';
-  return `certificate/${kind}${origin.namespace}/${origin.name}/${label.length > longestLabel ? digest(label) : label}`;
+  return `certificate/${kind}${origin.namespace}/${origin.name}/${label.length > maxLabelLength ? digest(label) : label}`;
 }

@@ -13,7 +13,7 @@ export type FlowContent = PipelineContent['flow'];
 const end = 'END';
 
 /** Limits the output for a flow with many errors. More findings appear once these are fixed. */
-const mostFindings = 64;
+const maxFindings = 64;
 
 type Results = readonly string[] | null | undefined;
 
@@ -71,7 +71,7 @@ class FlowCheck {
   }
 
   private get full(): boolean {
-    return this.found.length >= mostFindings;
+    return this.found.length >= maxFindings;
   }
 
   private node({ filter, alias, namespace, parallel }: FlowNode, at: string): void {

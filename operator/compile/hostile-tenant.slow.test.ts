@@ -48,14 +48,14 @@ describe('a host that another namespace also claims', () => {
   it.each([
     ['for hosts of their own', [...many(999, (i) => `h${i}.evil.test`)], 1],
     ['for hosts that nobody has', [], 1000],
-  ])('can be sent to proxies, however many certificates the others have %s', (_, own, most) => {
+  ])('can be sent to proxies, however many certificates the others have %s', (_, own, max) => {
     const evil = many(5, (n) => {
       const tls = many(999, (i) => ({ hosts: [`h${i}.evil.test`], secretName: `${'s'.repeat(240)}${n}-${i}` }));
       return ingress('evil', `evil-${n}`, { path: `/${n}`, tls, hosts: [host, ...own] });
     });
     const { unit, bytes } = ownerWith(evil);
     expect(unit.content.certificates).toContain('certificate/victim/shop-tls/tls');
-    expect(unit.content.certificates).toHaveLength(most);
+    expect(unit.content.certificates).toHaveLength(max);
     expect(bytes).toBeLessThan(maxUnitBytes);
   });
 

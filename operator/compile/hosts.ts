@@ -3,7 +3,7 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { HostMatch, OwnerContent } from '#proxy/contract/units.ts';
-import { mostHosts, type HttpServerSpec, type RuleSpec } from '#operator/resources/http-server.ts';
+import { maxHosts, type HttpServerSpec, type RuleSpec } from '#operator/resources/http-server.ts';
 import type { Source } from './emit.ts';
 import { type CellKind, type Reader, levels } from './graph.ts';
 import { hostText } from '#proxy/contract/host-text.ts';
@@ -86,7 +86,7 @@ export function hostConflicts(
   const own = `${namespace}/${name}`;
   const found: Diagnostic[] = [];
   // Such a server is refused, which another finding reports.
-  if (spec.rules.reduce((sum, rule) => sum + rule.hosts.length, 0) > mostHosts) return found;
+  if (spec.rules.reduce((sum, rule) => sum + rule.hosts.length, 0) > maxHosts) return found;
   const check = (rule: RuleSpec, match: HostMatch | null, path: string): void => {
     if (lost?.isLost(match) === true) return;
     const owner = read.get(hostOwnerCell, hostKey(spec.port, match));

@@ -24,7 +24,7 @@ export const mqttPortClaims: InputKind<Group<Origin> | null> = { name: 'mqtt-por
  * The port admits more connections than the broker, so that excess clients can be sent the reason for their refusal.
  */
 const spareConnections = 1024;
-const mostConnections = 1_000_000;
+const maxPortConnections = 1_000_000;
 
 /** The listener and its certificates. */
 export function compileMqttPort(read: Reader, spec: MqttProxySpec, source: Source): Output {
@@ -41,7 +41,7 @@ export function compileMqttPort(read: Reader, spec: MqttProxySpec, source: Sourc
     http3: false,
     keepAlive: true,
     keepAliveTimeout: defaultKeepAlive,
-    maxConnections: clients === 0 ? mostConnections : clients + spareConnections,
+    maxConnections: clients === 0 ? maxPortConnections : clients + spareConnections,
     refused: false,
   });
   const content = {

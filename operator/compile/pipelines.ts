@@ -173,7 +173,7 @@ function pipelineOf(entry: FilterEntry): PipelineSpec {
 
 /** Specs of generated pipelines, keyed by their fields. Thousands of Ingresses share a few specs. */
 const poolSpecs = new Map<string, NonNullable<FilterEntry['spec']>>();
-const mostPoolSpecs = 1000;
+const maxPoolSpecs = 1000;
 
 function poolSpecOf(fields: Readonly<Record<string, unknown>>): NonNullable<FilterEntry['spec']> {
   const id = JSON.stringify(fields);
@@ -181,7 +181,7 @@ function poolSpecOf(fields: Readonly<Record<string, unknown>>): NonNullable<Filt
   if (known !== undefined) return known;
   const spec = backendPoolFilter.spec.parse({ pools: [fields] });
   const [oldest] = poolSpecs.keys();
-  if (poolSpecs.size >= mostPoolSpecs && oldest !== undefined) poolSpecs.delete(oldest);
+  if (poolSpecs.size >= maxPoolSpecs && oldest !== undefined) poolSpecs.delete(oldest);
   poolSpecs.set(id, spec);
   return spec;
 }

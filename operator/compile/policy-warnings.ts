@@ -118,13 +118,13 @@ function* ofPool(use: PoolUse, policies: readonly ResiliencePolicy[]): Generator
   }
   if (breaker === undefined) return;
   const { slowCallDurationThreshold: slow, slowCallRateThreshold: rate } = breaker;
-  const longest = retry === undefined && durationMs(timeout) > 0 && durationMs(timeout) < limitMs ? timeout : limit;
+  const maxDuration = retry === undefined && durationMs(timeout) > 0 && durationMs(timeout) < limitMs ? timeout : limit;
   const isDefault = slow === '1m' && rate === 100;
-  if (!isDefault && durationMs(longest) > 0 && durationMs(slow) > durationMs(longest)) {
+  if (!isDefault && durationMs(maxDuration) > 0 && durationMs(slow) > durationMs(maxDuration)) {
     yield [
       'PolicyConflict',
       'circuitBreakerPolicy',
-      `${breaker.name} counts calls as slow from ${slow}, but they time out after ${longest}; set a shorter \`slowCallDurationThreshold\``,
+      `${breaker.name} counts calls as slow from ${slow}, but they time out after ${maxDuration}; set a shorter \`slowCallDurationThreshold\``,
     ];
   }
 }

@@ -113,7 +113,7 @@ function tlsPolicy({ tls: stated, clientCa, clientCrl, refused }: PortFields): T
 }
 
 /** Messages show longer values as a digest. The limits of a port are always shorter. */
-const longestShown = 200;
+const maxShownLength = 200;
 
 /** The values of the port and of the server, for a message. */
 export function shownSettings(name: keyof PortSettings, ...both: readonly [PortSettings, PortSettings]): string[] {
@@ -128,13 +128,13 @@ function shown(name: keyof PortSettings, settings: PortSettings): string {
   if (name === 'caCertBase64') return settings.caCertBase64 === '' ? 'none' : digest(settings.caCertBase64);
   if (name === 'trustedPeers' || name === 'proxyProtocolFrom' || name === 'limits') {
     const text = String(value);
-    if (text.length > longestShown) return digest(text);
+    if (text.length > maxShownLength) return digest(text);
     return text === '' ? 'not set' : text;
   }
   return value === '' ? 'empty' : String(value);
 }
 
-const mostParts = 2;
+const maxParts = 2;
 
 /**
  * The full settings are too long to read, so this shows only some differences, starting with fields that both sides
@@ -145,6 +145,6 @@ function shownParts(name: 'tls' | 'limits', a: PortSettings, b: PortSettings): s
   const [theirs = {}, ours = {}] = [a, b].map((each) => JSON.parse(each[name]) as Record<string, unknown>);
   const different = Object.keys({ ...theirs, ...ours }).filter((part) => textOf(theirs[part]) !== textOf(ours[part]));
   const inBoth = different.filter((part) => part in theirs && part in ours);
-  const parts = [...new Set([...inBoth, ...different])].slice(0, mostParts);
+  const parts = [...new Set([...inBoth, ...different])].slice(0, maxParts);
   return [theirs, ours].map((all) => canonicalJson(Object.fromEntries(parts.map((part) => [part, all[part]]))));
 }

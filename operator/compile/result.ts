@@ -47,8 +47,8 @@ export function hasEndpoints(unit: AnyUnit): boolean {
  * pipelines that are too large, so they do not get here.
  */
 export function unsendable({ unit, bytes }: CompiledUnit): Diagnostic | null {
-  const most = unitKinds[unit.kind].live ? maxUnitBytes : maxLargeUnitBytes;
-  if (bytes <= most) return null;
-  const message = `the compiled ${unit.kind} has ${bytes} bytes; at most ${most} can be sent to a proxy`;
+  const maxBytes = unitKinds[unit.kind].live ? maxUnitBytes : maxLargeUnitBytes;
+  if (bytes <= maxBytes) return null;
+  const message = `the compiled ${unit.kind} has ${bytes} bytes; at most ${maxBytes} can be sent to a proxy`;
   return diagnostic('BuildFailed', unit.origins[0] ?? { kind: '', namespace: '', name: '' }, '', message);
 }

@@ -99,7 +99,7 @@ function compileServer(
   for (const rule of spec.rules) {
     const stated =
       openContent(read, server, rule, global.open) ??
-      judgedContent(read, server, rule, { open: global.open, units, diagnostics });
+      validatedContent(read, server, rule, { open: global.open, units, diagnostics });
     const paths = stated.paths.map((path) => withTenantsFormat(read, source.origin, path));
     const content = { ...stated, paths, hosts: lost === null ? stated.hosts : [...lost.left(rule)] };
     // A rule without hosts would match all of them.
@@ -150,7 +150,7 @@ function compileServer(
   return { units: [emit('owner', `owner/${owner}`, content, [source]), ...rules, ...units], diagnostics, idle };
 }
 
-interface Judging {
+interface ValidationContext {
   /** The server has no GlobalFilter, or a valid one. */
   readonly open: boolean;
   /** Collect the results. */
@@ -158,14 +158,14 @@ interface Judging {
   readonly diagnostics: Diagnostic[];
 }
 
-function judgedContent(read: Reader, server: Server, rule: RuleSpec, judging: Judging): RuleContent {
+function validatedContent(read: Reader, server: Server, rule: RuleSpec, validation: ValidationContext): RuleContent {
   return ruleContent(rule, (path) => {
     const at = `spec.rules[${rule.index}].paths[${path.index}]`;
     const backend = backendOf(read, server, path, { at, place: `${rule.index}-${path.index}` });
-    judging.diagnostics.push(...backend.diagnostics);
+    validation.diagnostics.push(...backend.diagnostics);
     // Without the GlobalFilter that should run first, the pipeline must not run either.
-    if (!judging.open || backend.pipeline === null) return null;
-    judging.units.push(...backend.units);
+    if (!validation.open || backend.pipeline === null) return null;
+    validation.units.push(...backend.units);
     return backend.pipeline;
   });
 }

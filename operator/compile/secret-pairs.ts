@@ -3,7 +3,7 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { CertificateContent } from '#proxy/contract/units.ts';
-import { judgeKeyPair } from '#operator/resources/read-certificates.ts';
+import { validateKeyPair } from '#operator/resources/read-certificates.ts';
 import type { SecretSpec } from '#operator/resources/secret.ts';
 import { sameOutput, emit, type Output } from './emit.ts';
 import { type Reader, levels, type CellKind } from './graph.ts';
@@ -45,7 +45,7 @@ export function pairOf({ type, data, stringData }: SecretSpec): SecretPair | { r
   const certificate = textOf('tls.crt');
   const key = textOf('tls.key');
   if (certificate === '' || key === '') return { fault: `has no \`${certificate === '' ? 'tls.crt' : 'tls.key'}\`` };
-  const read = judgeKeyPair(certificate, key);
+  const read = validateKeyPair(certificate, key);
   if ('part' in read)
     return { fault: `cannot be used: \`${read.part === 'key' ? 'tls.key' : 'tls.crt'}\` ${read.message}` };
   return { ...read, key };

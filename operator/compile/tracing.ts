@@ -57,7 +57,7 @@ export function compileTracing(
   });
   const attributes = boundedAttributes({ ...spec.tags, ...spec.attributes });
   if (attributes.left.length > 0) {
-    const message = `attributes have more than ${mostAttributeText} characters together, so ${JSON.stringify(attributes.left[0]?.slice(0, 80))} and later ones are left out; shorten them`;
+    const message = `attributes have more than ${maxAttributeLength} characters together, so ${JSON.stringify(attributes.left[0]?.slice(0, 80))} and later ones are left out; shorten them`;
     diagnostics.push(diagnostic('SuspiciousValue', origin, 'spec.tracing.attributes', message));
   }
   const isOlder = older !== undefined && spec.exporter === undefined;
@@ -152,12 +152,12 @@ function collectorOf(read: Reader, exporter: Exporter, origin: Origin): SpanColl
 }
 
 /** Zipkin's format repeats them in every span of a batch. */
-const mostAttributeText = 8192;
+const maxAttributeLength = 8192;
 
 function boundedAttributes(stated: Readonly<Record<string, string>>): { kept: Record<string, string>; left: string[] } {
   let length = 0;
   const entries = Object.entries(stated);
-  const kept = entries.filter(([name, value]) => (length += name.length + value.length) <= mostAttributeText);
+  const kept = entries.filter(([name, value]) => (length += name.length + value.length) <= maxAttributeLength);
   return { kept: Object.fromEntries(kept), left: entries.slice(kept.length).map(([name]) => name) };
 }
 

@@ -17,14 +17,14 @@ export const valueCell: CellKind<Output> = {
     const found = contentOf(read, key);
     if (found === null) return { units: [], diagnostics: [] };
     const { base64, source } = found;
-    const place = key.length > longestPlace ? shortDigest(key) : key;
+    const place = key.length > maxLocationLength ? shortDigest(key) : key;
     const unit = emit('value', `value/${place}/${shortDigest(base64)}`, { base64 }, [source]);
     return { units: [unit], diagnostics: [] };
   },
 };
 
 /** A unit's name has 1,024 characters at most. */
-const longestPlace = 900;
+const maxLocationLength = 900;
 
 function contentOf(read: Reader, place: string): { readonly base64: string; readonly source: Source } | null {
   const [kind = '', namespace = '', name = '', ...key] = place.split('/');

@@ -122,7 +122,7 @@ function titleOf({ secretKeyRef, configMapKeyRef, file }: ValueSource, origin: O
 const nothing: TakenValues = { missing: [] };
 
 /** Base64 characters for 64 KiB. Longer values have their own unit, which is sent once for all filters. */
-const longest = (64 * 1024 * 4) / 3;
+const maxLength = (64 * 1024 * 4) / 3;
 
 /** The values that a part of the spec refers to, in the form of the unit. */
 export function valuesIn(
@@ -140,7 +140,7 @@ export function valuesIn(
     if (value === undefined) continue;
     if (runsModule === true && value.file !== undefined)
       values[pathId(source)] = Buffer.from(value.file).toString('base64');
-    const [long] = value.base64.length > longest ? read.get(valueCell, value.cell).units : [];
+    const [long] = value.base64.length > maxLength ? read.get(valueCell, value.cell).units : [];
     if (long === undefined) values[id] = value.base64;
     else sharedValues[id] = long.unit.name;
   }

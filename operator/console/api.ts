@@ -19,7 +19,7 @@ export interface ConsoleReads {
     response: TrafficGraph;
   };
   /** `id` is the id of a node, or `all` for all traffic that the user may see. */
-  '/api/figures': { query: { id: string }; response: NodeFigures };
+  '/api/figures': { query: { id: string }; response: NodeStats };
   '/api/routes': { query: ListQuery; response: Listing<RouteRow> };
   '/api/objects': { query: ListQuery & { kind?: string; health?: Health }; response: ObjectListing };
   '/api/object': { query: ObjectRef; response: ObjectDetail };
@@ -195,7 +195,7 @@ export interface TrafficGraph {
 
 export type Percentile = 'p25' | 'p50' | 'p75' | 'p95' | 'p98' | 'p99' | 'p999';
 
-export interface NodeFigures {
+export interface NodeStats {
   readonly node: GraphNode;
   readonly windows: Readonly<Record<WindowName, Rate>>;
   /** Null without recent requests. */

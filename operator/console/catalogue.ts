@@ -2,7 +2,7 @@
 // units, and is the same for all viewers. It knows units, but no particular kind of object.
 
 import { isSidecarListener } from '#proxy/contract/sidecar.ts';
-import { figureId } from '#proxy/contract/traffic.ts';
+import { statsId } from '#proxy/contract/traffic.ts';
 import {
   unitReferences,
   type AnyUnit,
@@ -106,7 +106,7 @@ export class Catalogue {
       const backend = redirect === undefined ? title : 'redirect to https';
       const runs = redirect === undefined && pipeline !== null;
       return {
-        row: { id: figureId(rule.name, index), listener, hosts, path, methods, backend, object },
+        row: { id: statsId(rule.name, index), listener, hosts, path, methods, backend, object },
         rule,
         index,
         listeners,

@@ -1,66 +1,66 @@
 // The stats of one node of the graph, and of pipeline steps.
 
 import { z } from 'zod';
-import { figureId, mostNames } from '#proxy/contract/traffic.ts';
+import { statsId, maxNames } from '#proxy/contract/traffic.ts';
 import type { Unit } from '#proxy/contract/units.ts';
-import { sumFigures } from '#operator/figures/figures.ts';
-import { readFigures, type FleetFigures } from '#operator/figures/read-figures.ts';
-import type { NodeFigures, Traffic, WindowName } from './api.ts';
+import { sumStats } from '#operator/figures/figures.ts';
+import { readStats, type FleetStats } from '#operator/figures/read-figures.ts';
+import type { NodeStats, Traffic, WindowName } from './api.ts';
 import { amongRoutes } from './graph-view.ts';
 import { coverageOf } from './listing.ts';
 import { nodeOf, seesListeners, trafficOf, visibleRoutes, windows, type PlainNode } from './nodes.ts';
 import { Refusal } from './refusal.ts';
 import type { ViewContext } from './view-context.ts';
 
-export const figuresQuery = z.object({ id: z.string().max(2048) });
+export const statsQuery = z.object({ id: z.string().max(2048) });
 
 const everything: PlainNode = { id: 'all', kind: 'listener', label: 'All traffic', object: null };
 
-export async function showFigures(context: ViewContext, { id }: z.infer<typeof figuresQuery>): Promise<NodeFigures> {
+export async function showStats(context: ViewContext, { id }: z.infer<typeof statsQuery>): Promise<NodeStats> {
   const node = id === everything.id ? everything : nodeOf(context, id);
   if (node === null) throw new Refusal(404, 'This part of the graph does not exist any more.');
   const read = await readNode(context, node);
-  const figures = sumFigures(read.rows);
-  const within = (window: WindowName): NodeFigures['windows'][WindowName] => {
-    const { requests = 0, errors = 0, failures = 0 } = figures?.rates[windows[window]] ?? {};
+  const stats = sumStats(read.rows);
+  const within = (window: WindowName): NodeStats['windows'][WindowName] => {
+    const { requests = 0, errors = 0, failures = 0 } = stats?.rates[windows[window]] ?? {};
     return { rate: requests, errorRate: errors, failureRate: failures };
   };
-  const { requests = 0, errors = 0, bytesIn = 0, bytesOut = 0 } = figures?.totals ?? {};
+  const { requests = 0, errors = 0, bytesIn = 0, bytesOut = 0 } = stats?.totals ?? {};
   const now = context.now();
   return {
-    node: { ...node, traffic: trafficOf(figures, '1m') },
+    node: { ...node, traffic: trafficOf(stats, '1m') },
     windows: { '1m': within('1m'), '5m': within('5m'), '15m': within('15m') },
-    latency: figures?.latency ?? null,
+    latency: stats?.latency ?? null,
     requests,
     errors,
     bytesIn,
     bytesOut,
-    codes: figures?.codes ?? {},
-    history: (figures?.history ?? []).map((point) => ({
+    codes: stats?.codes ?? {},
+    history: (stats?.history ?? []).map((point) => ({
       time: now - point.secondsAgo * 1000,
       rate: point.requests,
       errorRate: point.errors,
       failureRate: point.failures,
       meanMs: point.meanMs,
     })),
-    failingForSeconds: figures?.failingForSeconds ?? null,
+    failingForSeconds: stats?.failingForSeconds ?? null,
     coverage: coverageOf(read, context.rights),
   };
 }
 
 /** For a viewer who may only see some routes, a listener's stats are the sum over those routes. */
-async function readNode(context: ViewContext, node: PlainNode): Promise<FleetFigures> {
+async function readNode(context: ViewContext, node: PlainNode): Promise<FleetStats> {
   const { askFleet } = context.control;
   const one = { names: [node.id], history: true };
-  if (node.kind !== 'listener') return readFigures(askFleet, one);
+  if (node.kind !== 'listener') return readStats(askFleet, one);
   const visible = visibleRoutes(context);
   if (seesListeners(context, visible)) {
     const all = context.catalogue.all('listener').map(({ name }) => name);
-    return readFigures(askFleet, node === everything ? { ...one, names: all.slice(0, mostNames) } : one);
+    return readStats(askFleet, node === everything ? { ...one, names: all.slice(0, maxNames) } : one);
   }
   const routes = visible.filter(({ listeners }) => node === everything || listeners.includes(node.id));
   const ids = new Set(routes.map(({ row }) => row.id));
-  const read = await readFigures(askFleet, { kinds: ['route'], ...amongRoutes(routes), history: true });
+  const read = await readStats(askFleet, { kinds: ['route'], ...amongRoutes(routes), history: true });
   return { ...read, rows: read.rows.filter(({ id }) => ids.has(id)), isPartial: read.isPartial || read.isCut };
 }
 
@@ -70,7 +70,7 @@ export async function stepTraffic(
 ): Promise<(pipeline: string, node: string) => Traffic | null> {
   if (pipelines.length === 0) return () => null;
   const under = pipelines.map(({ name }) => name);
-  const { rows } = await readFigures(control.askFleet, { kinds: ['filter'], under, limit: 200 });
+  const { rows } = await readStats(control.askFleet, { kinds: ['filter'], under, limit: 200 });
   const byId = new Map(rows.map((row) => [row.id, row]));
-  return (pipeline, node) => trafficOf(byId.get(figureId(pipeline, node)), '1m');
+  return (pipeline, node) => trafficOf(byId.get(statsId(pipeline, node)), '1m');
 }

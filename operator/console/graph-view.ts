@@ -1,10 +1,10 @@
 // The traffic graph. Its shape comes from the units, so that idle routes appear too, and its numbers from the proxies.
 
 import { z } from 'zod';
-import { figureId, mostNames, mostRows } from '#proxy/contract/traffic.ts';
-import { sumFigures, type Figures } from '#operator/figures/figures.ts';
+import { statsId, maxNames, maxRows } from '#proxy/contract/traffic.ts';
+import { sumStats, type TrafficStats } from '#operator/figures/figures.ts';
 import { edgesOf } from '#operator/figures/graph.ts';
-import { readFigures } from '#operator/figures/read-figures.ts';
+import { readStats } from '#operator/figures/read-figures.ts';
 import type { GraphEdge, TrafficGraph } from './api.ts';
 import type { Route } from './catalogue.ts';
 import { serversOf } from './flow.ts';
@@ -51,27 +51,27 @@ export async function showGraph(context: ViewContext, query: z.infer<typeof grap
     for (const { name } of context.catalogue.all('listener').slice(0, limit)) shape.add(null, nodeOf(context, name));
   }
   const pools = shape.ids('pool');
-  const [figures, endpoints] = await Promise.all([
-    readFigures(askFleet, { names: shape.ids().slice(0, mostNames) }),
+  const [stats, endpoints] = await Promise.all([
+    readStats(askFleet, { names: shape.ids().slice(0, maxNames) }),
     pools.length === 0
       ? { rows: [] }
-      : readFigures(askFleet, { kinds: ['endpoint'], under: pools, sort: 'failures', limit: mostRows }),
+      : readStats(askFleet, { kinds: ['endpoint'], under: pools, sort: 'failures', limit: maxRows }),
   ]);
   for (const pool of pools) addEndpoints(context, shape, { pool, busy: endpoints.rows });
 
-  const rows = new Map([...figures.rows, ...endpoints.rows].map((row) => [row.id, row]));
+  const rows = new Map([...stats.rows, ...endpoints.rows].map((row) => [row.id, row]));
   const edges = new Map(edgesOf([...rows.values()]).map((edge) => [linkKey(edge.from, edge.to), edge]));
-  const figuresOf = ({ id, kind }: PlainNode): Figures | null | undefined =>
+  const statsOf = ({ id, kind }: PlainNode): TrafficStats | null | undefined =>
     kind !== 'listener' || wholeListeners
       ? rows.get(id)
-      : sumFigures(routes.flatMap(({ row, listeners }) => (listeners.includes(id) ? (rows.get(row.id) ?? []) : [])));
+      : sumStats(routes.flatMap(({ row, listeners }) => (listeners.includes(id) ? (rows.get(row.id) ?? []) : [])));
   return {
     now: context.now(),
     window,
-    nodes: [...shape.nodes.values()].map((node) => ({ ...node, traffic: trafficOf(figuresOf(node), window) })),
+    nodes: [...shape.nodes.values()].map((node) => ({ ...node, traffic: trafficOf(statsOf(node), window) })),
     edges: [...shape.links].map(([key, link]) => ({ ...link, traffic: trafficOf(edges.get(key), window) })),
     omittedRoutes: visible.length - routes.length,
-    coverage: coverageOf(figures, context.rights),
+    coverage: coverageOf(stats, context.rights),
   };
 }
 
@@ -98,8 +98,8 @@ async function selectRoutes(
 ): Promise<readonly Route[]> {
   if (routes.length <= limit) return routes;
   const among = routes.length === context.catalogue.routes.length ? { limit } : amongRoutes(routes);
-  const top = async (sort: typeof order | 'requests'): Promise<readonly Figures[]> =>
-    (await readFigures(context.control.askFleet, { kinds: ['route'], sort, ...among })).rows;
+  const top = async (sort: typeof order | 'requests'): Promise<readonly TrafficStats[]> =>
+    (await readStats(context.control.askFleet, { kinds: ['route'], sort, ...among })).rows;
   const [worst, busy] = await Promise.all([top(order), top('requests')]);
   const ids = new Set(routes.map(({ row }) => row.id));
   const active = [...worst.filter(({ rates }) => order === 'latency' || rates.m1.failures > 0), ...busy].map(
@@ -113,7 +113,7 @@ async function selectRoutes(
 /** The query fields that best approximate these routes. The result can still include other routes. */
 export function amongRoutes(routes: readonly Route[]): { under?: string[]; limit: number } {
   const under = [...new Set(routes.map(({ rule }) => rule.name))];
-  return under.length > mostNames ? { limit: mostRows } : { under, limit: mostRows };
+  return under.length > maxNames ? { limit: maxRows } : { under, limit: maxRows };
 }
 
 function shapeOf(context: ViewContext, routes: readonly Route[], focus: string): Shape {
@@ -141,13 +141,13 @@ function shapeOf(context: ViewContext, routes: readonly Route[], focus: string):
 function addEndpoints(
   context: ViewContext,
   shape: Shape,
-  { pool, busy }: { readonly pool: string; readonly busy: readonly Figures[] },
+  { pool, busy }: { readonly pool: string; readonly busy: readonly TrafficStats[] },
 ): void {
   const unit = context.catalogue.unit(pool, 'upstream');
   const used = busy.filter((row) => row.unit === pool).map(({ part }) => part);
   const servers = [...new Set([...used, ...(unit === undefined ? [] : serversOf(context, unit))])];
   for (const server of servers.slice(0, consoleLimits.graphServersOfPool).toSorted()) {
-    shape.add(pool, nodeOf(context, figureId(pool, server)));
+    shape.add(pool, nodeOf(context, statsId(pool, server)));
   }
 }
 

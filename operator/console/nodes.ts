@@ -40,12 +40,12 @@ export function routeNode({ row: { id, hosts, path, methods, object } }: Route):
 }
 
 export function trafficOf(
-  figures: { readonly rates: Rates; readonly latency: Latency | null } | null | undefined,
+  stats: { readonly rates: Rates; readonly latency: Latency | null } | null | undefined,
   window: WindowName,
 ): Traffic | null {
-  const rate = figures?.rates[windows[window]];
+  const rate = stats?.rates[windows[window]];
   if (rate === undefined || rate.requests === 0) return null;
-  const { p50 = null, p99 = null } = figures?.latency ?? {};
+  const { p50 = null, p99 = null } = stats?.latency ?? {};
   return { rate: rate.requests, errorRate: rate.errors, failureRate: rate.failures, p50, p99 };
 }
 

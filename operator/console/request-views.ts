@@ -53,9 +53,9 @@ function claimFilter({ control, now }: ViewContext, tenant: string, filter: stri
   const others = (followed.get(control) ?? []).filter(
     (one) => Math.abs(at - one.at) < followedMs && (one.tenant !== tenant || one.filter !== filter),
   );
-  const most = consoleLimits.tenantFilters;
-  if (others.filter((one) => one.tenant === tenant).length >= most) {
-    throw new Refusal(429, `Your namespaces already have ${most} different filters in use. Close a live sample.`);
+  const max = consoleLimits.tenantFilters;
+  if (others.filter((one) => one.tenant === tenant).length >= max) {
+    throw new Refusal(429, `Your namespaces already have ${max} different filters in use. Close a live sample.`);
   }
   followed.set(control, [...others, { tenant, filter, at }]);
 }

@@ -7,13 +7,13 @@ import type { AddressInfo } from 'node:net';
 import { z } from 'zod';
 import type { Log } from '#proxy/process/log.ts';
 import { acceptsGzip } from '#proxy/process/metrics-response.ts';
-import { Newcomers } from '#proxy/process/newcomers.ts';
+import { UnverifiedConnections } from '#proxy/process/newcomers.ts';
 import type { ApiError, SessionInfo } from './api.ts';
 import { consoleLimits } from './limits.ts';
 import { whyNotLocal } from './local-guard.ts';
 import { loadPageFiles, type PageFile } from './page-files.ts';
 import { Refusal } from './refusal.ts';
-import { Turns } from './turns.ts';
+import { TaskQueue } from './turns.ts';
 import type { SignIn, Viewer } from './viewer.ts';
 
 export interface ApiCall {
@@ -68,7 +68,7 @@ export async function startConsoleServer({
   log,
 }: ConsoleServerOptions): Promise<ConsoleServer> {
   const responses = new Map<number, number>();
-  const turns = new Turns(consoleLimits.runningRequests, consoleLimits.waitingRequests);
+  const taskQueue = new TaskQueue(consoleLimits.runningRequests, consoleLimits.waitingRequests);
   const failing = new Set<string>();
   let files: Promise<ReadonlyMap<string, PageFile>> | null = null;
   let refusedConnections = 0;
@@ -92,13 +92,13 @@ export async function startConsoleServer({
     }
     const [, token] = /^Bearer +([!-~]+)$/i.exec(request.headers.authorization ?? '') ?? [];
     const viewer = token === undefined ? null : await signIn.viewerOf(token);
-    if (viewer !== null) newcomers.vouch(request.socket);
+    if (viewer !== null) unverifiedSockets.vouch(request.socket);
     if (path === '/api/session') {
       return JSON.stringify({ signIn: signIn.method, user: viewer?.name ?? null } satisfies SessionInfo);
     }
     if (viewer === null) throw new Refusal(401, 'Sign in first.');
     const body = method === 'POST' ? await readJson(request) : null;
-    return turns.run(() => answer({ method, path, query, body }, viewer));
+    return taskQueue.run(() => answer({ method, path, query, body }, viewer));
   };
 
   const serve = async (request: IncomingMessage): Promise<PageFile> => {
@@ -145,7 +145,7 @@ export async function startConsoleServer({
   // Closes the connection of a client that does not read its response.
   server.timeout = 60_000;
   server.on('drop', () => refusedConnections++);
-  const newcomers = new Newcomers(server, consoleLimits.unverifiedConnections);
+  const unverifiedSockets = new UnverifiedConnections(server, consoleLimits.unverifiedConnections);
   await once(server.listen({ port: address.port, host: address.host === '' ? undefined : address.host }), 'listening');
 
   const host = address.host.includes(':') ? `[${address.host}]` : address.host || 'localhost';
@@ -153,7 +153,7 @@ export async function startConsoleServer({
     origin: `http://${host}:${(server.address() as AddressInfo).port}`,
     responses,
     get droppedConnections() {
-      return refusedConnections + newcomers.turnedOut;
+      return refusedConnections + unverifiedSockets.turnedOut;
     },
     [Symbol.asyncDispose]() {
       server.closeAllConnections();

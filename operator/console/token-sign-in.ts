@@ -11,7 +11,7 @@ import type { Kinds } from '#operator/resources/kind.ts';
 import { ClusterRights, type Review } from './cluster-rights.ts';
 import { consoleLimits } from './limits.ts';
 import { Refusal } from './refusal.ts';
-import { Turns } from './turns.ts';
+import { TaskQueue } from './turns.ts';
 import type { SignIn, Viewer } from './viewer.ts';
 
 type Caller = Viewer & Pick<ClusterRights, 'mayUpdate'>;
@@ -31,8 +31,8 @@ export class TokenSignIn implements SignIn, Disposable {
   private readonly viewers = new LRUCache<string, Caller>({ max: maxViewers, ttl: rememberMs, ttlAutopurge: true });
   private readonly checking = new Map<string, Promise<Caller | null>>();
   // Unknown tokens have their own queue, so that they cannot delay the reviews of known tokens.
-  private readonly signIns = new Turns(4, consoleLimits.waitingTokens);
-  private readonly reviews = new Turns(16, 8 * maxViewers);
+  private readonly signIns = new TaskQueue(4, consoleLimits.waitingTokens);
+  private readonly reviews = new TaskQueue(16, 8 * maxViewers);
 
   constructor(cluster: Cluster, proxyNamespace: string, kinds: Kinds) {
     this.kinds = kinds;

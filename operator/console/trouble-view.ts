@@ -7,7 +7,7 @@ import { maySee, objectOf } from './catalogue.ts';
 import { stateText } from './state-text.ts';
 import type { ViewContext } from './view-context.ts';
 
-const mostShown = 5;
+const maxShown = 5;
 
 export async function listTroubles({ catalogue, control, now, rights }: ViewContext): Promise<Listing<Trouble>> {
   const page = await askStates(control.askFleet);
@@ -16,5 +16,5 @@ export async function listTroubles({ catalogue, control, now, rights }: ViewCont
     if (!state.degraded || unit === undefined || !maySee(rights, unit)) return [];
     return { text: stateText({ rights, now }, state, page.proxies), object: objectOf(unit) };
   });
-  return { total: rows.length, rows: rows.slice(0, mostShown) };
+  return { total: rows.length, rows: rows.slice(0, maxShown) };
 }

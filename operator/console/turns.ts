@@ -1,7 +1,7 @@
 import { Refusal } from './refusal.ts';
 
 /** Runs a few tasks at a time. A bounded number wait in order, and any more are rejected. */
-export class Turns {
+export class TaskQueue {
   private free: number;
   private readonly maxWaiting: number;
   private readonly waiting: (() => void)[] = [];

@@ -7,7 +7,7 @@ import { TimeShares } from '#proxy/process/time-shares.ts';
 import type { ConsoleReads } from './api.ts';
 import { Catalogue } from './catalogue.ts';
 import { explainBody, explainRequest } from './explain-view.ts';
-import { figuresQuery, showFigures } from './figure-views.ts';
+import { statsQuery, showStats } from './figure-views.ts';
 import { listCertificates, listProxies, showOverview } from './fleet-views.ts';
 import { graphQuery, showGraph } from './graph-view.ts';
 import { consoleLimits } from './limits.ts';
@@ -20,7 +20,7 @@ import type { Answer } from './server.ts';
 import { listBrokers, listMesh } from './service-views.ts';
 import type { ConsoleSource } from './source.ts';
 import { listTroubles } from './trouble-view.ts';
-import { Turns } from './turns.ts';
+import { TaskQueue } from './turns.ts';
 import type { ViewContext } from './view-context.ts';
 
 type View<Response> = (context: ViewContext, input: unknown) => Promise<Response>;
@@ -34,7 +34,7 @@ const noQuery = z.object({});
 const reads: { readonly [P in Path]: View<ConsoleReads[P]['response']> } = {
   '/api/overview': view(noQuery, showOverview),
   '/api/graph': view(graphQuery, showGraph),
-  '/api/figures': view(figuresQuery, showFigures),
+  '/api/figures': view(statsQuery, showStats),
   '/api/routes': view(listQuery, listRoutes),
   '/api/objects': view(objectsQuery, listObjects),
   '/api/object': view(objectQuery, showObject),
@@ -60,7 +60,7 @@ export class Views implements Disposable {
     ttl: shareMs,
     ttlAutopurge: true,
   });
-  private readonly computing = new Turns(1, 512);
+  private readonly computing = new TaskQueue(1, 512);
   private readonly cpuMs: () => number;
   private readonly shares = new TimeShares(() => performance.now(), consoleLimits.personCpu);
   private built: { readonly catalogue: Catalogue; readonly sequence: number; readonly keepUntil: number } | null = null;

@@ -5,9 +5,9 @@ import { rateOf, sumRows } from '#proxy/contract/traffic-merge.ts';
 import {
   column,
   columnCount,
-  figureId,
+  statsId,
   stepSeconds,
-  type FigureKind,
+  type StatsKind,
   type RateWindow,
   type TrafficRow,
 } from '#proxy/contract/traffic.ts';
@@ -32,10 +32,10 @@ export interface HistoryPoint extends Rate {
   readonly secondsAgo: number;
 }
 
-export interface Figures {
+export interface TrafficStats {
   /** The name of a unit, or `UNIT#PART`. */
   readonly id: string;
-  readonly kind: FigureKind;
+  readonly kind: StatsKind;
   /** The unit itself; for a route its rule, for a filter its pipeline, for an endpoint its pool. */
   readonly unit: string;
   /** The index of a route's path, a filter's name in the flow, or an endpoint's `host:port`. Empty for units. */
@@ -58,11 +58,11 @@ export interface Figures {
 /** Failures that are further apart belong to different incidents. */
 const quietSeconds = 60;
 
-export function figuresOf(row: TrafficRow): Figures {
+export function statsOf(row: TrafficRow): TrafficStats {
   const { kind, unit, part, totals } = row;
   const history = historyOf(row.history);
   return {
-    id: figureId(unit, part),
+    id: statsId(unit, part),
     kind,
     unit,
     part,
@@ -79,9 +79,9 @@ export function figuresOf(row: TrafficRow): Figures {
 /**
  * The combined stats of several rows, such as all listeners, under the name of the first. Null if there are no rows.
  */
-export function sumFigures(figures: readonly Figures[]): Figures | null {
-  const sum = sumRows(figures.map(({ row }) => row));
-  return sum === null ? null : figuresOf(sum);
+export function sumStats(stats: readonly TrafficStats[]): TrafficStats | null {
+  const sum = sumRows(stats.map(({ row }) => row));
+  return sum === null ? null : statsOf(sum);
 }
 
 export function ratesOf(rates: TrafficRow['rates']): Rates {

@@ -1,6 +1,6 @@
 // The path of traffic through the fleet: listener ─▶ route ─▶ pipeline ─▶ pool ─▶ endpoint.
 
-import { ratesOf, type Figures, type Latency, type Rates } from './figures.ts';
+import { ratesOf, type TrafficStats, type Latency, type Rates } from './figures.ts';
 
 export interface Edge {
   readonly from: string;
@@ -11,7 +11,7 @@ export interface Edge {
 }
 
 /** The edges between the given rows. Everything but a pipeline knows its origin, and a route knows its pipeline. */
-export function edgesOf(rows: readonly Figures[]): Edge[] {
+export function edgesOf(rows: readonly TrafficStats[]): Edge[] {
   const ids = new Set(rows.map(({ id }) => id));
   return rows
     .flatMap(({ id, row, rates, latency }): Edge[] => [

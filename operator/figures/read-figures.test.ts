@@ -5,16 +5,16 @@ import type { FullQuery, TrafficQuery } from '#proxy/contract/traffic.ts';
 import { answerTraffic } from '#proxy/figures/answer-traffic.ts';
 import { TrafficCounter } from '#proxy/figures/count-traffic.ts';
 import { MeterTable } from '#proxy/figures/meter-table.ts';
-import { mostCodes } from '#proxy/figures/period.ts';
+import { maxStatusCodes } from '#proxy/figures/period.ts';
 import { pageBytes, SeriesPages } from '#proxy/process/series.ts';
 import type { RequestRecord } from '#proxy/records/record.ts';
 import { trafficOf } from '#proxy/runtime/traffic.ts';
 import type { AskFleet } from '#operator/publish/ask-fleet.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { requestTo } from '#test/support/traffic.ts';
-import { sumFigures, type Figures } from './figures.ts';
+import { sumStats, type TrafficStats } from './figures.ts';
 import { edgesOf } from './graph.ts';
-import { readFigures } from './read-figures.ts';
+import { readStats } from './read-figures.ts';
 
 const listener = 'listener/default/*:80';
 const routeOf = (name: string): string => `rule/HTTPServer/default/${name}/0#0`;
@@ -45,7 +45,7 @@ function fleetOf(proxies = 1, budgetBytes = 64 * 1024 * 1024) {
     const proxy = { proxy: 'p', session: '', replica: '', build: '', protocol: '' };
     return { answers: values.map((value) => ({ ...proxy, value })), missing: [] };
   };
-  const read = (query: TrafficQuery) => readFigures(askFleet, query);
+  const read = (query: TrafficQuery) => readStats(askFleet, query);
   return {
     clock,
     usage,
@@ -56,7 +56,7 @@ function fleetOf(proxies = 1, budgetBytes = 64 * 1024 * 1024) {
     send(record: RequestRecord, times = 1, thread = 0): void {
       for (let n = 0; n < times; n++) counters[thread % counters.length]?.done(record);
     },
-    async one(id: string): Promise<Figures> {
+    async one(id: string): Promise<TrafficStats> {
       const [row] = (await read({ names: [id], history: true })).rows;
       if (row === undefined) throw new Error(`no figures for ${id}`);
       return row;
@@ -198,10 +198,10 @@ describe('lists', () => {
       missing: [],
     };
     const askFleet: AskFleet = () => Promise.resolve(shared);
-    const result = await readFigures(askFleet);
+    const result = await readStats(askFleet);
     expect(result).toMatchObject({ proxies: 1, missing: [{ who: 'proxy p' }] });
     expect(result.rows[0]?.totals.requests).toBe(1);
-    expect(await readFigures(askFleet)).toBe(result);
+    expect(await readStats(askFleet)).toBe(result);
   });
 
   it('select what belongs to a unit', async () => {
@@ -210,7 +210,7 @@ describe('lists', () => {
     const kinds = async (unit: string) => (await fleet.read({ under: [unit] })).rows.map(({ kind }) => kind);
     expect(await kinds('owner/HTTPServer/default/a')).toEqual(['owner', 'route']);
     expect(await kinds('pipeline/default/a')).toEqual(['pipeline', 'filter', 'pool']);
-    expect(sumFigures((await fleet.read({ kinds: ['pool'] })).rows)?.totals.requests).toBe(2);
+    expect(sumStats((await fleet.read({ kinds: ['pool'] })).rows)?.totals.requests).toBe(2);
   });
 
   it('reset a route when an edit puts another path at its position', async () => {
@@ -270,7 +270,7 @@ describe('limits', () => {
     const fleet = fleetOf();
     for (let status = 200; status < 1000; status++) fleet.send(requestTo('a', { status }));
     const { codes } = await fleet.one(listener);
-    expect([Object.keys(codes).length, codes['other']]).toEqual([mostCodes + 1, 800 - mostCodes]);
+    expect([Object.keys(codes).length, codes['other']]).toEqual([maxStatusCodes + 1, 800 - maxStatusCodes]);
   });
 
   it('truncate a response to its maximum size, and keep the top entries of every kind', async () => {

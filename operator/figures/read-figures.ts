@@ -10,7 +10,7 @@ import {
   type TrafficQuery,
 } from '#proxy/contract/traffic.ts';
 import { readAnswers, type AskFleet, type FleetAnswers, type MissingAnswer } from '#operator/publish/ask-fleet.ts';
-import { figuresOf, type Figures } from './figures.ts';
+import { statsOf, type TrafficStats } from './figures.ts';
 
 /** How much of the fleet a result covers. */
 export interface Coverage {
@@ -22,22 +22,22 @@ export interface Coverage {
   readonly isPartial: boolean;
 }
 
-export interface FleetFigures extends Coverage {
+export interface FleetStats extends Coverage {
   /**
    * Rows of each kind are in the order that the query specifies. Lists omit rows without a request in the last 15
    * minutes.
    */
-  readonly rows: readonly Figures[];
+  readonly rows: readonly TrafficStats[];
   /** More rows match than were returned. */
   readonly isCut: boolean;
 }
 
 /** `askFleet` returns the same object for equal queries within a second, so viewers also share the work of merging. */
-const results = new WeakMap<FleetAnswers, Promise<FleetFigures>>();
+const results = new WeakMap<FleetAnswers, Promise<FleetStats>>();
 const validated = new WeakMap<FleetAnswers, FleetAnswers<TrafficAnswer>>();
 
 /** Throws only if the query exceeds the bounds of `trafficQuery`. Callers may share a result and must not change it. */
-export async function readFigures(askFleet: AskFleet, input: TrafficQuery = {}): Promise<FleetFigures> {
+export async function readStats(askFleet: AskFleet, input: TrafficQuery = {}): Promise<FleetStats> {
   const query = trafficQuery.parse(input);
   if (query.names !== undefined) return gather(askFleet, query);
   const first = await askFleet(trafficQuestion, query);
@@ -47,7 +47,7 @@ export async function readFigures(askFleet: AskFleet, input: TrafficQuery = {}):
   return result;
 }
 
-async function gather(askFleet: AskFleet, query: FullQuery): Promise<FleetFigures> {
+async function gather(askFleet: AskFleet, query: FullQuery): Promise<FleetStats> {
   const missing = new Map<string, MissingAnswer>();
   let proxies = 0;
   const ask = async (next: FullQuery): Promise<TrafficAnswer[]> => {
@@ -59,5 +59,5 @@ async function gather(askFleet: AskFleet, query: FullQuery): Promise<FleetFigure
     return read.answers.map(({ value }) => value);
   };
   const { rows, isCut, isPartial } = await gatherTraffic(ask, query);
-  return { rows: rows.map(figuresOf), isCut, isPartial, proxies, missing: [...missing.values()] };
+  return { rows: rows.map(statsOf), isCut, isPartial, proxies, missing: [...missing.values()] };
 }

@@ -31,7 +31,7 @@ export interface Backend extends AsyncDisposable {
   refusal(known: KnownFunction): Problem | null;
 }
 
-export interface BackendKit {
+export interface BackendDeps {
   readonly table: FunctionTable;
   /** Whether an instance of that revision was ready when the function's status was last computed. */
   readonly isUp: (key: string, revision: Revision) => boolean;

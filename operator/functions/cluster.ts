@@ -9,7 +9,7 @@ import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
 import { readApiObject } from '#operator/kubernetes/watch-lines.ts';
 import { nothing, WriteQueue, type Attempt } from '#operator/status/writing/write-queue.ts';
-import type { Backend, BackendKit, Instances, Problem } from './backend.ts';
+import type { Backend, BackendDeps, Instances, Problem } from './backend.ts';
 import { readWorkload } from './read-workload.ts';
 import { revisionSteps, type RevisionStep } from './revisions.ts';
 import { Scaling } from './scaling.ts';
@@ -18,7 +18,7 @@ import { WorkloadWatch } from './workload-watch.ts';
 import { containerWorkloads, instancesOf, knativeWorkloads } from './workloads.ts';
 import { hashOf, ownerLabel, revisionWrite, workloadWrites, type Owner, type Write } from './writes.ts';
 
-export interface ClusterKit {
+export interface ClusterDeps {
   readonly client: ApiClient;
   readonly leadership: Leadership;
   readonly namespaces: readonly string[];
@@ -44,20 +44,20 @@ const echoMs = 1_000;
 
 export class ClusterBackend implements Backend {
   readonly scaling: Scaling;
-  private readonly kit: ClusterKit & BackendKit;
+  private readonly deps: ClusterDeps & BackendDeps;
   private readonly watch: WorkloadWatch;
   private readonly queue: WriteQueue;
   /** By function, then by `idOf()`. */
   private readonly pauses = new Map<string, Map<string, Pause>>();
   private readonly stops: readonly (() => void)[];
 
-  constructor(kit: ClusterKit & BackendKit) {
-    this.kit = kit;
-    const { client, leadership, clock, random, log } = kit;
-    this.watch = new WorkloadWatch(kit);
+  constructor(deps: ClusterDeps & BackendDeps) {
+    this.deps = deps;
+    const { client, leadership, clock, random, log } = deps;
+    this.watch = new WorkloadWatch(deps);
     this.scaling = new Scaling({
       clock,
-      expected: (key) => Math.max(kit.proxiesOf(key), kit.readyProxies()),
+      expected: (key) => Math.max(deps.proxiesOf(key), deps.readyProxies()),
       changed: (key) => this.reconcile(key),
     });
     this.queue = new WriteQueue({
@@ -77,13 +77,13 @@ export class ClusterBackend implements Backend {
   }
 
   reconcile(key: string): void {
-    if (this.kit.leadership.leading) this.queue.mark(key);
+    if (this.deps.leadership.leading) this.queue.mark(key);
   }
 
   instances(known: KnownFunction, revision: Revision): Instances | null {
     const { key, namespace, spec } = known;
     if (spec === null || this.watch.stateOf(namespace, spec.runtime) === 'listing') return null;
-    const uid = this.kit.uidOf(key);
+    const uid = this.deps.uidOf(key);
     const present = this.watch.of(key).filter(({ kind, owner }) => kind === 'Pod' || owner === uid);
     const found = instancesOf(spec, revision, present);
     // Knative's status for the Service is stale until the Service has the current spec.
@@ -93,7 +93,7 @@ export class ClusterBackend implements Backend {
   }
 
   mirrored({ key }: KnownFunction): Readonly<Record<string, unknown>> {
-    const uid = this.kit.uidOf(key);
+    const uid = this.deps.uidOf(key);
     return this.watch.of(key).find(({ kind, owner }) => kind === 'KnativeService' && owner === uid)?.mirrored ?? {};
   }
 
@@ -113,18 +113,18 @@ export class ClusterBackend implements Backend {
     this.queue.clear();
     this.pauses.clear();
     this.scaling.clear();
-    for (const key of this.kit.table.keys()) this.reconcile(key);
+    for (const key of this.deps.table.keys()) this.reconcile(key);
   }
 
   private attempt(key: string): Attempt {
-    const known = this.kit.table.get(key);
-    const uid = this.kit.uidOf(key);
+    const known = this.deps.table.get(key);
+    const uid = this.deps.uidOf(key);
     // Kubernetes deletes what a deleted function owned.
     if (known === undefined || uid === undefined) this.scaling.plan(key, []);
     const writes = known === undefined || uid === undefined ? [] : this.writesOf(known, { ...known, uid });
     const pauses = this.keepPauses(key, writes);
     if (known === undefined || writes.length === 0) return nothing;
-    const now = this.kit.clock.now();
+    const now = this.deps.clock.now();
     const waits = writes.map((write) => (pauses.get(idOf(write))?.until ?? now) - now);
     const write = writes.find((_, index) => (waits[index] ?? 0) <= 0);
     if (write === undefined) return { kind: 'later', ms: Math.min(...waits) };
@@ -147,7 +147,7 @@ export class ClusterBackend implements Backend {
     const steps: readonly RevisionStep[] =
       inherited.length > 0
         ? inherited.map((revision) => ({ type: 'delete', revision }))
-        : revisionSteps(known, (revision) => this.kit.isUp(key, revision));
+        : revisionSteps(known, (revision) => this.deps.isUp(key, revision));
     const writes = steps.map((step) => revisionWrite(step, owner));
     const isKnown = inherited.length === 0 && this.watch.stateOf(namespace, spec.runtime) === 'listed';
     // If there are no revisions, they may just be temporarily unreadable, so the workloads must stay.
@@ -168,14 +168,14 @@ export class ClusterBackend implements Backend {
     for (const [id, { problem }] of pauses) {
       if (needed.has(id)) continue;
       pauses.delete(id);
-      if (problem !== null) this.kit.changed(key);
+      if (problem !== null) this.deps.changed(key);
     }
     if (pauses.size === 0) this.pauses.delete(key);
     return pauses;
   }
 
   private async send({ key, namespace }: KnownFunction, write: Write): Promise<void> {
-    const { client, log } = this.kit;
+    const { client, log } = this.deps;
     const { kind, name, request } = write;
     try {
       const answer = await client.request(request);
@@ -192,7 +192,7 @@ export class ClusterBackend implements Backend {
   }
 
   private refused(key: string, write: Write, error: ApiError): void {
-    const { random, log } = this.kit;
+    const { random, log } = this.deps;
     const former = this.pauses.get(key)?.get(idOf(write));
     const failures = (former?.failures ?? 0) + 1;
     // A lagging watch can cause these errors briefly.
@@ -206,8 +206,8 @@ export class ClusterBackend implements Backend {
 
   private pause(key: string, write: Write, { ms, ...pause }: Omit<Pause, 'until'> & { readonly ms: number }): void {
     const pauses = this.pauses.get(key) ?? new Map<string, Pause>();
-    this.pauses.set(key, pauses.set(idOf(write), { ...pause, until: this.kit.clock.now() + ms }));
-    this.kit.changed(key);
+    this.pauses.set(key, pauses.set(idOf(write), { ...pause, until: this.deps.clock.now() + ms }));
+    this.deps.changed(key);
   }
 }
 

@@ -18,7 +18,7 @@ export interface CronCall extends Located {
 
 export type CronResult = 'succeeded' | 'failed' | 'skipped';
 
-export interface CronKit {
+export interface CronDeps {
   /** Resolves with the status of the response. */
   readonly call: (call: CronCall, signal: AbortSignal) => Promise<number>;
   /** Why the function cannot be called now, or null. */
@@ -38,17 +38,17 @@ interface Job {
 }
 
 /** The maximum number of concurrent calls per function. */
-const mostRunning = 16;
+const maxRunning = 16;
 /** Timers do not follow the wall clock when it is set or the machine sleeps. */
-const longestWaitMs = 30_000;
+const maxWaitMs = 30_000;
 
 export class CronTriggers implements Disposable {
-  private readonly kit: CronKit;
+  private readonly deps: CronDeps;
   private readonly jobs = new Map<string, Job>();
   private readonly ended = new AbortController();
 
-  constructor(kit: CronKit) {
-    this.kit = kit;
+  constructor(deps: CronDeps) {
+    this.deps = deps;
   }
 
   /** Null when the function is gone or must not be called. */
@@ -66,7 +66,7 @@ export class CronTriggers implements Disposable {
     job.stops = located.spec.triggers.flatMap(({ cron }, trigger) => {
       if (cron === undefined || scheduleFault(cron.schedule, cron.timezone) !== null) return [];
       return this.follow(readSchedule(cron.schedule, cron.timezone), (scheduled) => {
-        if (this.kit.leadership.mayWrite())
+        if (this.deps.leadership.mayWrite())
           void this.run(key, job, { ...job.located, trigger, data: cron.data, scheduled });
       });
     });
@@ -87,7 +87,7 @@ export class CronTriggers implements Disposable {
    * If several scheduled times have passed at once, only the first is run. Returns a function that stops the schedule.
    */
   private follow(schedule: Schedule, due: (scheduled: number) => void): () => void {
-    const { clock, wallClock } = this.kit;
+    const { clock, wallClock } = this.deps;
     let cancel = (): void => undefined;
     let next = schedule(wallClock());
     const look = (): void => {
@@ -96,25 +96,25 @@ export class CronTriggers implements Disposable {
         due(next);
         next = schedule(now);
       }
-      if (next !== null) cancel = clock.timer(Math.min(longestWaitMs, next - now), look);
+      if (next !== null) cancel = clock.timer(Math.min(maxWaitMs, next - now), look);
     };
     look();
     return () => cancel();
   }
 
   private async run(key: string, job: Job, call: CronCall): Promise<void> {
-    const { log, obstacle } = this.kit;
+    const { log, obstacle } = this.deps;
     const fields = {
       object: `FunctionSpec ${call.namespace}/${call.name}`,
       scheduled: new Date(call.scheduled).toISOString(),
     };
-    const reason = job.running >= mostRunning ? `${mostRunning} earlier calls are unanswered` : obstacle(key);
+    const reason = job.running >= maxRunning ? `${maxRunning} earlier calls are unanswered` : obstacle(key);
     if (reason !== null) {
       job.counts.skipped++;
       return log.warn({ ...fields, reason }, 'skipped a cron call');
     }
     job.running++;
-    const outcome = await this.kit.call(call, this.ended.signal).then(
+    const outcome = await this.deps.call(call, this.ended.signal).then(
       (status) => (status >= 200 && status < 300 ? null : `the response has status ${status}`),
       (error: unknown) => (error instanceof Error ? error.message : String(error)),
     );

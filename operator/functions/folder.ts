@@ -4,10 +4,10 @@ import { functionRevisionKind, readyLabel } from '#operator/resources/function/r
 import { keyOf } from '#operator/resources/object.ts';
 import type { ObjectEvent } from '#operator/sources/object-event.ts';
 import type { Store } from '#operator/store/store.ts';
-import type { Backend, BackendKit } from './backend.ts';
+import type { Backend, BackendDeps } from './backend.ts';
 import { revisionSteps, type RevisionStep } from './revisions.ts';
 
-export function folderBackend(store: Store, { table, isUp }: BackendKit): Backend {
+export function folderBackend(store: Store, { table, isUp }: BackendDeps): Backend {
   const due = new Set<string>();
   let ended = false;
 

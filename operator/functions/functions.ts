@@ -10,16 +10,16 @@ import { functionKind } from '#operator/resources/function/spec.ts';
 import { conditionTypes, type Condition, type ConditionInput } from '#operator/status/conditions.ts';
 import type { Described, KindStatus, StatusChange } from '#operator/status/status.ts';
 import { urlsOf, type Gateway } from './addresses.ts';
-import type { Backend, BackendKit, Instances } from './backend.ts';
+import type { Backend, BackendDeps, Instances } from './backend.ts';
 import { callFunction } from './cron-call.ts';
-import { CronTriggers, type CronKit } from './cron.ts';
+import { CronTriggers, type CronDeps } from './cron.ts';
 import { latestReady } from './revisions.ts';
 import { runnerInstances } from './runners.ts';
 import { functionStatus, functionSummary } from './status.ts';
 import { FunctionTable, type KnownFunction, type TableOptions } from './table.ts';
 
-export interface FunctionsKit extends TableOptions, Omit<CronKit, 'call' | 'obstacle'> {
-  readonly backend: (kit: BackendKit) => Backend;
+export interface FunctionsDeps extends TableOptions, Omit<CronDeps, 'call' | 'obstacle'> {
+  readonly backend: (deps: BackendDeps) => Backend;
   readonly gateway: Gateway;
   /** Public addresses of the gateway. */
   readonly published: () => readonly string[];
@@ -43,25 +43,25 @@ export class Functions implements KindStatus, AsyncDisposable {
   readonly kinds = [functionKind.kind];
   readonly summary = functionSummary;
   readonly cron: CronTriggers;
-  private readonly kit: FunctionsKit;
+  private readonly deps: FunctionsDeps;
   private readonly table: FunctionTable;
   private readonly backend: Backend;
   private readonly described = new Map<string, Finding>();
   private readonly stale = new Set<string>();
   private ended = false;
 
-  constructor(kit: FunctionsKit) {
-    this.kit = kit;
-    this.table = new FunctionTable(kit);
-    this.backend = kit.backend({
+  constructor(deps: FunctionsDeps) {
+    this.deps = deps;
+    this.table = new FunctionTable(deps);
+    this.backend = deps.backend({
       table: this.table,
       isUp: (key, { name }) => this.described.get(key)?.instances.get(name)?.isUp === true,
       proxiesOf: (key) => this.described.get(key)?.proxies ?? 0,
       changed: (key) => this.changed(key),
     });
     this.cron = new CronTriggers({
-      ...kit,
-      call: (call, signal) => callFunction(call, kit.gateway, signal),
+      ...deps,
+      call: (call, signal) => callFunction(call, deps.gateway, signal),
       obstacle: (key) => this.obstacle(key),
     });
   }
@@ -91,7 +91,7 @@ export class Functions implements KindStatus, AsyncDisposable {
     const units = new Map([...all.units].filter(([name]) => !name.startsWith(code)));
     const input = { ...all, units, previous: this.previousOf(known, stored) };
     const instances = this.instancesOf(known, all);
-    const urls = spec === null ? [] : urlsOf({ ...known, spec }, this.kit.gateway, this.kit.published());
+    const urls = spec === null ? [] : urlsOf({ ...known, spec }, this.deps.gateway, this.deps.published());
     const refusal = this.backend.refusal(known);
     const mirrored = spec?.runtime === 'knative' ? this.backend.mirrored(known) : null;
     const { conditions, fields } = functionStatus({ known, input, instances, urls, refusal, mirrored });
@@ -117,7 +117,7 @@ export class Functions implements KindStatus, AsyncDisposable {
   private refresh(): void {
     const keys = [...this.stale];
     this.stale.clear();
-    if (!this.ended && keys.length > 0) this.kit.refresh(keys);
+    if (!this.ended && keys.length > 0) this.deps.refresh(keys);
   }
 
   /** A revision that becomes ready changes the route within one generation, so earlier acks no longer count. */
@@ -126,7 +126,7 @@ export class Functions implements KindStatus, AsyncDisposable {
     const last = this.described.get(key);
     return [
       ...(last !== undefined && latestReady(last.known.revisions)?.name === latest ? last.conditions : []),
-      ...(spec?.runtime === 'knative' || this.kit.stored(key)?.['latestReadyRevision'] === latest ? stored : []),
+      ...(spec?.runtime === 'knative' || this.deps.stored(key)?.['latestReadyRevision'] === latest ? stored : []),
     ];
   }
 
@@ -138,7 +138,7 @@ export class Functions implements KindStatus, AsyncDisposable {
       const { name } = revision;
       const found =
         spec?.runtime === 'inline'
-          ? runnerInstances({ namespace, revision: name, workers: this.kit.workers(namespace, name) }, acks)
+          ? runnerInstances({ namespace, revision: name, workers: this.deps.workers(namespace, name) }, acks)
           : this.backend.instances(known, revision);
       if (found !== null) instances.set(name, found);
     }

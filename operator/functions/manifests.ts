@@ -29,7 +29,7 @@ export interface Running {
 /**
  * The maximum number of Pods for a revision without `scale.max`, so that a flood of requests cannot fill the cluster.
  */
-export const mostReplicas = 1000;
+export const defaultMaxReplicas = 1000;
 export const ingressClassAnnotation = 'networking.knative.dev/ingress.class';
 /** A terminating Pod keeps serving for this long, until all proxies have seen its removal. */
 const drainSeconds = 3;
@@ -89,7 +89,7 @@ export function cpuAutoscalerOf(running: Running): Manifest {
   const spec = {
     scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: running.revision },
     minReplicas: min,
-    maxReplicas: max || mostReplicas,
+    maxReplicas: max || defaultMaxReplicas,
     metrics: [{ type: 'Resource', resource: { name: 'cpu', target: { type: 'Utilization', averageUtilization } } }],
     behavior: { scaleDown: { stabilizationWindowSeconds: Math.min(3600, secondsOf(window)) } },
   };

@@ -7,7 +7,7 @@ import { functionLabel } from '#operator/resources/function/revision.ts';
 import { functionKind } from '#operator/resources/function/spec.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import type { Problem } from './backend.ts';
-import { mostShares } from './revisions.ts';
+import { maxShares } from './revisions.ts';
 
 export const revisionLabel = `${ownGroup}/revision`;
 /** Hash of what the operator wrote, because the API server adds defaults to it. */
@@ -88,7 +88,7 @@ export function readWorkload(kind: WorkloadKind, object: ApiObject): Workload {
 
 function mirroredOf(status: Mapping): Mapping {
   const traffic = listOf(status['traffic'])
-    .slice(0, mostShares)
+    .slice(0, maxShares)
     .map(({ revisionName, latestRevision, percent, tag }) => ({
       revision: textOf(revisionName),
       latest: latestRevision === true,

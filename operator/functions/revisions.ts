@@ -26,7 +26,7 @@ export interface TrafficShare {
 }
 
 /** The maximum that the CRD allows in `status.traffic`. */
-export const mostShares = 16;
+export const maxShares = 16;
 
 /** `isUp`: whether an instance of the revision is ready now. */
 export function revisionSteps(known: KnownFunction, isUp: (revision: Revision) => boolean): RevisionStep[] {
@@ -69,7 +69,7 @@ export function trafficOf({ traffic }: FunctionSpec, revisions: readonly Revisio
       ...(tag === undefined ? {} : { tag }),
     })),
   );
-  return shares.slice(0, mostShares);
+  return shares.slice(0, maxShares);
 }
 
 /** Names of the revisions that requests can reach. */

@@ -29,7 +29,7 @@ interface Scaled extends ScaledRevision {
   heard: { readonly from: number; readonly until: number } | null;
 }
 
-export interface ScalingKit {
+export interface ScalingDeps {
   readonly clock: Pick<Clock, 'now'>;
   /** How many proxies must report on the function. */
   readonly expected: (key: string) => number;
@@ -39,18 +39,18 @@ export interface ScalingKit {
 
 export class Scaling {
   readonly decisions = { up: 0, down: 0 };
-  private readonly kit: ScalingKit;
+  private readonly deps: ScalingDeps;
   /** By function, then by revision. */
   private readonly functions = new Map<string, ReadonlyMap<string, Scaled>>();
   private readonly fleets = new Map<string, ReturnType<typeof demandOf> & { proxies: number; at: number }>();
 
-  constructor(kit: ScalingKit) {
-    this.kit = kit;
+  constructor(deps: ScalingDeps) {
+    this.deps = deps;
   }
 
   /** Sets the revisions of a function that are scaled, and returns their replicas. A new policy begins a new window. */
   plan(key: string, revisions: readonly ScaledRevision[]): ReadonlyMap<string, number> {
-    const now = this.kit.clock.now();
+    const now = this.deps.clock.now();
     const planned = revisions.map((revision): [string, Scaled] => {
       const { labels, policy, start } = revision;
       const former = this.functions.get(key)?.get(labels.revision);
@@ -69,10 +69,10 @@ export class Scaling {
   }
 
   hear({ fleet, values, proxies }: DemandReport): void {
-    const { kit } = this;
+    const { deps } = this;
     // Runners execute the code of tenants, who must not scale the functions of others.
     if (isRunner(fleet.split('\n'))) return;
-    const now = kit.clock.now();
+    const now = deps.clock.now();
     this.fleets.set(fleet, { ...demandOf(values), proxies, at: now });
     for (const [name, { at }] of this.fleets) if (now - at >= silentAfterMs) this.fleets.delete(name);
     const fleets = [...this.fleets.values()];
@@ -80,8 +80,8 @@ export class Scaling {
       ? fleets.reduce((sum, each) => sum + each.proxies, 0)
       : 0;
     for (const [key, revisions] of this.functions) {
-      const isComplete = reporting >= Math.max(1, kit.expected(key));
-      for (const scaled of revisions.values()) if (this.decide(scaled, now, isComplete)) kit.changed(key);
+      const isComplete = reporting >= Math.max(1, deps.expected(key));
+      for (const scaled of revisions.values()) if (this.decide(scaled, now, isComplete)) deps.changed(key);
     }
   }
 
@@ -90,7 +90,7 @@ export class Scaling {
   }
 
   blocked(): number {
-    const now = this.kit.clock.now();
+    const now = this.deps.clock.now();
     const silent = ({ heard }: Pick<Scaled, 'heard'>): boolean => heard === null || now - heard.until >= silentAfterMs;
     return [...this.all()].filter((scaled) => scaled.wanted > 0 && silent(scaled)).length;
   }

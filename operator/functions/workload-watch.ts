@@ -13,7 +13,7 @@ import type { Problem } from './backend.ts';
 import { readWorkload, workloadKinds, workloadsPath, type Workload, type WorkloadKind } from './read-workload.ts';
 import { functionKey } from './table.ts';
 
-export interface WatchKit {
+export interface WatchDeps {
   readonly client: ApiClient;
   readonly namespaces: readonly string[];
   readonly runtimes: readonly string[];
@@ -32,7 +32,7 @@ interface Watched {
 }
 
 export class WorkloadWatch implements AsyncDisposable {
-  private readonly kit: WatchKit;
+  private readonly deps: WatchDeps;
   private readonly watched: Watched[] = [];
   private readonly watches: ListWatch<Workload>[] = [];
   private readonly running: Promise<void>[] = [];
@@ -40,12 +40,12 @@ export class WorkloadWatch implements AsyncDisposable {
   private readonly byId = new Map<string, Workload>();
   private readonly byFunction = new Map<string, Map<string, Workload>>();
 
-  constructor(kit: WatchKit) {
-    this.kit = kit;
+  constructor(deps: WatchDeps) {
+    this.deps = deps;
     // The type is derived from the keys of that table.
     const kinds = Object.keys(workloadKinds) as WorkloadKind[];
-    for (const kind of kinds.filter((each) => kit.runtimes.includes(workloadKinds[each].runtime))) {
-      for (const namespace of kit.namespaces) this.watch({ kind, namespace, listed: false, problem: null });
+    for (const kind of kinds.filter((each) => deps.runtimes.includes(workloadKinds[each].runtime))) {
+      for (const namespace of deps.namespaces) this.watch({ kind, namespace, listed: false, problem: null });
     }
   }
 
@@ -69,7 +69,7 @@ export class WorkloadWatch implements AsyncDisposable {
     const key = functionKey(workload.namespace, workload.function);
     this.byId.set(id, workload);
     this.byFunction.set(key, (this.byFunction.get(key) ?? new Map<string, Workload>()).set(id, workload));
-    this.kit.changed(key);
+    this.deps.changed(key);
   }
 
   /** `id`: `kind/namespace/name`. */
@@ -80,7 +80,7 @@ export class WorkloadWatch implements AsyncDisposable {
     this.byId.delete(id);
     this.byFunction.get(key)?.delete(id);
     if (this.byFunction.get(key)?.size === 0) this.byFunction.delete(key);
-    this.kit.changed(key);
+    this.deps.changed(key);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -89,7 +89,7 @@ export class WorkloadWatch implements AsyncDisposable {
   }
 
   private watch(one: Watched): void {
-    const { client, clock, random } = this.kit;
+    const { client, clock, random } = this.deps;
     const { kind, namespace } = one;
     const watch = new ListWatch<Workload>({
       client,
@@ -102,7 +102,7 @@ export class WorkloadWatch implements AsyncDisposable {
       tell: (changes) => this.take(kind, changes),
       restored: () => this.forgetVersions(one),
       listed: () => {
-        if (!one.listed) this.kit.changed();
+        if (!one.listed) this.deps.changed();
         one.listed = true;
       },
       troubled: (trouble) => this.troubled(one, trouble),
@@ -137,7 +137,7 @@ export class WorkloadWatch implements AsyncDisposable {
             reason: 'Forbidden',
             message: `the operator may not list ${plural} (${apiVersion}) in namespace ${namespace}; grant it the chart's Role for functions`,
           };
-    this.kit.log.warn({ kind, namespace, reason: one.problem.message }, 'cannot watch the workloads of functions');
-    this.kit.changed();
+    this.deps.log.warn({ kind, namespace, reason: one.problem.message }, 'cannot watch the workloads of functions');
+    this.deps.changed();
   }
 }

@@ -11,7 +11,7 @@ import {
   cpuAutoscalerOf,
   deploymentOf,
   knativeServiceOf,
-  mostReplicas,
+  defaultMaxReplicas,
   serviceOf,
   type Manifest,
 } from './manifests.ts';
@@ -55,7 +55,7 @@ export function containerWorkloads({ known, spec, present, scale }: Planning): M
   const replicasOf = (revision: Revision): number => {
     if (!runs) return 0;
     // A HorizontalPodAutoscaler leaves a Deployment with 0 replicas alone.
-    return wanted.get(revision.name) ?? (scaleOf(revision) || Math.min(first, spec.scale.max || mostReplicas));
+    return wanted.get(revision.name) ?? (scaleOf(revision) || Math.min(first, spec.scale.max || defaultMaxReplicas));
   };
   return kept.flatMap((revision) => {
     if (revision.template === null) return [];
@@ -70,7 +70,7 @@ function policyOf({ scale, concurrency }: FunctionSpec, isRouted: boolean): Scal
   const aimed = (scale.target * scale.utilization) / 100;
   return {
     min: isRouted ? scale.min : 0,
-    max: scale.max || mostReplicas,
+    max: scale.max || defaultMaxReplicas,
     metric,
     target: metric === 'concurrency' && concurrency > 0 ? Math.min(aimed, concurrency) : aimed,
     concurrency,

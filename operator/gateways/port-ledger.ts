@@ -38,7 +38,7 @@ export interface Settled {
 /** Below the node ports and the ephemeral ports of Linux. The chart's network policies open the same range. */
 export const podPorts = { first: 20_000, last: 21_999 } as const;
 /** Counts ports in quarantine too, so that one tenant cannot use up the range by creating and deleting Gateways. */
-export const mostPerNamespace = 256;
+export const maxPerNamespace = 256;
 /** Nodes and load balancers may still send traffic to a freed port. AWS, for one, drains targets for five minutes. */
 export const quarantineMs = 15 * 60_000;
 
@@ -74,9 +74,9 @@ export function settle(stored: Ledger, { wanted, present, now }: Demand): Settle
     for (const port of ports) {
       if (known.has(`${gateway}:${port}`)) continue;
       const count = counts.get(namespace) ?? 0;
-      const target = count < mostPerNamespace ? free.shift() : undefined;
+      const target = count < maxPerNamespace ? free.shift() : undefined;
       if (target === undefined) {
-        starved.set(gateway, shortage(port, count < mostPerNamespace ? null : namespace));
+        starved.set(gateway, shortage(port, count < maxPerNamespace ? null : namespace));
         break;
       }
       hold(target, gateway, port);
@@ -134,7 +134,7 @@ function shortage(port: number, namespace: string | null): string {
   const cause =
     namespace === null
       ? `all ${podPorts.last - podPorts.first + 1} ports for Gateways are in use`
-      : `the Gateways of namespace ${namespace} already use ${mostPerNamespace} ports`;
+      : `the Gateways of namespace ${namespace} already use ${maxPerNamespace} ports`;
   return `spec.listeners: port ${port} cannot be opened, because ${cause}; remove listeners or Gateways, whose ports are free ${quarantineMs / 60_000} minutes later`;
 }
 

@@ -8,7 +8,7 @@ import { ListWatch } from '#operator/kubernetes/list-watch.ts';
 import { isBefore } from '#operator/kubernetes/versions.ts';
 import { readService, releaseLabel, type PresentService } from './manifest.ts';
 
-export interface WatchKit {
+export interface WatchDeps {
   readonly client: ApiClient;
   /** The operator's own namespace. */
   readonly namespace: string;
@@ -29,7 +29,7 @@ export class ServiceWatch implements AsyncDisposable {
   private readonly running: Promise<void>;
 
   /** `changed` is called without a key if any Service may have changed. */
-  constructor({ client, namespace, release, clock, random, log }: WatchKit, changed: (gateway?: string) => void) {
+  constructor({ client, namespace, release, clock, random, log }: WatchDeps, changed: (gateway?: string) => void) {
     this.changed = changed;
     this.path = `/api/v1/namespaces/${namespace}/services`;
     this.watch = new ListWatch({

@@ -17,10 +17,10 @@ import { hasDrifted, hashOf, manifestOf, type Manifest, type PresentService } fr
 import type { ServiceOptions } from './options.ts';
 import { noResources, notUsable, refusalOf, type ServiceFault } from './permission.ts';
 import { ledgerData, portsOf, readLedger, settle, type Ledger } from './port-ledger.ts';
-import { ServiceWatch, type WatchKit } from './service-watch.ts';
+import { ServiceWatch, type WatchDeps } from './service-watch.ts';
 import { applyService, deleteService, hasLeft, type Place } from './service-writes.ts';
 
-export interface ServicesKit extends WatchKit {
+export interface ServicesDeps extends WatchDeps {
   readonly options: ServiceOptions;
   /** The controller names of our GatewayClasses. */
   readonly controllers: readonly (string | null)[];
@@ -37,7 +37,7 @@ const recheckMs = 30_000;
 
 export class GatewayServices implements AsyncDisposable {
   ledger: Ledger = new Map();
-  private readonly kit: ServicesKit;
+  private readonly deps: ServicesDeps;
   private readonly watch: ServiceWatch;
   private readonly place: Place;
   private readonly stored: OwnObject;
@@ -55,9 +55,9 @@ export class GatewayServices implements AsyncDisposable {
   private readonly stops: readonly (() => void)[];
   private cancelRecheck: () => void;
 
-  constructor(kit: ServicesKit) {
-    this.kit = kit;
-    const { client, leadership, release, clock, random, log } = kit;
+  constructor(deps: ServicesDeps) {
+    this.deps = deps;
+    const { client, leadership, release, clock, random, log } = deps;
     this.queue = new WriteQueue({
       mayWrite: () => leadership.mayWrite(),
       attempt: (key) => this.attempt(key),
@@ -68,9 +68,9 @@ export class GatewayServices implements AsyncDisposable {
       clock,
       random,
     });
-    this.watch = new ServiceWatch(kit, (gateway) => this.changed(gateway));
+    this.watch = new ServiceWatch(deps, (gateway) => this.changed(gateway));
     this.place = { client, path: this.watch.path, release };
-    this.stored = new OwnObject({ ...kit, kind: 'ConfigMap', name: `${release}-gateway-ports` });
+    this.stored = new OwnObject({ ...deps, kind: 'ConfigMap', name: `${release}-gateway-ports` });
     this.stored.onChange(() => {
       this.ledger = readLedger(this.stored.current?.['data']);
       this.changed();
@@ -113,7 +113,7 @@ export class GatewayServices implements AsyncDisposable {
     if (refusal !== null) return refusal;
     if (this.watch.forbidden) {
       return noResources(
-        `the operator may not list Services in namespace ${this.kit.namespace}; grant it the chart's Role for Gateways`,
+        `the operator may not list Services in namespace ${this.deps.namespace}; grant it the chart's Role for Gateways`,
       );
     }
     const lacksPorts = portsOf(this.ledger, gateway, wanted.ports).length < new Set(wanted.ports).size;
@@ -142,7 +142,7 @@ export class GatewayServices implements AsyncDisposable {
     for (const [key, wanted] of this.gateways) {
       if (typeof wanted === 'object' && wanted.addresses.length > 0) keys.add(key);
     }
-    if (this.kit.leadership.leading) for (const key of [ledgerKey, ...keys]) this.queue.mark(key);
+    if (this.deps.leadership.leading) for (const key of [ledgerKey, ...keys]) this.queue.mark(key);
     this.tell(keys);
   }
 
@@ -151,8 +151,8 @@ export class GatewayServices implements AsyncDisposable {
   }
 
   private recheck(): void {
-    this.cancelRecheck = this.kit.clock.timer(recheckMs, () => this.recheck());
-    if (!this.kit.leadership.leading) return;
+    this.cancelRecheck = this.deps.clock.timer(recheckMs, () => this.recheck());
+    if (!this.deps.leadership.leading) return;
     if (this.starved.size > 0) this.queue.mark(ledgerKey);
     for (const key of this.watch.present.keys()) if (!this.gateways.has(key)) this.queue.mark(key);
   }
@@ -167,12 +167,12 @@ export class GatewayServices implements AsyncDisposable {
     if (typeof wanted !== 'object') {
       return present === undefined ? nothing : { kind: 'write', run: () => this.remove(present) };
     }
-    const fleet = this.kit.options.fleets[wanted.fleet];
+    const fleet = this.deps.options.fleets[wanted.fleet];
     const ports = portsOf(this.ledger, key, wanted.ports);
     const awaitsPorts = ports.length < new Set(wanted.ports).size && !this.starved.has(key);
     if (fleet === undefined || ports.length === 0 || awaitsPorts || this.refusalOf(key, wanted) !== null)
       return nothing;
-    const manifest = manifestOf(key, { release: this.kit.release, wanted, fleet, ports });
+    const manifest = manifestOf(key, { release: this.deps.release, wanted, fleet, ports });
     const isCurrent =
       present?.hash === hashOf(manifest) &&
       (present.version === this.written.get(key) || !hasDrifted(manifest, present));
@@ -186,7 +186,7 @@ export class GatewayServices implements AsyncDisposable {
     for (const [key, each] of this.gateways) {
       if (typeof each === 'object' && this.refusalOf(key, each) === null) wanted.set(key, each);
     }
-    const now = this.kit.client.serverClock.now();
+    const now = this.deps.client.serverClock.now();
     const { ledger, starved } = settle(this.ledger, { wanted, present: this.watch.present, now });
     const former = this.starved;
     this.starved = starved;
@@ -199,7 +199,7 @@ export class GatewayServices implements AsyncDisposable {
     };
     return {
       kind: 'write',
-      run: () => this.reporting(ledgerKey, `ConfigMap ${this.kit.release}-gateway-ports`, write),
+      run: () => this.reporting(ledgerKey, `ConfigMap ${this.deps.release}-gateway-ports`, write),
     };
   }
 
@@ -208,7 +208,7 @@ export class GatewayServices implements AsyncDisposable {
     try {
       await this.reporting(gateway, `Service ${manifest.metadata.name}`, async () => {
         const service = await applyService(this.place, manifest);
-        this.kit.log.info({ object: gateway, name: service.name }, 'wrote the Service of a Gateway');
+        this.deps.log.info({ object: gateway, name: service.name }, 'wrote the Service of a Gateway');
         this.written.set(gateway, service.version);
         this.watch.put(service);
       });
@@ -219,7 +219,7 @@ export class GatewayServices implements AsyncDisposable {
   }
 
   private async remove(service: PresentService): Promise<void> {
-    const { client, controllers, leadership, log } = this.kit;
+    const { client, controllers, leadership, log } = this.deps;
     const { gateway, name } = service;
     const isUnused =
       this.gateways.get(gateway) === 'shared' ||
@@ -237,7 +237,7 @@ export class GatewayServices implements AsyncDisposable {
       this.refused.delete(key);
     } catch (error) {
       if (error instanceof ApiError && error.status < 500 && ![401, 408, 429].includes(error.status)) {
-        this.refused.set(key, `cannot write ${what} in namespace ${this.kit.namespace}: ${error.message}`);
+        this.refused.set(key, `cannot write ${what} in namespace ${this.deps.namespace}: ${error.message}`);
       }
       throw error;
     } finally {
@@ -246,7 +246,7 @@ export class GatewayServices implements AsyncDisposable {
   }
 
   private refusalOf(gateway: string, wanted: WantedService): ServiceFault | null {
-    return refusalOf(wanted, this.kit.options, (address) => {
+    return refusalOf(wanted, this.deps.options, (address) => {
       const has = (addresses: readonly string[] = []): boolean => addresses.some((each) => sameAddress(each, address));
       const holders = [
         ...[...this.watch.present].filter(([, each]) => has([...each.requested, ...ipsOf(each.addresses)])),

@@ -102,7 +102,7 @@ function excessOf({ rules }: KnativeIngressSpec): string | null {
     ['splits', paths.reduce((sum, { splits = [] }) => sum + Math.max(1, splits.length), 0), knativeBounds.splits],
     ['paths with `rewriteHost`', paths.filter(({ rewriteHost }) => rewriteHost !== '').length, knativeBounds.rewrites],
   ] as const;
-  const over = counts.find(([, count, most]) => count > most);
+  const over = counts.find(([, count, limit]) => count > limit);
   return over === undefined ? null : `there are ${over[1]} ${over[0]}, and the limit is ${over[2]}`;
 }
 

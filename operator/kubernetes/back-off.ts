@@ -5,13 +5,13 @@ import type { Clock } from '#proxy/process/clock.ts';
 import type { Reach } from './reach.ts';
 
 const firstMs = 200;
-const longestMs = 30_000;
+const maxBackOffMs = 30_000;
 /** Retries after an outage are spread over this interval. */
 const spreadMs = 500;
 
 /** `failures` from 1; `random` in [0, 1). */
 export function backOffMs(failures: number, random: () => number): number {
-  const full = Math.min(longestMs, firstMs * 2 ** Math.min(failures - 1, 20));
+  const full = Math.min(maxBackOffMs, firstMs * 2 ** Math.min(failures - 1, 20));
   return Math.round(full * (0.5 + random() / 2));
 }
 

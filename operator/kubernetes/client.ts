@@ -67,8 +67,8 @@ export interface ApiClient extends Disposable {
 }
 
 /** A page of 500 objects of ordinary size has a few MiB. */
-const longestAnswer = 256 * 1024 * 1024;
-const longestComplaint = 64 * 1024;
+const maxResponseBytes = 256 * 1024 * 1024;
+const maxErrorBodyBytes = 64 * 1024;
 const silenceMs = 30_000;
 /** Connect timeout, including the TLS handshake. */
 const connectMs = 10_000;
@@ -103,8 +103,8 @@ class Client implements ApiClient {
     let length = 0;
     await this.stream(request, (chunk) => {
       length += chunk.length;
-      if (length > longestAnswer)
-        throw new AnswerError(`the response has more than ${longestAnswer / 1024 / 1024} MiB`);
+      if (length > maxResponseBytes)
+        throw new AnswerError(`the response has more than ${maxResponseBytes / 1024 / 1024} MiB`);
       chunks.push(chunk);
     });
     return parse(Buffer.concat(chunks, length).toString('utf8'));
@@ -294,7 +294,7 @@ async function refusal(status: number, response: IncomingMessage): Promise<ApiEr
   let length = 0;
   await drain(response, (chunk) => {
     length += chunk.length;
-    if (length > longestComplaint) throw new AnswerError('the error response is too long');
+    if (length > maxErrorBodyBytes) throw new AnswerError('the error response is too long');
     text += chunk.toString('utf8');
   }).catch(() => undefined); // the status says enough
   const seconds = Number(response.headers['retry-after']);

@@ -27,7 +27,7 @@ const dayMs = 86_400_000;
 const lookMs = 30_000;
 
 /** Milliseconds. */
-const certificateTimes = { renewBefore: 30 * dayMs, patience: 5_000 };
+const certificateTimes = { renewBefore: 30 * dayMs, timeout: 5_000 };
 
 export async function openDefaultCertificate(options: DefaultCertificateOptions): Promise<DefaultCertificate> {
   const keeper = new CertificateKeeper(options);
@@ -69,7 +69,7 @@ class CertificateKeeper implements DefaultCertificate {
   async open(): Promise<void> {
     const { clock, log, signal } = this.options;
     const late = Promise.withResolvers<void>();
-    const cancel = clock.timer(certificateTimes.patience, late.resolve);
+    const cancel = clock.timer(certificateTimes.timeout, late.resolve);
     // The object stays watched even if the wait times out, which is logged below.
     void this.object.open().then(() => this.look());
     try {
@@ -132,7 +132,7 @@ class CertificateKeeper implements DefaultCertificate {
   /** Null if the stored certificate cannot be served. */
   private read(): (KeyedCertificate & { readonly notAfter: number }) | null {
     const [certificate, key] = [this.object.text('tls.crt'), this.object.text('tls.key')];
-    const judged = readKeyPair(certificate, key);
-    return 'part' in judged ? null : { certificate: judged.ordered ?? certificate, key, notAfter: judged.notAfter };
+    const checked = readKeyPair(certificate, key);
+    return 'part' in checked ? null : { certificate: checked.ordered ?? certificate, key, notAfter: checked.notAfter };
   }
 }

@@ -45,7 +45,7 @@ export interface ElectionTimes {
 const electionTimes: ElectionTimes = { lease: 15_000, renew: 10_000, retry: 2_000 };
 const jitter = 1.2;
 /** Caps a Lease's duration at this multiple of ours. A much longer one must have been written by hand. */
-const longestLease = 4;
+const maxLeaseFactor = 4;
 const releaseMs = 2_000;
 /** Consecutive attempts without a response, while other requests succeed, before that is logged. */
 const enough = 3;
@@ -236,7 +236,7 @@ class LeaseElection implements Election {
   /** When the last observed Lease expires, so that other replicas may acquire it. */
   private get runsOutAt(): number {
     const seconds = this.seen?.durationSeconds ?? 0;
-    return this.observedAt + Math.min(seconds * 1000, longestLease * this.times.lease);
+    return this.observedAt + Math.min(seconds * 1000, maxLeaseFactor * this.times.lease);
   }
 
   private get ours(): Pick<LeaseRecord, 'holder' | 'pod' | 'durationSeconds'> {

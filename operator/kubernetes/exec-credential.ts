@@ -19,7 +19,7 @@ export interface ExecPlugin {
 type Credential = Omit<Access, 'ca'>;
 
 const limitMs = 60_000;
-const longestAnswer = 1 << 20;
+const maxOutputBytes = 1 << 20;
 /** A credential is not used this close to its expiry. */
 const marginMs = 10_000;
 
@@ -73,7 +73,7 @@ async function run(plugin: ExecPlugin): Promise<string> {
     let text = '';
     child.stdout?.on('data', (data: Buffer) => {
       text += data.toString('utf8');
-      if (text.length > longestAnswer) child.kill();
+      if (text.length > maxOutputBytes) child.kill();
     });
     child.on('error', failed);
     child.on('close', (code, signal) => {

@@ -85,7 +85,7 @@ const tombstones = 1_000;
 const watchesUntilList = 3;
 /** The polling interval for a kind that does not exist. */
 const absentMs = 5_000;
-const longestAskedMs = 60_000;
+const maxRetryAfterMs = 60_000;
 /**
  * Consecutive failures of each type before they are reported. A watch that resumes immediately is not a problem, and
  * the API server's reachability is probed meanwhile. A refusal is reported the first time.
@@ -440,7 +440,7 @@ export class ListWatch<T> implements Disposable {
     this.trouble = trouble;
     if (this.alike >= worthTelling[trouble.kind]) this.tellTrouble(trouble);
     if (trouble.kind === 'absent' || trouble.kind === 'forbidden') this.options.refused?.(trouble);
-    const asked = error instanceof ApiError ? Math.min(error.retryAfterMs, longestAskedMs) : 0;
+    const asked = error instanceof ApiError ? Math.min(error.retryAfterMs, maxRetryAfterMs) : 0;
     const wait = backOffMs(this.failures, this.options.random);
     return Math.max(asked, trouble.kind === 'absent' ? Math.min(wait, absentMs) : wait);
   }

@@ -41,7 +41,7 @@ const atOnce = 16;
  * Milliseconds that a referring object waits for an object that cannot be read. A busy API server refuses one request
  * in a thousand, and a host without its certificate would be served with a different certificate.
  */
-const patienceMs = 3_000;
+const timeoutMs = 3_000;
 
 export class ReferencedObjects<T> implements Disposable {
   private readonly options: ReferencedOptions<T>;
@@ -193,7 +193,7 @@ export class ReferencedObjects<T> implements Disposable {
     const { clock, random, failed } = this.options;
     entry.state = 'waiting';
     entry.failures++;
-    entry.givenUp = clock.now() - entry.since >= patienceMs;
+    entry.givenUp = clock.now() - entry.since >= timeoutMs;
     if (entry.failures === 1) failed(key, error);
     entry.cancelRetry = clock.timer(backOffMs(entry.failures, random), () => this.want(key, entry));
     if (!wasSettled && entry.givenUp) this.options.settled(key);

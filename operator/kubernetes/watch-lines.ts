@@ -23,7 +23,7 @@ export interface ApiObject {
 }
 
 /** etcd accepts objects of up to 1.5 MiB by default. */
-const longestLine = 16 * 1024 * 1024;
+const maxLineLength = 16 * 1024 * 1024;
 
 export class WatchLines {
   private pending: Buffer[] = [];
@@ -45,7 +45,7 @@ export class WatchLines {
     // Copy the chunk, because it may be a small slice of a large buffer that would otherwise stay in memory.
     this.pending.push(Buffer.from(chunk.subarray(start)));
     this.length += chunk.length - start;
-    if (this.length > longestLine) throw new MalformedError('a line of the watch is too long');
+    if (this.length > maxLineLength) throw new MalformedError('a line of the watch is too long');
     return lines;
   }
 }

@@ -5,14 +5,14 @@ import type { Dated } from '#operator/publish/session.ts';
 import { maxAsOfBytes } from '#operator/publish/split.ts';
 import type { ObjectVersions } from '#operator/sources/kubernetes.ts';
 
-export interface DatedKit {
+export interface DatedDeps {
   readonly versions: () => ObjectVersions | null;
   readonly quiet: () => boolean;
   /** `` = not known yet. */
   readonly cluster: () => string;
 }
 
-export function datedReader({ versions, quiet, cluster }: DatedKit): () => Dated | null {
+export function datedReader({ versions, quiet, cluster }: DatedDeps): () => Dated | null {
   let last: Dated | null = null;
   return () => {
     const now = quiet() ? versions() : null;

@@ -36,10 +36,10 @@ export interface LoopParts {
 /** Milliseconds. */
 export interface HoldOff {
   readonly quiet: number;
-  readonly longest: number;
+  readonly maxDelayMs: number;
 }
 
-const productHoldOff: HoldOff = { quiet: 20, longest: 200 };
+const productHoldOff: HoldOff = { quiet: 20, maxDelayMs: 200 };
 
 export interface Loop extends Disposable {
   /** Resolves once the initial compile is published. */
@@ -174,7 +174,7 @@ class ReconcileLoop implements Loop {
     if (this.cancel === null && quiet) return this.flush();
     if (this.cancel === null) this.firstPending = now;
     this.cancel?.();
-    const until = Math.min(now + this.holdOff.quiet, this.firstPending + this.holdOff.longest);
+    const until = Math.min(now + this.holdOff.quiet, this.firstPending + this.holdOff.maxDelayMs);
     this.cancel = clock.timer(Math.max(0, until - now), () => this.flush());
   }
 

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { ApiError, type Call } from '#operator/admin-api/route.ts';
-import { mqttApiLimits as most, type MqttAction } from '#proxy/contract/mqtt-questions.ts';
+import { mqttApiLimits as limits, type MqttAction } from '#proxy/contract/mqtt-questions.ts';
 import { isTopicName, MAX_TOPIC_LEVELS } from '#proxy/primitives/mqtt-topics.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 
@@ -45,7 +45,7 @@ const endBody = z.object(
   {
     sessions: z
       .array(z.object({ sessionID: z.string('a client id') }, 'an object with sessionID'), 'a list of sessions')
-      .max(most.sessions, `at most ${most.sessions} sessions in one request`),
+      .max(limits.sessions, `at most ${limits.sessions} sessions in one request`),
   },
   'an object such as {"sessions": [{"sessionID": "sensor-7"}]}',
 );
@@ -70,10 +70,10 @@ export function publishAction(body: string): MqttAction {
     );
   const properties = { contentType, responseTopic, correlationData, userProperties };
   const size = Buffer.byteLength(JSON.stringify(properties));
-  if (size > most.propertyBytes) {
-    throw new ApiError(413, `the properties have ${size} bytes; send at most ${most.propertyBytes}`);
+  if (size > limits.propertyBytes) {
+    throw new ApiError(413, `the properties have ${size} bytes; send at most ${limits.propertyBytes}`);
   }
-  const payload = bytesOf('payload', read.payload, most.payloadBytes);
+  const payload = bytesOf('payload', read.payload, limits.payloadBytes);
   return { type: 'publish', topic: read.topic, payload, qos, retain, expirySeconds, ...properties };
 }
 
@@ -83,7 +83,7 @@ export function listAction(query: Call['query']): MqttAction {
     if (/^[1-9]\d*$/.test(stated) && Number(stated) <= limit) return Number(stated);
     throw new ApiError(400, `${name}: found ${shown(stated)}; expected a whole number from 1 to ${limit}`);
   };
-  const limit = whole('page_size', most.sessions, most.sessions);
+  const limit = whole('page_size', limits.sessions, limits.sessions);
   const offset = (whole('page', 1, 1_000_000) - 1) * limit;
   return { type: 'list', offset, limit, client: query['client'] ?? '', topic: query['q'] ?? '' };
 }
@@ -91,8 +91,8 @@ export function listAction(query: Call['query']): MqttAction {
 export function clientIdsIn(body: string): string[] {
   const clientIds = [...new Set(parse(endBody, body).sessions.map(({ sessionID }) => sessionID))];
   const size = Buffer.byteLength(JSON.stringify(clientIds));
-  if (size <= most.payloadBytes) return clientIds;
-  throw new ApiError(413, `the client ids have ${size} bytes; send at most ${most.payloadBytes} in one request`);
+  if (size <= limits.payloadBytes) return clientIds;
+  throw new ApiError(413, `the client ids have ${size} bytes; send at most ${limits.payloadBytes} in one request`);
 }
 
 function parse<T>(schema: z.ZodType<T>, body: string): T {

@@ -12,7 +12,7 @@ import { answerAboutBrokers } from '#proxy/runtime/broker-questions.ts';
 import { Fleet } from '#proxy/runtime/fleet.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { silent } from '#test/support/push-operator.ts';
-import { mqttRoutes, type MqttApiKit } from './routes.ts';
+import { mqttRoutes, type MqttApiDeps } from './routes.ts';
 
 function newStore(maxQueuedMessages = 100): MemoryStore {
   const limits = { ...DEFAULT_STORE_LIMITS, maxQueuedMessages };
@@ -54,7 +54,9 @@ function world() {
     const { answers, missing } = await remote.askOwn(...question);
     return { answers: answers.map((answer) => ({ ...answer, replica: 'other' })), missing };
   };
-  const store = { get: (key: string) => (key === 'MQTTProxy/default/devices' ? {} : undefined) } as MqttApiKit['store'];
+  const store = {
+    get: (key: string) => (key === 'MQTTProxy/default/devices' ? {} : undefined),
+  } as MqttApiDeps['store'];
   const routes = mqttRoutes({ store, questions });
   const connect = (sessions: Sessions, proxy: Fleet, minor: number = protocolVersion.minor): void => {
     const send = (message: ToProxy): boolean => {

@@ -7,14 +7,14 @@ import { mqttApiLimits, type MqttAction, type MqttOutcome } from '#proxy/contrac
 import { askBrokers, type Questions } from './brokers.ts';
 import { clientIdsIn, listAction, publishAction } from './requests.ts';
 
-export interface MqttApiKit {
+export interface MqttApiDeps {
   readonly store: Pick<Store, 'get'>;
   readonly questions: Questions;
 }
 
 type Ask = (action: MqttAction) => Promise<MqttOutcome[]>;
 
-export function mqttRoutes({ store, questions }: MqttApiKit): Route[] {
+export function mqttRoutes({ store, questions }: MqttApiDeps): Route[] {
   const running = new Map<string, number>();
   const route = (method: Route['method'], path: string, act: (call: Call, ask: Ask) => Promise<Answer>): Route => ({
     method,

@@ -7,9 +7,9 @@ import { startApiServer, type ApiServer, type ApiServerOptions, type Guard } fro
 import { Refusal } from '#operator/console/refusal.ts';
 import type { TokenSignIn } from '#operator/console/token-sign-in.ts';
 import { mqttApiLimits } from '#proxy/contract/mqtt-questions.ts';
-import { mqttProxyOf, mqttRoutes, type MqttApiKit } from './routes.ts';
+import { mqttProxyOf, mqttRoutes, type MqttApiDeps } from './routes.ts';
 
-export interface MqttServerOptions extends MqttApiKit, Pick<ApiServerOptions, 'address' | 'log'> {
+export interface MqttServerOptions extends MqttApiDeps, Pick<ApiServerOptions, 'address' | 'log'> {
   readonly signIn: Pick<TokenSignIn, 'viewerOf'>;
 }
 

@@ -49,7 +49,11 @@ export function readClientCertificates(keys: Keys, route: Route): void {
   if (keys.flag(passKey) === true)
     route.requestHeaders.push(requestHeader('ssl-client-cert', '$ssl_client_escaped_cert'));
   if (mode === 'on' && route.httpsRedirect === false) {
-    keys.judge(secretKey, 'differs', 'plain HTTP requests are refused, while nginx serves them without a certificate');
+    keys.setVerdict(
+      secretKey,
+      'differs',
+      'plain HTTP requests are refused, while nginx serves them without a certificate',
+    );
   }
 }
 
@@ -58,7 +62,7 @@ function readMode(keys: Keys): Mode {
   const text = keys.text(modeKey) ?? 'on';
   const mode = modes.find((one) => one === text);
   if (mode === undefined && !/^(true|on)$/i.test(text)) {
-    keys.judge(
+    keys.setVerdict(
       modeKey,
       'invalid',
       `is ${quoted(text)}, so certificates are required; expected one of ${modes.join(', ')}`,
@@ -90,7 +94,7 @@ function readPolicy(keys: Keys): ClientPolicy | undefined {
 function readErrorPage(keys: Keys): string | undefined {
   const page = textWithVariables(keys, pageKey);
   if (page === undefined || /^https?:\/\//i.test(page)) return page;
-  keys.judge(
+  keys.setVerdict(
     pageKey,
     'differs',
     'refused clients get 400, because no path of the host is served to them; use a full URL',

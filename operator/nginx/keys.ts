@@ -116,7 +116,7 @@ export class Keys {
   safeguard(key: string): boolean | undefined {
     const value = this.flag(key);
     if (value !== false || /^(0|f|F|false|False|FALSE)$/.test(this.text(key) ?? '')) return value;
-    this.judge(
+    this.setVerdict(
       key,
       'invalid',
       `is ${quoted(this.text(key) ?? '')}, which ingress-nginx ignores too; write \`"false"\``,
@@ -149,7 +149,7 @@ export class Keys {
     const entries = parseList(text);
     const wrong = entries.length === 0 ? text : entries.find((entry) => !isNetwork(entry));
     if (wrong === undefined) return entries;
-    this.judge(
+    this.setVerdict(
       key,
       'invalid',
       `has ${quoted(wrong)}; expected addresses or networks such as \`10.0.0.0/8\`, separated by commas`,
@@ -171,22 +171,22 @@ export class Keys {
     this.needsObjects = true;
     const found = this.context.lookup?.(kind, name, !this.has(key));
     if (found === undefined || 'entries' in found) return found?.entries;
-    if (optional) this.judge(key, 'invalid', found.message.replace(/, so the paths answer 503/, ''), false);
+    if (optional) this.setVerdict(key, 'invalid', found.message.replace(/, so the paths answer 503/, ''), false);
     else this.verdicts.push({ key, verdict: 'invalid', closes: true, ...found });
     return undefined;
   }
 
   invalid(key: string, expected: string): void {
-    this.judge(key, 'invalid', `is ${quoted(withoutSecrets(this.text(key) ?? ''))}; expected ${expected}`);
+    this.setVerdict(key, 'invalid', `is ${quoted(withoutSecrets(this.text(key) ?? ''))}; expected ${expected}`);
   }
 
   /** For keys that have no effect in this combination, either in ingress-nginx or here. */
   unused(keys: readonly string[], why: string): void {
-    for (const key of keys) if (this.has(key)) this.judge(key, 'meaningless', why);
+    for (const key of keys) if (this.has(key)) this.setVerdict(key, 'meaningless', why);
   }
 
   /** Replaces the verdict of the catalogue. A key can have several. `protects` defaults to what the catalogue says. */
-  judge(key: string, verdict: Verdict['verdict'], message: string, protects?: boolean): void {
+  setVerdict(key: string, verdict: Verdict['verdict'], message: string, protects?: boolean): void {
     const failed = verdict === 'invalid' || verdict === 'unsupported';
     // An option such as `global-auth-url` protects if its annotation does.
     const facts = this.catalogue.keys.get(key) ?? this.catalogue.keys.get(key.replace(/^global-/, ''));

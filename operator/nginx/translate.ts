@@ -23,16 +23,16 @@ export interface Translation {
 
 /** Thousands of Ingresses have the same few sets of annotations. Contents of Secrets are never kept here. */
 const recent = new WeakMap<NginxOptions, Map<string, Translation>>();
-const mostRecent = 1000;
-const longestRecent = 8192;
+const maxRecent = 1000;
+const maxRecentLength = 8192;
 
 export function translate(stated: Annotations, context: Context): Translation {
   const id = JSON.stringify([context.isNginxClass, context.inherited, stated]);
-  if (context.lookup !== undefined || id.length > longestRecent) return translateAnew(stated, context);
+  if (context.lookup !== undefined || id.length > maxRecentLength) return translateAnew(stated, context);
   const known = recent.get(context.options) ?? new Map<string, Translation>();
   recent.set(context.options, known);
   const translation = known.get(id) ?? translateAnew(stated, context);
-  if (known.size >= mostRecent) known.clear();
+  if (known.size >= maxRecent) known.clear();
   known.set(id, translation);
   return translation;
 }
@@ -43,8 +43,8 @@ function translateAnew(stated: Annotations, context: Context): Translation {
   const keys = new Keys(used, context, catalogue);
   const route = emptyRoute();
   for (const feature of features) feature.read?.(keys, route);
-  const judged = new Set(keys.verdicts.map(({ key }) => key));
-  for (const key of Object.keys(used)) if (!judged.has(key)) judgeByCatalogue(keys, key);
+  const withVerdict = new Set(keys.verdicts.map(({ key }) => key));
+  for (const key of Object.keys(used)) if (!withVerdict.has(key)) setCatalogueVerdict(keys, key);
   const message = 'a canary takes this setting from the stable Ingress, as in ingress-nginx';
   const verdicts = [
     ...keys.verdicts,
@@ -57,17 +57,17 @@ function translateAnew(stated: Annotations, context: Context): Translation {
 /** Names under which other versions and forks of ingress-nginx restrict access. */
 const restricting = /^(auth-|limit-|global-rate-limit|modsecurity-|waf)|list-source-range$/;
 
-function judgeByCatalogue(keys: Keys, key: string): void {
+function setCatalogueVerdict(keys: Keys, key: string): void {
   const facts = catalogue.keys.get(key);
-  if ((keys.stated[key] ?? '').trim() === '') return keys.judge(key, 'meaningless', 'its value is empty');
-  if (facts !== undefined) return keys.judge(key, facts.support, facts.support === 'works' ? '' : facts.note);
+  if ((keys.stated[key] ?? '').trim() === '') return keys.setVerdict(key, 'meaningless', 'its value is empty');
+  if (facts !== undefined) return keys.setVerdict(key, facts.support, facts.support === 'works' ? '' : facts.note);
   const near = nearest(key, catalogue.keys.keys());
   // `proxy-set-headers` is similar to `auth-proxy-set-headers`, but is not a misspelling of it.
   const misspelled = near === null || near.endsWith(`-${key}`) ? undefined : catalogue.keys.get(near);
   const protects = !key.endsWith('-status-code') && (restricting.test(key) || misspelled?.protects === true);
   const unknown = 'the last version of ingress-nginx has no such annotation';
   const hint = near === null ? '' : `; the nearest is \`${near}\``;
-  keys.judge(key, protects ? 'unsupported' : 'meaningless', unknown + hint, protects);
+  keys.setVerdict(key, protects ? 'unsupported' : 'meaningless', unknown + hint, protects);
 }
 
 /** The objects of one kind that annotations name, for the source that fetches them. Names have the prefix. */

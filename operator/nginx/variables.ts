@@ -34,7 +34,7 @@ export function textWithVariables(keys: Keys, key: string): string | undefined {
   const text = keys.line(key);
   const unknown = unknownVariableIn(keys, text ?? '');
   if (unknown === undefined) return text;
-  keys.judge(
+  keys.setVerdict(
     key,
     'unsupported',
     `there is no variable \`$${unknown.slice(0, 80)}\`; use one that the README of the Rewriter filter lists`,

@@ -23,8 +23,8 @@ export const fleetSince = 1;
 export const peerPath = '/easegress.peers.v1/stream';
 
 /** A proxy with more than that many of either is reported as one that has applied nothing. */
-export const mostBehind = 1_000;
-export const mostRejected = 1_000;
+export const maxBehind = 1_000;
+export const maxRejected = 1_000;
 
 /** Reports of proxies that serve the same audiences. Lossy. */
 const fleetMessage = z.object({

@@ -39,7 +39,7 @@ export interface PeerClientOptions {
 
 /** Milliseconds. */
 const firstWaitMs = 100;
-const longestWaitMs = 5_000;
+const maxWaitMs = 5_000;
 const answerMs = 5_000;
 const pingMs = 10_000;
 /** Changes within this interval are reported together. */
@@ -124,8 +124,8 @@ export class PeerClient implements AsyncDisposable {
     this.failures++;
     if (reason !== this.toldFailure) log.warn({ leader: address, reason }, 'cannot report our proxies to the leader');
     this.toldFailure = reason;
-    const longest = Math.min(longestWaitMs, firstWaitMs * 2 ** Math.min(this.failures, 20));
-    this.tryLater(longest * this.options.random());
+    const maxDelayMs = Math.min(maxWaitMs, firstWaitMs * 2 ** Math.min(this.failures, 20));
+    this.tryLater(maxDelayMs * this.options.random());
   }
 }
 

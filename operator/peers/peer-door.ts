@@ -1,7 +1,7 @@
 // Receives the other replicas' reports, on the port that proxies connect to. Every replica listens, so that a new
 // leader need not open anything first.
 
-import type { StreamDoor } from '#operator/publish/door.ts';
+import type { StreamHandler } from '#operator/publish/door.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import type { IdentityVerifier } from '#operator/publish/verifier.ts';
 import { MessageDecoder } from '#proxy/contract/framing.ts';
@@ -10,7 +10,7 @@ import type { FleetSharing } from './fleet-sharing.ts';
 import { peerProtocol, toLeader, type FleetMessage, type ToLeader, type ToReplica } from './messages.ts';
 import { ReportError, type RemoteSessions } from './remote-sessions.ts';
 
-export interface PeerDoorKit {
+export interface PeerHandlerDeps {
   readonly remote: RemoteSessions;
   readonly verifier: IdentityVerifier;
   readonly clock: Clock;
@@ -20,7 +20,7 @@ export interface PeerDoorKit {
   readonly listeners: Set<(message: FleetMessage) => void>;
 }
 
-export function peerDoor({ remote, verifier, clock, log, fleet, listeners }: PeerDoorKit): StreamDoor {
+export function peerHandler({ remote, verifier, clock, log, fleet, listeners }: PeerHandlerDeps): StreamHandler {
   return {
     verifier,
     paced: false,

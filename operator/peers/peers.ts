@@ -6,14 +6,14 @@
 import type { Election } from '#operator/kubernetes/election.ts';
 import { hostOf, readHolder } from '#operator/kubernetes/holder.ts';
 import type { Clock } from '#proxy/process/clock.ts';
-import type { StreamDoor } from '#operator/publish/door.ts';
+import type { StreamHandler } from '#operator/publish/door.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';
 import type { IdentityVerifier } from '#operator/publish/verifier.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { FleetSharing } from './fleet-sharing.ts';
 import type { FleetMessage } from './messages.ts';
 import { PeerClient, type PeerClientOptions } from './peer-client.ts';
-import { peerDoor } from './peer-door.ts';
+import { peerHandler } from './peer-door.ts';
 import { RemoteSessions } from './remote-sessions.ts';
 import { FleetReport } from './report.ts';
 
@@ -28,7 +28,7 @@ export interface PeersOptions extends Omit<PeerClientOptions, 'report' | 'heard'
 }
 
 export interface Peers extends AsyncDisposable {
-  readonly door: StreamDoor;
+  readonly handler: StreamHandler;
   readonly remote: RemoteSessions;
   readonly client: PeerClient;
   readonly fleet: FleetSharing;
@@ -43,7 +43,7 @@ export function startPeers(options: PeersOptions): Peers {
 }
 
 class ReplicaPeers implements Peers {
-  readonly door: StreamDoor;
+  readonly handler: StreamHandler;
   readonly remote: RemoteSessions;
   readonly client: PeerClient;
   readonly fleet: FleetSharing;
@@ -76,7 +76,7 @@ class ReplicaPeers implements Peers {
         this.check();
       },
     });
-    this.door = peerDoor({ ...options, remote: this.remote, fleet: this.fleet, listeners: replicas });
+    this.handler = peerHandler({ ...options, remote: this.remote, fleet: this.fleet, listeners: replicas });
     sessions.observe({
       others: () => this.remote.acks(),
       acked: () => {

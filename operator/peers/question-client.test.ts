@@ -17,7 +17,7 @@ import { until } from '#test/support/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { silent } from '#test/support/push-operator.ts';
 import { QuestionClient } from './question-client.ts';
-import { questionDoor } from './question-door.ts';
+import { questionHandler } from './question-door.ts';
 import { questionPath } from './question-messages.ts';
 
 let dir = '';
@@ -81,10 +81,10 @@ async function world(run: AsyncDisposableStack) {
   const replica = async (host: string, { old = false } = {}): Promise<Sessions> => {
     const sessions = new Sessions({ log: silent, build: 'test', clock });
     const { askOwn } = new FleetQuestions(sessions, clock);
-    const doors = new Map(old ? [] : [[questionPath, questionDoor({ askOwn, verifier, clock })]]);
+    const handlers = new Map(old ? [] : [[questionPath, questionHandler({ askOwn, verifier, clock })]]);
     const certificate = () => authority.issue([]);
     servers.use(
-      await startPushServer({ address: { host, port }, certificate, verifier, sessions, doors, log: silent }),
+      await startPushServer({ address: { host, port }, certificate, verifier, sessions, handlers, log: silent }),
     );
     return sessions;
   };

@@ -1,14 +1,14 @@
 // Handles other replicas' queries to this replica's proxies. A query is never forwarded to a third replica.
 
 import type { AskFleet, FleetProxy } from '#operator/publish/ask-fleet.ts';
-import type { StreamDoor, Talk } from '#operator/publish/door.ts';
+import type { StreamHandler, Talk } from '#operator/publish/door.ts';
 import type { Outlet } from '#operator/publish/session.ts';
 import type { IdentityVerifier } from '#operator/publish/verifier.ts';
 import { MessageDecoder } from '#proxy/contract/framing.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import { maxOpenQuestions, toAsked, type ToAsked, type ToAsker } from './question-messages.ts';
 
-export interface QuestionDoorKit {
+export interface QuestionHandlerDeps {
   readonly askOwn: AskFleet;
   readonly verifier: IdentityVerifier;
   readonly clock: Clock;
@@ -17,27 +17,27 @@ export interface QuestionDoorKit {
 /** A replica that reads nothing for this long is disconnected, so that answers do not pile up. */
 const unreadMs = 5_000;
 
-export function questionDoor(kit: QuestionDoorKit): StreamDoor {
+export function questionHandler(deps: QuestionHandlerDeps): StreamHandler {
   return {
-    verifier: kit.verifier,
+    verifier: deps.verifier,
     paced: false,
-    open: ({ validForMs }, outlet) => new QuestionTalk(kit, outlet, validForMs),
+    open: ({ validForMs }, outlet) => new QuestionTalk(deps, outlet, validForMs),
   };
 }
 
 class QuestionTalk implements Talk {
   over = false;
-  private readonly kit: QuestionDoorKit;
+  private readonly deps: QuestionHandlerDeps;
   private readonly outlet: Outlet<ToAsker>;
   private readonly decoder = new MessageDecoder(toAsked);
   private readonly cancelExpiry: (() => void) | null;
   private cancelUnread: (() => void) | null = null;
   private open = 0;
 
-  constructor(kit: QuestionDoorKit, outlet: Outlet<ToAsker>, validForMs: number | null) {
-    this.kit = kit;
+  constructor(deps: QuestionHandlerDeps, outlet: Outlet<ToAsker>, validForMs: number | null) {
+    this.deps = deps;
     this.outlet = outlet;
-    this.cancelExpiry = validForMs === null ? null : kit.clock.timer(validForMs, () => this.end());
+    this.cancelExpiry = validForMs === null ? null : deps.clock.timer(validForMs, () => this.end());
   }
 
   take(chunk: Buffer): void {
@@ -66,7 +66,7 @@ class QuestionTalk implements Talk {
       return this.send({ type: 'done', id, error: `it is working on ${maxOpenQuestions} other questions` });
     }
     this.open++;
-    const { answers, missing } = await this.kit.askOwn(question, input);
+    const { answers, missing } = await this.deps.askOwn(question, input);
     this.open--;
     for (const answer of answers) this.sendAnswer(id, answer, { value: answer.value, error: '' });
     for (const { proxy, reason } of missing) {
@@ -89,6 +89,6 @@ class QuestionTalk implements Talk {
 
   private send(message: ToAsker): void {
     if (this.over || this.outlet.send(message)) return;
-    this.cancelUnread ??= this.kit.clock.timer(unreadMs, () => this.end());
+    this.cancelUnread ??= this.deps.clock.timer(unreadMs, () => this.end());
   }
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Views } from '#operator/publish/views.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { delta, listenerUnit, ownerUnit, pipelineUnit, ruleUnit } from '#test/support/units.ts';
-import { mostBehind, type SessionReport } from './messages.ts';
+import { maxBehind, type SessionReport } from './messages.ts';
 import { lingerMs, RemoteSessions, ReportError, type AboutSessions } from './remote-sessions.ts';
 
 const unit = 'pipeline/p';
@@ -127,7 +127,7 @@ describe('proxies of another replica', () => {
   it('are limited in number', () => {
     const leader = new Leader();
     const { say } = leader.replica('a');
-    const behind = Array.from({ length: mostBehind * 2 + 1 }, (_, n) => `u${n}`);
+    const behind = Array.from({ length: maxBehind * 2 + 1 }, (_, n) => `u${n}`);
     expect(() => say(sessions(session('s', { behind })))).toThrow(ReportError);
     for (let n = 1; n < 32; n++) leader.replica(`r${n}`);
     expect(leader.remote.open()).toBe(null);

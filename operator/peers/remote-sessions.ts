@@ -10,7 +10,7 @@ import { standingOf } from '#operator/publish/standing.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import type { SessionAcks } from '#operator/status/acks.ts';
 import { diagnosticCodes, type Diagnostic, type DiagnosticCode } from '#proxy/contract/diagnostics.ts';
-import { mostBehind, mostRejected, type FleetMessage, type SessionReport, type ToLeader } from './messages.ts';
+import { maxBehind, maxRejected, type FleetMessage, type SessionReport, type ToLeader } from './messages.ts';
 
 export type AboutSessions = Exclude<ToLeader, FleetMessage>;
 
@@ -22,9 +22,9 @@ export interface RemoteOptions {
 }
 
 /** A replica that exceeds these limits is refused. */
-const mostReplicas = 32;
-const mostSessions = 10_000;
-const mostUnits = 1_000_000;
+const maxReplicas = 32;
+const maxSessions = 10_000;
+const maxUnits = 1_000_000;
 /** How long a disconnected replica still counts, in milliseconds. */
 export const lingerMs = 10_000;
 
@@ -59,7 +59,7 @@ export class RemoteSessions {
 
   /** Returns null if the replica limit is reached. */
   open(): RemoteReport | null {
-    if (this.replicas.size >= mostReplicas) return null;
+    if (this.replicas.size >= maxReplicas) return null;
     const replica = new Replica();
     this.replicas.add(replica);
     return {
@@ -138,7 +138,7 @@ export class RemoteSessions {
     for (const report of reports) {
       const before = replica.sessions.get(report.id);
       const after = this.remember(replica, report);
-      if (replica.sessions.size > mostSessions) throw new ReportError('too many sessions');
+      if (replica.sessions.size > maxSessions) throw new ReportError('too many sessions');
       const both = before !== undefined && before.behind !== null && after.behind !== null;
       if (!both || before.report.quarantined !== report.quarantined) all = concernsAll(after) || all;
       else for (const unit of differing(before, after)) units.add(unit);
@@ -150,7 +150,7 @@ export class RemoteSessions {
     this.forget(replica, report.id);
     const view = this.options.views.of(report.audiences);
     view.users++;
-    const tooMany = (report.behind?.length ?? 0) > mostBehind * 2 || report.rejected.length > mostRejected * 2;
+    const tooMany = (report.behind?.length ?? 0) > maxBehind * 2 || report.rejected.length > maxRejected * 2;
     if (tooMany) throw new ReportError('a session with too many units');
     const behind = report.behind === null ? null : new Set(report.behind);
     const { id, proxy, pod, quarantined, rejected } = report;
@@ -183,7 +183,7 @@ export class RemoteSessions {
       replica.inputs.set(name, value);
       changed.push(name);
     }
-    if (replica.inputs.size > mostUnits) throw new ReportError('too many units');
+    if (replica.inputs.size > maxUnits) throw new ReportError('too many units');
     if (replica.complete && replica.sessions.size > 0 && changed.length > 0) this.options.changed(changed);
   }
 

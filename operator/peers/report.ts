@@ -8,13 +8,13 @@ import type { Session } from '#operator/publish/session.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';
 import type { View } from '#operator/publish/view.ts';
 import { unitKinds } from '#proxy/contract/units.ts';
-import { mostBehind, mostRejected, type SessionReport, type ToLeader } from './messages.ts';
+import { maxBehind, maxRejected, type SessionReport, type ToLeader } from './messages.ts';
 
 /** Approximate size in bytes. A message must stay below 1 MiB. */
 const messageBytes = 256 * 1024;
-const longestText = 1_024;
+const maxTextLength = 1_024;
 /** Maximum findings per rejected unit. A condition shows only the count of the rest. */
-const mostFindings = 8;
+const maxFindings = 8;
 
 export class FleetReport {
   private readonly sessions: Sessions;
@@ -157,17 +157,17 @@ class Behind {
     const changed = ackedSeq === view.seq ? [] : view.changedAfter(ackedSeq)?.versioned;
     if (changed === undefined) return null;
     const names = [...changed].filter((name) => view.has(name) && view.since(name) > ackedSeq);
-    return names.length + live.length > mostBehind ? null : [...names, ...live].toSorted();
+    return names.length + live.length > maxBehind ? null : [...names, ...live].toSorted();
   }
 }
 
 function reportOf(session: Session, behind: readonly string[] | null): SessionReport {
   const { id, identity, quarantined, rejected } = session;
   const { name, audiences, pod } = identity;
-  const tooMany = rejected.size > mostRejected;
+  const tooMany = rejected.size > maxRejected;
   let room = messageBytes;
-  const refusals = [...rejected].slice(0, mostRejected).map(([unit, found]) => {
-    const diagnostics = found.slice(0, mostFindings).map((each) => ({ ...each, message: shortened(each.message) }));
+  const refusals = [...rejected].slice(0, maxRejected).map(([unit, found]) => {
+    const diagnostics = found.slice(0, maxFindings).map((each) => ({ ...each, message: shortened(each.message) }));
     room -= JSON.stringify(diagnostics).length;
     // A rejection must be reported, or the unit would count as served. Its reasons are included only if they fit.
     return { unit, diagnostics: room > 0 ? diagnostics : [] };
@@ -184,5 +184,5 @@ function reportOf(session: Session, behind: readonly string[] | null): SessionRe
 }
 
 function shortened(message: string): string {
-  return message.length <= longestText ? message : `${message.slice(0, longestText - 1)}…`;
+  return message.length <= maxTextLength ? message : `${message.slice(0, maxTextLength - 1)}…`;
 }

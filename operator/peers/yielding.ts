@@ -25,7 +25,7 @@ export interface Yielding extends Disposable {
 const lookMs = 2_000;
 /** Stops two stale replicas from passing the Lease back and forth, especially if a kind fails for days. */
 const resignMs = 300_000;
-const longestMs = 3_600_000;
+const maxTenureMs = 3_600_000;
 
 export function yieldWhenStalled({ election, identity, stalled, endSessions, clock }: YieldOptions): Yielding {
   let yielded = false;
@@ -41,7 +41,7 @@ export function yieldWhenStalled({ election, identity, stalled, endSessions, clo
       resignAt = now + tenure;
     } else if (now >= resignAt) {
       resignAt = now + tenure;
-      tenure = Math.min(longestMs, tenure * 2);
+      tenure = Math.min(maxTenureMs, tenure * 2);
       election.resign();
     }
     const before = yielded;

@@ -5,7 +5,7 @@
 //             └─▶ other replicas (operator/peers/question-client.ts) ─▶ their proxies
 
 import type { z } from 'zod';
-import { mostQuestions, protocolVersion } from '#proxy/contract/messages.ts';
+import { maxQuestions, protocolVersion } from '#proxy/contract/messages.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import { departuresQuestion } from './departures.ts';
 import type { Session } from './session.ts';
@@ -52,7 +52,7 @@ const shareMs = 1_000;
 /** Maximum number of distinct questions that are in flight or shared. */
 export const maxShared = 1_024;
 /** Leaves room for purges, which a proxy counts against the same limit. */
-export const maxPerProxy = mostQuestions - 4;
+export const maxPerProxy = maxQuestions - 4;
 
 /** The sender of an answer that this replica gives itself. */
 const thisReplica: FleetProxy = { proxy: 'operator', session: '', replica: '', build: '', protocol: '' };

@@ -1,40 +1,40 @@
 import { describe, expect, it } from 'vitest';
 import { logTo } from '#proxy/process/log.ts';
-import { Complaints, handshakeReason } from './complaints.ts';
+import { ThrottledLog, handshakeReason } from './complaints.ts';
 
-function start(most?: number): { complaints: Complaints; lines: object[]; clock: { now: number } } {
+function start(maxEntries?: number): { throttledLog: ThrottledLog; lines: object[]; clock: { now: number } } {
   const lines: object[] = [];
   const clock = { now: 0 };
   const log = logTo((_level, fields) => void lines.push(fields));
-  return { complaints: new Complaints(log, () => clock.now, most), lines, clock };
+  return { throttledLog: new ThrottledLog(log, () => clock.now, maxEntries), lines, clock };
 }
 
 describe('warnings about unverified clients', () => {
   it('are limited to one line per address and minute, and the next line gives the suppressed count', () => {
-    const { complaints, lines, clock } = start();
-    for (let i = 0; i < 100; i++) complaints.warn('192.0.2.1', 'no');
-    complaints.warn('192.0.2.2', 'no');
+    const { throttledLog, lines, clock } = start();
+    for (let i = 0; i < 100; i++) throttledLog.warn('192.0.2.1', 'no');
+    throttledLog.warn('192.0.2.2', 'no');
     expect(lines).toEqual([{ address: '192.0.2.1' }, { address: '192.0.2.2' }]);
     clock.now = 59_999;
-    complaints.warn('192.0.2.1', 'no');
+    throttledLog.warn('192.0.2.1', 'no');
     expect(lines).toHaveLength(2);
     clock.now = 60_000;
-    complaints.warn('192.0.2.1', 'no', { reason: 'x' });
+    throttledLog.warn('192.0.2.1', 'no', { reason: 'x' });
     expect(lines[2]).toEqual({ address: '192.0.2.1', reason: 'x', untold: 100 });
   });
 
   it('cover a limited number of addresses per minute', () => {
-    const { complaints, lines, clock } = start(2);
-    for (let i = 0; i < 100; i++) complaints.warn(`192.0.2.${i}`, 'no');
+    const { throttledLog, lines, clock } = start(2);
+    for (let i = 0; i < 100; i++) throttledLog.warn(`192.0.2.${i}`, 'no');
     expect(lines).toHaveLength(2);
     clock.now = 60_000;
-    for (let i = 0; i < 100; i++) complaints.warn(`198.51.100.${i}`, 'no');
+    for (let i = 0; i < 100; i++) throttledLog.warn(`198.51.100.${i}`, 'no');
     expect(lines).toHaveLength(4);
   });
 
   it('omit an unknown address, and share one line for such clients', () => {
-    const { complaints, lines } = start();
-    for (let i = 0; i < 3; i++) complaints.warn('', 'no', { reason: 'x' });
+    const { throttledLog, lines } = start();
+    for (let i = 0; i < 3; i++) throttledLog.warn('', 'no', { reason: 'x' });
     expect(lines).toEqual([{ reason: 'x' }]);
   });
 

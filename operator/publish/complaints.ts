@@ -6,37 +6,37 @@ import type { Log } from '#proxy/process/log.ts';
 
 const minuteMs = 60_000;
 
-interface Complaint {
+interface ThrottleEntry {
   at: number;
   /** Attempts suppressed since the last line. */
   untold: number;
 }
 
-export class Complaints {
+export class ThrottledLog {
   private readonly log: Log;
   private readonly now: () => number;
-  private readonly most: number;
+  private readonly maxEntries: number;
   /** Key: the address. Least recently logged first. */
-  private readonly complaints = new Map<string, Complaint>();
+  private readonly byAddress = new Map<string, ThrottleEntry>();
 
   /** `now`: monotonic milliseconds. */
-  constructor(log: Log, now: () => number, most = 1024) {
+  constructor(log: Log, now: () => number, maxEntries = 1024) {
     this.log = log;
     this.now = now;
-    this.most = most;
+    this.maxEntries = maxEntries;
   }
 
   warn(address: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
     const now = this.now();
-    const known = this.complaints.get(address);
+    const known = this.byAddress.get(address);
     if (known !== undefined && now - known.at < minuteMs) {
       known.untold++;
       return;
     }
     this.forget(now);
-    if (known === undefined && this.complaints.size >= this.most) return;
-    this.complaints.delete(address);
-    this.complaints.set(address, { at: now, untold: 0 });
+    if (known === undefined && this.byAddress.size >= this.maxEntries) return;
+    this.byAddress.delete(address);
+    this.byAddress.set(address, { at: now, untold: 0 });
     const untold = known === undefined ? {} : { untold: known.untold };
     // The address of a connection reset by its peer is unavailable, so all such connections share a line.
     this.log.warn({ ...(address === '' ? {} : { address }), ...fields, ...untold }, message);
@@ -44,10 +44,10 @@ export class Complaints {
 
   /** Evicts entries older than a minute, which no longer suppress anything. */
   private forget(now: number): void {
-    if (this.complaints.size < this.most) return;
-    for (const [address, { at }] of this.complaints) {
+    if (this.byAddress.size < this.maxEntries) return;
+    for (const [address, { at }] of this.byAddress) {
       if (now - at < minuteMs) return;
-      this.complaints.delete(address);
+      this.byAddress.delete(address);
     }
   }
 }

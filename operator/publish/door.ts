@@ -20,7 +20,7 @@ export interface Talk {
   end(reason: string): void;
 }
 
-export interface StreamDoor {
+export interface StreamHandler {
   readonly verifier: IdentityVerifier;
   /** Whether each peer has a CPU budget and is paused when it runs out. */
   readonly paced: boolean;
@@ -33,7 +33,7 @@ export interface StreamDoor {
 }
 
 /** `unready`: a replica that may be stale refuses proxies. */
-export function proxyDoor(sessions: Sessions, verifier: IdentityVerifier, unready: () => boolean): StreamDoor {
+export function proxyHandler(sessions: Sessions, verifier: IdentityVerifier, unready: () => boolean): StreamHandler {
   return {
     verifier,
     paced: true,

@@ -181,7 +181,7 @@ describe('a hostile proxy', () => {
       'team/hostile',
       'team/hostile',
     ]);
-    expect(operator.sessions.seats).toMatchObject({ displaced: 8, putOff: 4 });
+    expect(operator.sessions.sessionsPerPod).toMatchObject({ displaced: 8, putOff: 4 });
     for (const client of clients) await client[Symbol.asyncDispose]();
   });
 });

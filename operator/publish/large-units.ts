@@ -19,7 +19,7 @@ import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
 
 /** In characters. Each takes at most three bytes in a message, so a piece always fits. */
 const pieceLength = 256 * 1024;
-const mostKept = 64 * 1024 * 1024;
+const maxKeptSize = 64 * 1024 * 1024;
 
 export function isLarge({ bytes }: CompiledUnit): boolean {
   return bytes > maxUnitBytes;
@@ -40,13 +40,13 @@ export class LargeUnits {
   kept = 0;
   /** Characters sent. */
   sent = 0;
-  private readonly most: number;
+  private readonly maxSize: number;
   private readonly digests = new WeakMap<object, LargeContent>();
   /** Least recently used first. */
   private readonly texts = new Map<string, string>();
 
-  constructor(most = mostKept) {
-    this.most = most;
+  constructor(maxSize = maxKeptSize) {
+    this.maxSize = maxSize;
   }
 
   /** The unit as it is announced. */
@@ -84,7 +84,7 @@ export class LargeUnits {
     this.texts.set(digest, text);
     this.kept += text.length;
     for (const [oldest, { length }] of this.texts) {
-      if (this.kept <= this.most || this.texts.size === 1) return;
+      if (this.kept <= this.maxSize || this.texts.size === 1) return;
       this.texts.delete(oldest);
       this.kept -= length;
     }

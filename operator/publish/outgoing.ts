@@ -13,7 +13,7 @@ import { isLarge, tooLargeFor, type LargeUnits } from './large-units.ts';
 import { changeMessages, liveMessages, type SentUnit } from './split.ts';
 import type { View } from './view.ts';
 
-export interface OutgoingKit {
+export interface OutgoingDeps {
   readonly view: () => View;
   readonly rejections: Rejections;
   /** Returns false if the caller must wait for writable(). */
@@ -44,7 +44,7 @@ export class Outgoing {
   /** The last acknowledged step and version; -1 and `` before the first ack. */
   ackedSeq = -1;
   ackedVersion = '';
-  private readonly kit: OutgoingKit;
+  private readonly deps: OutgoingDeps;
   private open = false;
   /** The outlet is applying backpressure. */
   full = false;
@@ -60,8 +60,8 @@ export class Outgoing {
   private liveMessage = 0;
   private base = '';
 
-  constructor(kit: OutgoingKit) {
-    this.kit = kit;
+  constructor(deps: OutgoingDeps) {
+    this.deps = deps;
   }
 
   /** Starts from a proxy that has the view as of `step`. */
@@ -71,7 +71,7 @@ export class Outgoing {
 
   /** Starts from a proxy that has this table. */
   startFrom(table: ReadonlyMap<string, string>, version: string): void {
-    this.start(this.kit.view().differs(table), this.kit.view().seq, version);
+    this.start(this.deps.view().differs(table), this.deps.view().seq, version);
   }
 
   /** Sends nothing until the next start, and discards any change in flight. */
@@ -90,7 +90,7 @@ export class Outgoing {
   need(digest: string, from: number): void {
     const unit = this.changing?.large.get(digest);
     if (unit === undefined) return;
-    this.piecesOut = this.kit.large.pieces(unit, from);
+    this.piecesOut = this.deps.large.pieces(unit, from);
     this.pump();
   }
 
@@ -127,7 +127,7 @@ export class Outgoing {
         continue;
       }
       if (this.sendPart(this.piecesOut)) {
-        this.kit.begun();
+        this.deps.begun();
         continue;
       }
       this.piecesOut = null;
@@ -153,13 +153,13 @@ export class Outgoing {
   private sendPart(messages: Generator<ToProxy, void, void> | null): boolean {
     const next = messages?.next();
     if (next?.done !== false) return false;
-    if (!this.kit.send(next.value)) this.full = true;
+    if (!this.deps.send(next.value)) this.full = true;
     if (messages === this.changeOut && next.value.type === 'commit') this.changeOut = null;
     return true;
   }
 
   private decide(): NextStep {
-    const view = this.kit.view();
+    const view = this.deps.view();
     const news = (seq: number): Changed | null => (seq === view.seq ? nothing : view.changedAfter(seq));
     return nextStep(
       {
@@ -182,7 +182,7 @@ export class Outgoing {
         return false;
       case 'needTable':
         this.stop();
-        this.kit.askTable();
+        this.deps.askTable();
         return true;
       case 'live':
         this.beginLive(step.names);
@@ -191,7 +191,7 @@ export class Outgoing {
         this.beginChange(step.names);
         return true;
       case 'removeLive':
-        this.liveOut = liveMessages([], [...step.names], () => ++this.liveMessage, this.kit.holds());
+        this.liveOut = liveMessages([], [...step.names], () => ++this.liveMessage, this.deps.holds());
         this.gone.clear();
         return true;
       default:
@@ -202,7 +202,7 @@ export class Outgoing {
   private beginLive(names: ReadonlySet<string>): void {
     const upserts: CompiledUnit[] = [];
     for (const name of names) {
-      const unit = this.kit.view().unit(name);
+      const unit = this.deps.view().unit(name);
       if (unit === undefined) {
         this.gone.add(name);
       } else {
@@ -210,10 +210,10 @@ export class Outgoing {
         if (this.fits(unit)) upserts.push(unit);
       }
     }
-    this.liveSeq = this.kit.view().seq;
+    this.liveSeq = this.deps.view().seq;
     this.owed = { versioned: this.owed.versioned, live: nothing.live };
     this.counts.live++;
-    this.liveOut = liveMessages(upserts, [], () => ++this.liveMessage, this.kit.holds());
+    this.liveOut = liveMessages(upserts, [], () => ++this.liveMessage, this.deps.holds());
   }
 
   private beginChange(names: ReadonlySet<string>): void {
@@ -221,13 +221,13 @@ export class Outgoing {
     const removes: string[] = [];
     const large = new Map<string, CompiledUnit>();
     for (const name of names) {
-      const unit = this.kit.view().unit(name);
+      const unit = this.deps.view().unit(name);
       if (unit === undefined) {
-        this.kit.rejections.fits(name);
+        this.deps.rejections.fits(name);
         removes.push(name);
       } else if (this.fits(unit)) {
         if (isLarge(unit)) {
-          const announced = this.kit.large.announce(unit);
+          const announced = this.deps.large.announce(unit);
           large.set(announced.large.digest, unit);
           upserts.push({ unit: announced, bytes: Buffer.byteLength(JSON.stringify(announced)) });
         } else {
@@ -235,21 +235,21 @@ export class Outgoing {
         }
       }
     }
-    const { version, seq } = this.kit.view();
+    const { version, seq } = this.deps.view();
     this.changing = { version, seq, names, large };
     this.versionedSeq = seq;
     this.owed = { versioned: nothing.versioned, live: this.owed.live };
     this.counts.changes++;
-    this.changeOut = changeMessages({ version, base: this.base, upserts, removes, asOf: this.kit.holds() });
-    this.kit.begun();
+    this.changeOut = changeMessages({ version, base: this.base, upserts, removes, asOf: this.deps.holds() });
+    this.deps.begun();
   }
 
   /** A unit that cannot be sent to this proxy is rejected here, and the proxy keeps its previous version. */
   private fits(compiled: CompiledUnit): boolean {
     const { name } = compiled.unit;
-    const reason = unsendable(compiled) ?? tooLargeFor(compiled, this.kit.minor());
-    if (reason === null) this.kit.rejections.fits(name);
-    else this.kit.rejections.refuse(name, reason);
+    const reason = unsendable(compiled) ?? tooLargeFor(compiled, this.deps.minor());
+    if (reason === null) this.deps.rejections.fits(name);
+    else this.deps.rejections.refuse(name, reason);
     return reason === null;
   }
 }

@@ -4,25 +4,25 @@
 
 import { TimeShares } from '#proxy/process/time-shares.ts';
 
-export const seatBounds = { perPod: 2, opensAtOnce: 10, openEveryMs: 3_000 };
-export type SeatBounds = typeof seatBounds;
+export const sessionsPerPodLimits = { perPod: 2, opensAtOnce: 10, openEveryMs: 3_000 };
+export type SessionsPerPodLimits = typeof sessionsPerPodLimits;
 
-interface Seated {
+interface EndableSession {
   end(reason: string): void;
 }
 
-export class PodSeats<S extends Seated> {
+export class SessionsPerPod<S extends EndableSession> {
   /** Sessions evicted by a newer one from the same Pod. */
   displaced = 0;
   /** Sessions that were throttled. */
   putOff = 0;
-  private readonly bounds: SeatBounds;
+  private readonly bounds: SessionsPerPodLimits;
   private readonly opens: TimeShares;
   /** Key: the Pod's uid. Oldest session first. */
-  private readonly seats = new Map<string, Set<S>>();
+  private readonly sessionsByPod = new Map<string, Set<S>>();
 
   /** `now`: monotonic milliseconds. */
-  constructor(now: () => number, bounds: SeatBounds = seatBounds) {
+  constructor(now: () => number, bounds: SessionsPerPodLimits = sessionsPerPodLimits) {
     this.bounds = bounds;
     const { opensAtOnce, openEveryMs } = bounds;
     // One millisecond stands for one session.
@@ -39,20 +39,20 @@ export class PodSeats<S extends Seated> {
   }
 
   take(pod: string, session: S): void {
-    const seats = this.seats.get(pod) ?? new Set();
-    this.seats.set(pod, seats);
-    seats.add(session);
-    for (const oldest of seats) {
-      if (seats.size <= this.bounds.perPod) return;
+    const sessionsByPod = this.sessionsByPod.get(pod) ?? new Set();
+    this.sessionsByPod.set(pod, sessionsByPod);
+    sessionsByPod.add(session);
+    for (const oldest of sessionsByPod) {
+      if (sessionsByPod.size <= this.bounds.perPod) return;
       this.displaced++;
-      seats.delete(oldest);
+      sessionsByPod.delete(oldest);
       oldest.end('replaced by a newer session of this Pod');
     }
   }
 
   leave(pod: string, session: S): void {
-    const seats = this.seats.get(pod);
-    seats?.delete(session);
-    if (seats?.size === 0) this.seats.delete(pod);
+    const sessionsByPod = this.sessionsByPod.get(pod);
+    sessionsByPod?.delete(session);
+    if (sessionsByPod?.size === 0) this.sessionsByPod.delete(pod);
   }
 }

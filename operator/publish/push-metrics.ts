@@ -74,8 +74,8 @@ export function registerPushMetrics(metrics: Metrics, sessions: Sessions, server
       [{ cause: 'refused' }, counts.refused],
       [{ cause: 'timeout' }, counts.timedOut],
       [{ cause: 'broken' }, counts.broken],
-      [{ cause: 'turnedOut' }, server.newcomers.turnedOut],
-      [{ cause: 'podPutOff' }, sessions.seats.putOff],
+      [{ cause: 'turnedOut' }, server.unverifiedSockets.turnedOut],
+      [{ cause: 'podPutOff' }, sessions.sessionsPerPod.putOff],
       [{ cause: 'tooManySidecars' }, sessions.sidecars.refused],
     ],
   );
@@ -84,11 +84,11 @@ export function registerPushMetrics(metrics: Metrics, sessions: Sessions, server
       name: 'easegress_operator_push_newcomers',
       help: 'Connections to the push port whose token is not verified yet.',
     },
-    () => server.newcomers.held,
+    () => server.unverifiedSockets.held,
   );
   metrics.counter(
     { name: 'easegress_operator_sessions_displaced_total', help: 'Sessions replaced by a newer one of the same Pod.' },
-    () => sessions.seats.displaced,
+    () => sessions.sessionsPerPod.displaced,
   );
   metrics.counter(
     {

@@ -451,7 +451,7 @@ describe('the push stream drops', () => {
     expect(await late.status).toBe(200);
     for (const each of [client, late]) each.hello();
     await changed(() => operator.sessions.acks().sessions.length === 2);
-    expect(operator.server.newcomers.turnedOut).toBeGreaterThanOrEqual(2);
+    expect(operator.server.unverifiedSockets.turnedOut).toBeGreaterThanOrEqual(2);
     for (const socket of silent) socket.destroy();
   });
 
@@ -472,7 +472,7 @@ describe('the push stream drops', () => {
     await using operator = await startPushOperator();
     await using link = await severedLink(operator.port);
     const sink = new FakeSink();
-    const times = { ...streamTimes, firstWait: 2, longestWait: 5, ping: 300 };
+    const times = { ...streamTimes, firstWait: 2, maxWait: 5, ping: 300 };
     await using source = sourceFor({ ...operator, port: link.port }, { times });
     await source.start(sink);
     await sink.until(() => sink.applied.length === 1);

@@ -3,7 +3,7 @@ import { FakeClock } from '#test/support/fake-clock.ts';
 import { FakeSink } from '#test/support/fake-sink.ts';
 import { PushClient } from '#test/support/push-client.ts';
 import { sourceFor, startPushOperator, tokens } from '#test/support/push-operator.ts';
-import { fleetSince, maxAnswerBytes, mostQuestions, type ToProxy } from '#proxy/contract/messages.ts';
+import { fleetSince, maxAnswerBytes, maxQuestions, type ToProxy } from '#proxy/contract/messages.ts';
 import { Fleet } from '#proxy/runtime/fleet.ts';
 import { Questions } from './questions.ts';
 
@@ -63,11 +63,11 @@ describe('questions to one proxy', () => {
 
   it('are limited in number', async () => {
     const { sent, asked } = questions();
-    const answers = Array.from({ length: mostQuestions }, () => asked.ask('a', null, 1_000));
+    const answers = Array.from({ length: maxQuestions }, () => asked.ask('a', null, 1_000));
     await expect(asked.ask('a', null, 1_000)).rejects.toThrow('has not answered 16 earlier questions');
-    expect([asked.asked, asked.refused]).toEqual([mostQuestions, 1]);
+    expect([asked.asked, asked.refused]).toEqual([maxQuestions, 1]);
     for (const message of sent)
       if (message.type === 'ask') asked.take({ type: 'answer', id: message.id, value: message.id, error: '' });
-    expect(await Promise.all(answers)).toHaveLength(mostQuestions);
+    expect(await Promise.all(answers)).toHaveLength(maxQuestions);
   });
 });

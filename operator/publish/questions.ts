@@ -1,6 +1,6 @@
 // Questions to one proxy, each with a timeout. A question is rejected if the proxy does not answer or disconnects.
 
-import { fleetSince, mostQuestions, type ToOperator, type ToProxy } from '#proxy/contract/messages.ts';
+import { fleetSince, maxQuestions, type ToOperator, type ToProxy } from '#proxy/contract/messages.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 
 interface Waiting {
@@ -9,7 +9,7 @@ interface Waiting {
   readonly cancel: () => void;
 }
 
-export interface QuestionsKit {
+export interface QuestionsDeps {
   readonly clock: Clock;
   readonly send: (message: ToProxy) => void;
   /** Minor version of the protocol that the proxy speaks. */
@@ -22,21 +22,21 @@ export class Questions {
   refused = 0;
   /** Questions that timed out. */
   late = 0;
-  private readonly kit: QuestionsKit;
+  private readonly deps: QuestionsDeps;
   private readonly waiting = new Map<number, Waiting>();
   private last = 0;
 
-  constructor(kit: QuestionsKit) {
-    this.kit = kit;
+  constructor(deps: QuestionsDeps) {
+    this.deps = deps;
   }
 
   /** Resolves with unvalidated JSON. */
   ask(question: string, input: unknown, ms: number): Promise<unknown> {
-    const { clock, send, minor } = this.kit;
+    const { clock, send, minor } = this.deps;
     if (minor() < fleetSince) return Promise.reject(new Error('this proxy has an older version; upgrade it'));
-    if (this.waiting.size >= mostQuestions) {
+    if (this.waiting.size >= maxQuestions) {
       this.refused++;
-      return Promise.reject(new Error(`the proxy has not answered ${mostQuestions} earlier questions yet`));
+      return Promise.reject(new Error(`the proxy has not answered ${maxQuestions} earlier questions yet`));
     }
     this.asked++;
     const id = ++this.last;

@@ -17,7 +17,7 @@ export class Rejections {
   replace(rejected: readonly Rejection[]): string[] {
     const before = this.byProxy;
     this.byProxy = new Map(
-      rejected.map(({ unit, diagnostics }) => [unit, diagnostics.slice(0, mostFindings).map(ours)]),
+      rejected.map(({ unit, diagnostics }) => [unit, diagnostics.slice(0, maxFindings).map(ours)]),
     );
     this.join();
     const after = this.byProxy;
@@ -41,8 +41,8 @@ export class Rejections {
 }
 
 /** A proxy normally reports one short finding per unit. Any more would be stored per session and passed on. */
-const mostFindings = 8;
-const longestText = 2048;
+const maxFindings = 8;
+const maxTextLength = 2048;
 
 function ours(found: Rejection['diagnostics'][number]): Diagnostic {
   const known = Object.hasOwn(diagnosticCodes, found.code);
@@ -52,7 +52,7 @@ function ours(found: Rejection['diagnostics'][number]): Diagnostic {
     severity,
     code: known ? (found.code as DiagnosticCode) : 'UnsupportedByProxy',
     object: { kind: kind.slice(0, 253), namespace: namespace.slice(0, 253), name: name.slice(0, 253) },
-    path: path.slice(0, longestText),
-    message: message.slice(0, longestText),
+    path: path.slice(0, maxTextLength),
+    message: message.slice(0, maxTextLength),
   };
 }

@@ -11,11 +11,11 @@ import { streamPath } from '#proxy/contract/messages.ts';
 import { serviceClaimHeader } from '#proxy/contract/sidecar.ts';
 import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import type { Log } from '#proxy/process/log.ts';
-import { Newcomers } from '#proxy/process/newcomers.ts';
-import { certificateMs, oldestTls, strangerBounds } from '#proxy/process/stranger-bounds.ts';
+import { UnverifiedConnections } from '#proxy/process/newcomers.ts';
+import { certificateMs, oldestTls, unverifiedLimits } from '#proxy/process/stranger-bounds.ts';
 import { TimeShares, type TimeShare } from '#proxy/process/time-shares.ts';
-import { Complaints, handshakeReason } from './complaints.ts';
-import { proxyDoor, type StreamDoor, type Talk } from './door.ts';
+import { ThrottledLog, handshakeReason } from './complaints.ts';
+import { proxyHandler, type StreamHandler, type Talk } from './door.ts';
 import type { Outlet } from './session.ts';
 import type { Sessions } from './sessions.ts';
 import type { IdentityVerifier, VerifiedIdentity } from './verifier.ts';
@@ -29,7 +29,7 @@ export interface PushServerOptions {
   /** True while proxies should use another replica. */
   readonly unready?: () => boolean;
   /** Other stream handlers on this port, by path. */
-  readonly doors?: ReadonlyMap<string, StreamDoor>;
+  readonly handlers?: ReadonlyMap<string, StreamHandler>;
   readonly log: Log;
   readonly times?: PushTimes;
   /** Connections whose token was not verified yet. */
@@ -38,7 +38,7 @@ export interface PushServerOptions {
 
 /** Defaults in milliseconds; tests override them. */
 export const pushTimes = {
-  authenticate: strangerBounds.stepMs,
+  authenticate: unverifiedLimits.stepMs,
   ping: 10_000,
   goodbye: 1_000,
   certificate: certificateMs,
@@ -62,7 +62,7 @@ export interface PushCounts {
 export interface PushServer extends AsyncDisposable {
   readonly port: number;
   readonly counts: Readonly<PushCounts>;
-  readonly newcomers: Readonly<Newcomers>;
+  readonly unverifiedSockets: Readonly<UnverifiedConnections>;
   /** Reloads the certificate for new connections. Existing connections stay open. */
   renew(): void;
 }
@@ -102,20 +102,23 @@ export async function startPushServer(options: PushServerOptions): Promise<PushS
     },
   });
   const { verifier, unready = () => false } = options;
-  const doors = new Map([[streamPath, proxyDoor(sessions, verifier, unready)], ...(options.doors ?? [])]);
+  const handlers = new Map([[streamPath, proxyHandler(sessions, verifier, unready)], ...(options.handlers ?? [])]);
   const connections = new Set<PushConnection>();
   // Count from the TCP accept, because a peer that never starts a handshake also holds a descriptor.
-  const newcomers = new Newcomers(server, options.maxUnauthenticated ?? strangerBounds.connections);
+  const unverifiedSockets = new UnverifiedConnections(
+    server,
+    options.maxUnauthenticated ?? unverifiedLimits.connections,
+  );
   server.on('session', (session) => {
-    const connection = new PushConnection(session, { log, times, counts, newcomers, complaints, doors });
+    const connection = new PushConnection(session, { log, times, counts, unverifiedSockets, throttledLog, handlers });
     connections.add(connection);
     session.on('close', () => connections.delete(connection));
   });
-  const complaints = new Complaints(log, () => performance.now());
+  const throttledLog = new ThrottledLog(log, () => performance.now());
   // A broken handshake or session affects only its own peer.
   server.on('tlsClientError', (error, socket) => {
     counts.handshake++;
-    complaints.warn(socket.remoteAddress ?? '', 'a TLS handshake failed', { reason: handshakeReason(error) });
+    throttledLog.warn(socket.remoteAddress ?? '', 'a TLS handshake failed', { reason: handshakeReason(error) });
   });
   server.on('sessionError', () => counts.broken++);
   await listen(server, options.address);
@@ -130,50 +133,50 @@ export async function startPushServer(options: PushServerOptions): Promise<PushS
   return {
     port,
     counts,
-    newcomers,
+    unverifiedSockets,
     renew,
     async [Symbol.asyncDispose]() {
       clearInterval(renewal);
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
       sessions.end('operator is going away');
-      const patience = setTimeout(() => connections.forEach((connection) => connection.destroy()), times.goodbye);
+      const timeoutTimer = setTimeout(() => connections.forEach((connection) => connection.destroy()), times.goodbye);
       for (const connection of connections) connection.close();
       await closed;
-      clearTimeout(patience);
+      clearTimeout(timeoutTimer);
     },
   };
 }
 
-interface ConnectionKit {
+interface ConnectionDeps {
   readonly log: Log;
   readonly times: PushTimes;
   readonly counts: PushCounts;
-  readonly newcomers: Newcomers;
-  readonly complaints: Complaints;
-  readonly doors: ReadonlyMap<string, StreamDoor>;
+  readonly unverifiedSockets: UnverifiedConnections;
+  readonly throttledLog: ThrottledLog;
+  readonly handlers: ReadonlyMap<string, StreamHandler>;
 }
 
 /** One TCP connection. It carries one push stream; anything else on it is refused. */
 class PushConnection {
   private readonly session: ServerHttp2Session;
-  private readonly kit: ConnectionKit;
-  private readonly patience: NodeJS.Timeout;
+  private readonly deps: ConnectionDeps;
+  private readonly timeoutTimer: NodeJS.Timeout;
   private pings: NodeJS.Timeout | null = null;
   private late: NodeJS.Timeout | null = null;
   private pausing: NodeJS.Timeout | null = null;
   private used = false;
 
-  constructor(session: ServerHttp2Session, kit: ConnectionKit) {
+  constructor(session: ServerHttp2Session, deps: ConnectionDeps) {
     this.session = session;
-    this.kit = kit;
-    this.patience = setTimeout(() => {
-      kit.counts.timedOut++;
+    this.deps = deps;
+    this.timeoutTimer = setTimeout(() => {
+      deps.counts.timedOut++;
       session.destroy();
-    }, kit.times.authenticate);
-    session.on('error', () => kit.counts.broken++);
+    }, deps.times.authenticate);
+    session.on('error', () => deps.counts.broken++);
     session.on('close', () => this.clear());
     session.on('stream', (stream, headers) => {
-      stream.on('error', () => kit.counts.broken++);
+      stream.on('error', () => deps.counts.broken++);
       void this.accept(stream, headers);
     });
   }
@@ -187,8 +190,8 @@ class PushConnection {
   }
 
   private async accept(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): Promise<void> {
-    const door = this.kit.doors.get(headers[':path'] ?? '');
-    if (door === undefined || headers[':method'] !== 'POST') return this.refuse(stream, 404);
+    const handler = this.deps.handlers.get(headers[':path'] ?? '');
+    if (handler === undefined || headers[':method'] !== 'POST') return this.refuse(stream, 404);
     if (this.used) return this.refuse(stream, 409);
     this.used = true;
     const token = /^Bearer ([\x21-\x7e]+)$/.exec(headers.authorization ?? '')?.[1];
@@ -199,23 +202,23 @@ class PushConnection {
     const peer = typeof service === 'string' ? { address, service } : { address };
     let identity: VerifiedIdentity | null;
     try {
-      identity = await door.verifier.verify(token, peer);
+      identity = await handler.verifier.verify(token, peer);
     } catch (error) {
-      this.kit.complaints.warn(address, 'a token could not be verified', { err: error });
+      this.deps.throttledLog.warn(address, 'a token could not be verified', { err: error });
       return this.refuse(stream, 503);
     }
     if (stream.destroyed) return;
     if (identity === null) {
-      this.kit.complaints.warn(address, 'a connection with a wrong token was refused');
+      this.deps.throttledLog.warn(address, 'a connection with a wrong token was refused');
       return this.refuse(stream, 401, 'wrongToken');
     }
-    const renew = (fresh: string): Promise<VerifiedIdentity | null> => door.verifier.verify(fresh, peer);
-    const carried = this.carry(stream, door, (outlet) => door.open(identity, outlet, renew));
-    if (carried) this.kit.newcomers.vouch({ remoteAddress, remotePort });
+    const renew = (fresh: string): Promise<VerifiedIdentity | null> => handler.verifier.verify(fresh, peer);
+    const carried = this.carry(stream, handler, (outlet) => handler.open(identity, outlet, renew));
+    if (carried) this.deps.unverifiedSockets.vouch({ remoteAddress, remotePort });
   }
 
   private refuse(stream: ServerHttp2Stream, status: number, cause: 'refused' | 'wrongToken' = 'refused'): void {
-    this.kit.counts[cause]++;
+    this.deps.counts[cause]++;
     if (stream.destroyed) return;
     stream.respond({ ':status': status }, { endStream: true });
     this.session.close();
@@ -224,10 +227,10 @@ class PushConnection {
   /** Returns false if there is no capacity for the stream. */
   private carry(
     stream: ServerHttp2Stream,
-    door: StreamDoor,
+    handler: StreamHandler,
     open: (outlet: Outlet<{ readonly type: string }>) => Talk | null,
   ): boolean {
-    const { counts } = this.kit;
+    const { counts } = this.deps;
     const outlet: Outlet<{ readonly type: string }> = {
       send: (message) => {
         if (stream.destroyed || stream.writableEnded) return true;
@@ -239,7 +242,7 @@ class PushConnection {
         stream.end();
         this.session.close();
         // A peer that does not read would keep it open for ever.
-        this.late ??= setTimeout(() => this.session.destroy(), this.kit.times.goodbye);
+        this.late ??= setTimeout(() => this.session.destroy(), this.deps.times.goodbye);
       },
     };
     const talk = open(outlet);
@@ -247,7 +250,7 @@ class PushConnection {
       this.refuse(stream, 503);
       return false;
     }
-    clearTimeout(this.patience);
+    clearTimeout(this.timeoutTimer);
     stream.respond({ ':status': 200 });
     const reading = new TimeShares(() => performance.now(), readingShare, 1);
     stream.on('data', (chunk: Buffer) => {
@@ -262,7 +265,7 @@ class PushConnection {
         talk.end(error.message);
       }
       reading.take('', performance.now() - begun);
-      if (door.paced) this.pause(stream, reading.waitMs(''));
+      if (handler.paced) this.pause(stream, reading.waitMs(''));
     });
     stream.on('drain', () => talk.writable());
     stream.on('end', () => talk.closed());
@@ -270,14 +273,14 @@ class PushConnection {
       talk.closed();
       this.session.close();
     });
-    this.pings = setInterval(() => this.ping(), this.kit.times.ping);
+    this.pings = setInterval(() => this.ping(), this.deps.times.ping);
     return true;
   }
 
   /** While paused, flow control limits the peer to one window of data. */
   private pause(stream: ServerHttp2Stream, ms: number): void {
     if (ms === 0) return;
-    this.kit.counts.slowed++;
+    this.deps.counts.slowed++;
     stream.pause();
     this.pausing = setTimeout(() => stream.resume(), ms);
   }
@@ -285,7 +288,7 @@ class PushConnection {
   /** Detects a peer that disappeared without closing the connection. */
   private ping(): void {
     if (this.late !== null || this.session.destroyed) return;
-    this.late = setTimeout(() => this.session.destroy(), this.kit.times.ping);
+    this.late = setTimeout(() => this.session.destroy(), this.deps.times.ping);
     this.session.ping((error) => {
       if (error !== null || this.late === null || this.session.closed) return;
       clearTimeout(this.late);
@@ -294,7 +297,7 @@ class PushConnection {
   }
 
   private clear(): void {
-    clearTimeout(this.patience);
+    clearTimeout(this.timeoutTimer);
     if (this.pings !== null) clearInterval(this.pings);
     if (this.late !== null) clearTimeout(this.late);
     if (this.pausing !== null) clearTimeout(this.pausing);

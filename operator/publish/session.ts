@@ -44,7 +44,7 @@ export const sessionTimes = {
 };
 export type SessionTimes = typeof sessionTimes;
 
-export interface SessionKit {
+export interface SessionDeps {
   readonly clock: Clock;
   readonly random: () => number;
   readonly log: Log;
@@ -72,7 +72,7 @@ export interface Dated {
   readonly holds: AsOf;
 }
 
-export interface SessionSeat {
+export interface SessionInit {
   readonly id: string;
   readonly identity: VerifiedIdentity;
   readonly view: View;
@@ -99,7 +99,7 @@ export class Session {
   quarantined = false;
 
   private readonly outlet: Outlet;
-  private readonly kit: SessionKit;
+  private readonly deps: SessionDeps;
   private readonly timers = new Map<'answer' | 'ack' | 'lifetime' | 'token', () => void>();
   private readonly rejections = new Rejections();
   private readonly outgoing: Outgoing;
@@ -114,28 +114,28 @@ export class Session {
   /** The proxy's minor protocol version; -1 = not reported yet. */
   minor = -1;
 
-  constructor(seat: SessionSeat, kit: SessionKit) {
-    this.id = seat.id;
-    this.identity = seat.identity;
-    this.view = seat.view;
-    this.outlet = seat.outlet;
-    this.kit = kit;
+  constructor(init: SessionInit, deps: SessionDeps) {
+    this.id = init.id;
+    this.identity = init.identity;
+    this.view = init.view;
+    this.outlet = init.outlet;
+    this.deps = deps;
     this.outgoing = new Outgoing({
       view: () => this.view,
-      large: kit.large,
+      large: deps.large,
       minor: () => this.minor,
       rejections: this.rejections,
-      holds: () => kit.dated()?.holds ?? null,
-      send: (message) => seat.outlet.send(message),
+      holds: () => deps.dated()?.holds ?? null,
+      send: (message) => init.outlet.send(message),
       askTable: () => this.askTable(),
-      begun: () => this.timer('ack', kit.times.ack, () => this.quarantine()),
+      begun: () => this.timer('ack', deps.times.ack, () => this.quarantine()),
     });
-    const send = (message: ToProxy): void => void seat.outlet.send(message);
-    this.questions = new Questions({ clock: kit.clock, send, minor: () => this.minor });
-    this.timer('answer', kit.times.answer, () => this.end('no hello'));
+    const send = (message: ToProxy): void => void init.outlet.send(message);
+    this.questions = new Questions({ clock: deps.clock, send, minor: () => this.minor });
+    this.timer('answer', deps.times.answer, () => this.end('no hello'));
     // ± 20 %, so that the sessions of a restarted replica do not all reconnect at once.
-    this.timer('lifetime', kit.times.lifetime * (0.8 + 0.4 * kit.random()), () => this.end('session lifetime'));
-    this.expire(seat.identity);
+    this.timer('lifetime', deps.times.lifetime * (0.8 + 0.4 * deps.random()), () => this.end('session lifetime'));
+    this.expire(init.identity);
   }
 
   /** Version of the view that the proxy has acknowledged, `` = none yet. */
@@ -177,7 +177,7 @@ export class Session {
       case 'nack':
         return this.nack(message.reason);
       case 'report':
-        if (this.reports.take(message.topic, message.payload)) this.kit.reported(message.topic, message.payload);
+        if (this.reports.take(message.topic, message.payload)) this.deps.reported(message.topic, message.payload);
         return;
       case 'answer':
         return this.questions.take(message);
@@ -203,7 +203,7 @@ export class Session {
   /** Sends the session ticket secret after it has changed. */
   tellTickets(): void {
     if (this.phase === 'closed' || this.minor < ticketsSince) return;
-    const message = this.kit.tickets(this.view);
+    const message = this.deps.tickets(this.view);
     if (message !== null) this.outlet.send(message);
   }
 
@@ -224,7 +224,7 @@ export class Session {
   /** Sends `goodbye` and closes the connection. */
   end(reason: string): void {
     if (this.phase === 'closed') return;
-    this.kit.log.info({ session: this.id, proxy: this.proxy, reason }, 'session ended');
+    this.deps.log.info({ session: this.id, proxy: this.proxy, reason }, 'session ended');
     this.outlet.send({ type: 'goodbye', reason: reason.slice(0, 512) });
     this.closed();
     this.outlet.close();
@@ -239,7 +239,7 @@ export class Session {
     this.outgoing.stop();
     this.questions.end();
     this.table.clear();
-    this.kit.changed('all');
+    this.deps.changed('all');
   }
 
   private hello(hello: Extract<ToOperator, { type: 'hello' }>): void {
@@ -250,22 +250,22 @@ export class Session {
     if (major !== protocolVersion.major) {
       const ours = `${protocolVersion.major}.${protocolVersion.minor}`;
       return this.end(
-        `protocol ${major}.${minor} is not supported: this operator (build ${this.kit.build}) supports ${ours}; ` +
+        `protocol ${major}.${minor} is not supported: this operator (build ${this.deps.build}) supports ${ours}; ` +
           'upgrade whichever of the two is older',
       );
     }
     this.timer('answer', 0, null);
-    const dated = this.kit.dated();
-    const { build } = this.kit;
+    const dated = this.deps.dated();
+    const { build } = this.deps;
     const asOf = dated === null ? {} : { asOf: dated.seen };
     this.outlet.send({ type: 'welcome', protocol: protocolVersion, build, session: this.id, ...asOf });
     this.minor = minor;
-    this.view = this.kit.viewFor(minor);
+    this.view = this.deps.viewFor(minor);
     this.tellTickets();
     this.told = hello.version;
     const step = this.view.stepOf(hello.digest);
     const known = hello.digest === emptyDigest || step !== null;
-    this.kit.log.info({ session: this.id, proxy: this.proxy, known }, 'session opened');
+    this.deps.log.info({ session: this.id, proxy: this.proxy, known }, 'session opened');
     if (hello.digest === emptyDigest) this.open(() => this.outgoing.startFrom(new Map(), this.told));
     else if (step !== null) this.open(() => this.outgoing.startAt(step, this.told));
     else this.askTable();
@@ -283,7 +283,7 @@ export class Session {
   }
 
   private awaitTable(): void {
-    this.timer('answer', this.kit.times.answer, () => this.end('no table'));
+    this.timer('answer', this.deps.times.answer, () => this.end('no table'));
   }
 
   private takeTable(entries: Readonly<Record<string, string>>, done: boolean): void {
@@ -304,7 +304,7 @@ export class Session {
 
   private open(start: () => void): void {
     this.phase = 'open';
-    this.kit.changed('all');
+    this.deps.changed('all');
     start();
   }
 
@@ -322,7 +322,7 @@ export class Session {
       this.timer('ack', 0, null);
     }
     this.quarantined = false;
-    this.kit.changed(counts ? 'all' : units);
+    this.deps.changed(counts ? 'all' : units);
     this.outgoing.pump();
   }
 
@@ -330,7 +330,7 @@ export class Session {
     this.counts.nacks++;
     this.nacksInRow++;
     const fields = { session: this.id, proxy: this.proxy, reason: reason.slice(0, 512) };
-    this.kit.log.warn(fields, 'proxy could not read a change');
+    this.deps.log.warn(fields, 'proxy could not read a change');
     if (this.phase !== 'open') return;
     this.outgoing.stop();
     this.timer('ack', 0, null);
@@ -344,13 +344,13 @@ export class Session {
     if (this.renewing) return;
     this.renewing = true;
     try {
-      const identity = await this.kit.renew(token);
+      const identity = await this.deps.renew(token);
       if (identity === null) return this.end('token refused');
       if (!sameIdentity(identity, this.identity)) return this.end('the new token belongs to another identity');
       if (this.phase !== 'closed') this.expire(identity);
     } catch (error) {
       // Verification was inconclusive, so the current identity stays valid until it expires.
-      this.kit.log.warn({ session: this.id, err: error }, 'token could not be verified');
+      this.deps.log.warn({ session: this.id, err: error }, 'token could not be verified');
     } finally {
       this.renewing = false;
     }
@@ -359,8 +359,8 @@ export class Session {
   private quarantine(): void {
     if (this.quarantined) return;
     this.doubt();
-    this.kit.log.warn({ session: this.id, proxy: this.proxy }, 'proxy does not acknowledge');
-    this.kit.changed('all');
+    this.deps.log.warn({ session: this.id, proxy: this.proxy }, 'proxy does not acknowledge');
+    this.deps.changed('all');
   }
 
   private expire(identity: VerifiedIdentity): void {
@@ -372,7 +372,7 @@ export class Session {
   private timer(name: 'answer' | 'ack' | 'lifetime' | 'token', ms: number, run: (() => void) | null): void {
     this.timers.get(name)?.();
     this.timers.delete(name);
-    if (run !== null) this.timers.set(name, this.kit.clock.timer(ms, run));
+    if (run !== null) this.timers.set(name, this.deps.clock.timer(ms, run));
   }
 }
 

@@ -13,7 +13,7 @@ import { Departures } from './departures.ts';
 import { FleetParts, fleetOf, type FleetPlace } from './fleet-parts.ts';
 import { FleetTickets } from './fleet-tickets.ts';
 import { LargeUnits } from './large-units.ts';
-import { PodSeats } from './pod-seats.ts';
+import { SessionsPerPod } from './pod-seats.ts';
 import { admittedReport } from './runner-reports.ts';
 import { Session, sessionTimes, type Dated, type Outlet, type SessionTimes } from './session.ts';
 import { SidecarSessions } from './sidecar-sessions.ts';
@@ -73,7 +73,7 @@ export interface SessionsObserver {
 }
 
 /** A tenant can start any number of Pods with the ServiceAccount of its runner. */
-const mostRunnersPerNamespace = 32;
+const maxRunnersPerNamespace = 32;
 
 type Who = SessionRole | 'all';
 type Renew = (token: string) => Promise<VerifiedIdentity | null>;
@@ -89,7 +89,7 @@ export class Sessions {
   private readonly options: Required<SessionsOptions>;
   private readonly sessions = new Map<string, Session>();
   private readonly unproven: Unproven;
-  readonly seats: PodSeats<Session>;
+  readonly sessionsPerPod: SessionsPerPod<Session>;
   private observer: SessionsObserver | null = null;
   private dated: () => Dated | null = () => null;
   /** The counters of sessions that have ended. */
@@ -100,7 +100,7 @@ export class Sessions {
     this.options = { onAcks: () => {}, ...defaults, ...options };
     this.unproven = new Unproven(this.options.times.ack, this.options.maxSessions);
     this.reported = new FleetParts(() => this.options.clock.now());
-    this.seats = new PodSeats(() => this.options.clock.now());
+    this.sessionsPerPod = new SessionsPerPod(() => this.options.clock.now());
     this.sidecars = new SidecarSessions({ ...this.options, acked: (units) => this.tell(units) });
   }
 
@@ -115,7 +115,7 @@ export class Sessions {
     if (this.sessions.size >= maxSessions) return null;
     // Tokens from a file are not bound to a Pod, so no per-Pod limit applies.
     const pod = identity.pod?.uid;
-    if (pod !== undefined && !this.seats.mayOpen(pod)) return null;
+    if (pod !== undefined && !this.sessionsPerPod.mayOpen(pod)) return null;
     const role = roleOf(identity.audiences);
     if (role === 'runners' && !this.hasRoomFor(identity)) return null;
     if (role === 'sidecars' && !this.sidecars.enter(identity.audiences)) return null;
@@ -129,7 +129,7 @@ export class Sessions {
         session.view.users--;
         if (role === 'sidecars') this.sidecars.leave(identity.audiences);
         if (role === 'proxies' && session.minor !== -1) this.departures.add(session.proxy || identity.name);
-        if (pod !== undefined) this.seats.leave(pod, session);
+        if (pod !== undefined) this.sessionsPerPod.leave(pod, session);
         this.reported.leave(pod ?? id, outlet);
         addTo(this.ended, session);
         this.unproven.ended(who, session.counts.acks > 0, { from, now: clock.now() });
@@ -157,11 +157,11 @@ export class Sessions {
       });
     };
     const about = { viewFor, tickets, changed, dated, reported, large: this.large };
-    const kit = { clock, random, log, times, build, renew, ...about };
-    const session = new Session({ id, identity, view, outlet }, kit);
+    const deps = { clock, random, log, times, build, renew, ...about };
+    const session = new Session({ id, identity, view, outlet }, deps);
     this.sessions.set(id, session);
     if (this.unproven.has(who, from)) session.doubt();
-    if (pod !== undefined) this.seats.take(pod, session);
+    if (pod !== undefined) this.sessionsPerPod.take(pod, session);
     return session;
   }
 
@@ -263,7 +263,7 @@ export class Sessions {
     const fleet = fleetOf(audiences);
     const others = this.of('runners').filter(({ identity }) => fleetOf(identity.audiences) === fleet);
     // The Pods of a namespace share one rate limit for new sessions.
-    return others.length < mostRunnersPerNamespace && (pod === undefined || this.seats.mayOpen(fleet));
+    return others.length < maxRunnersPerNamespace && (pod === undefined || this.sessionsPerPod.mayOpen(fleet));
   }
 }
 

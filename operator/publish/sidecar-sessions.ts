@@ -16,7 +16,7 @@ import type { View } from './view.ts';
 export const sidecarShares = { all: 0.9, namespace: 0.5 };
 const batchMs = 200;
 
-interface SidecarKit {
+interface SidecarDeps {
   readonly clock: Clock;
   readonly maxSessions: number;
   readonly acked: (units: readonly string[]) => void;
@@ -27,20 +27,20 @@ export class SidecarSessions {
   onInstance: ((service: MeshServiceName, report: InstanceReport) => void) | null = null;
   /** Sessions that were refused because there are too many. */
   refused = 0;
-  private readonly kit: SidecarKit;
+  private readonly deps: SidecarDeps;
   private readonly perNamespace = new Map<string, number>();
   private count = 0;
   private readonly units = new Set<string>();
   private readonly views = new Set<View>();
   private isPending = false;
 
-  constructor(kit: SidecarKit) {
-    this.kit = kit;
+  constructor(deps: SidecarDeps) {
+    this.deps = deps;
   }
 
   /** False if there is no room. */
   enter(audiences: readonly string[]): boolean {
-    const { maxSessions } = this.kit;
+    const { maxSessions } = this.deps;
     const own = this.perNamespace.get(namespaceOf(audiences)) ?? 0;
     if (this.count >= maxSessions * sidecarShares.all || own >= maxSessions * sidecarShares.namespace) {
       this.refused++;
@@ -59,7 +59,7 @@ export class SidecarSessions {
     else for (const unit of units) this.units.add(unit);
     if (this.isPending) return;
     this.isPending = true;
-    this.kit.clock.timer(batchMs, () => this.tell());
+    this.deps.clock.timer(batchMs, () => this.tell());
   }
 
   reported(audiences: readonly string[], topic: string, payload: unknown): void {
@@ -83,7 +83,7 @@ export class SidecarSessions {
     this.units.clear();
     this.views.clear();
     this.isPending = false;
-    this.kit.acked(units);
+    this.deps.acked(units);
   }
 }
 

@@ -14,15 +14,15 @@ interface Record {
 }
 
 export class Unproven {
-  private readonly patienceMs: number;
-  private readonly most: number;
+  private readonly timeoutMs: number;
+  private readonly maxConnections: number;
   /** By Pod, or by name without one; least recently seen first. */
   private readonly records = new Map<string, Record>();
 
-  /** `most`: the maximum number of sessions. */
-  constructor(patienceMs: number, most: number) {
-    this.patienceMs = patienceMs;
-    this.most = most;
+  /** `maxConnections`: the maximum number of sessions. */
+  constructor(timeoutMs: number, maxConnections: number) {
+    this.timeoutMs = timeoutMs;
+    this.maxConnections = maxConnections;
   }
 
   /** Records that a session of the proxy has ended. */
@@ -31,14 +31,14 @@ export class Unproven {
     this.records.delete(proxy);
     if (acknowledged) return;
     const [oldest] = this.records.keys();
-    if (this.records.size >= this.most && oldest !== undefined) this.records.delete(oldest);
+    if (this.records.size >= this.maxConnections && oldest !== undefined) this.records.delete(oldest);
     this.records.set(proxy, { since: known?.since ?? from, seen: now, sessions: (known?.sessions ?? 0) + 1 });
   }
 
   /** Whether a new session of the proxy counts only once it acknowledges. */
   has(proxy: string, now: number): boolean {
     const known = this.recent(proxy, now);
-    return known !== undefined && known.sessions >= enough && now - known.since >= this.patienceMs;
+    return known !== undefined && known.sessions >= enough && now - known.since >= this.timeoutMs;
   }
 
   private recent(proxy: string, now: number): Record | undefined {

@@ -21,7 +21,7 @@ import {
 } from './messages.ts';
 import type { Purges } from './purges.ts';
 
-export interface ClusterPurgesKit {
+export interface ClusterPurgesDeps {
   readonly settings: Settings;
   readonly kinds: Kinds;
   readonly client: ApiClient;
@@ -32,8 +32,8 @@ export interface ClusterPurgesKit {
 }
 
 /** The returned function stops watching. */
-export function watchPurges(kit: ClusterPurgesKit): () => void {
-  const { store, purges, client, log } = kit;
+export function watchPurges(deps: ClusterPurgesDeps): () => void {
+  const { store, purges, client, log } = deps;
   /** Ids in the annotation of each object. */
   const seen = new Map<string, readonly string[]>();
   const newPurges = (object: RawObject): Purge[] => {
@@ -61,7 +61,7 @@ export function watchPurges(kit: ClusterPurgesKit): () => void {
       for (const purge of newPurges(object)) {
         purges
           .run(object, purge)
-          .then((receipt) => confirm({ object, id: purge.id }, receipt, kit))
+          .then((receipt) => confirm({ object, id: purge.id }, receipt, deps))
           .catch((error: unknown) => log.warn({ err: error, object: keyOf(object) }, 'cannot confirm a purge'));
       }
     }
@@ -71,7 +71,7 @@ export function watchPurges(kit: ClusterPurgesKit): () => void {
 async function confirm(
   { object, id }: { readonly object: RawObject; readonly id: string },
   receipt: Receipt,
-  { settings, kinds, client, uidOf }: ClusterPurgesKit,
+  { settings, kinds, client, uidOf }: ClusterPurgesDeps,
 ): Promise<void> {
   const { className, podAddress: replica, podNamespace, podName, release } = settings;
   const service = { namespace: podNamespace, name: `${release}-operator` };

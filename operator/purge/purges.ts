@@ -9,7 +9,7 @@ import type { Sessions } from '#operator/publish/sessions.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import { type Purge, purgeLimits, type Receipt } from './messages.ts';
 
-export interface PurgesKit {
+export interface PurgesDeps {
   readonly sessions: Sessions;
   readonly units: () => ReadonlyMap<string, CompiledUnit>;
   readonly clock: Clock;
@@ -30,15 +30,15 @@ const catchUpMs = 1000;
 const maxFailures = 20;
 
 export class Purges implements Disposable {
-  private readonly kit: PurgesKit;
+  private readonly deps: PurgesDeps;
   /** By namespace, oldest first, so that one tenant cannot displace the purges of another. */
   private readonly kept = new Map<string, KeptPurge[]>();
   /** The last question to each session. They are asked one at a time, because a proxy only accepts a few at once. */
   private readonly queues = new WeakMap<Session, Promise<unknown>>();
   private cancelTimer: (() => void) | null = null;
 
-  constructor(kit: PurgesKit) {
-    this.kit = kit;
+  constructor(deps: PurgesDeps) {
+    this.deps = deps;
   }
 
   get size(): number {
@@ -50,7 +50,7 @@ export class Purges implements Disposable {
     const caching = this.cachingPipelines(object);
     // A Pipeline with an error has no unit, but proxies may still hold its responses.
     const pipelines = object.kind === 'Pipeline' ? [`${object.namespace}/${object.name}`] : caching;
-    const kept = { purge, pipelines, expiresAt: this.kit.clock.now() + purgeLimits.keepMs, sent: new WeakSet() };
+    const kept = { purge, pipelines, expiresAt: this.deps.clock.now() + purgeLimits.keepMs, sent: new WeakSet() };
     this.keep(object.namespace, kept);
     const outcomes = await Promise.all(this.deliver(kept));
     const counts = outcomes.filter((outcome) => typeof outcome === 'number');
@@ -69,7 +69,7 @@ export class Purges implements Disposable {
   private cachingPipelines(object: ObjectKey): string[] {
     const key = keyOf(object);
     const names: string[] = [];
-    for (const { unit } of this.kit.units().values()) {
+    for (const { unit } of this.deps.units().values()) {
       const [origin] = unit.origins;
       if (unit.kind !== 'pipeline' || origin?.name !== object.name || keyOf(origin) !== key) continue;
       const places = unit.content.filters.flatMap(({ spec }): unknown[] => [spec, spec['pools']].flat());
@@ -83,11 +83,11 @@ export class Purges implements Disposable {
     const purges = [...(this.kept.get(namespace) ?? []), purge];
     for (const dropped of purges.splice(0, purges.length - purgeLimits.perNamespace)) dropped.expiresAt = 0;
     this.kept.set(namespace, purges);
-    this.cancelTimer ??= this.kit.clock.timer(catchUpMs, () => this.catchUp());
+    this.cancelTimer ??= this.deps.clock.timer(catchUpMs, () => this.catchUp());
   }
 
   private catchUp(): void {
-    const { clock, sessions } = this.kit;
+    const { clock, sessions } = this.deps;
     const open = sessions.opened();
     for (const [namespace, purges] of this.kept) {
       const current = purges.filter(({ expiresAt }) => expiresAt > clock.now());
@@ -98,7 +98,7 @@ export class Purges implements Disposable {
     this.cancelTimer = this.kept.size === 0 ? null : clock.timer(catchUpMs, () => this.catchUp());
   }
 
-  private deliver(purge: KeptPurge, open = this.kit.sessions.opened()): Promise<number | string>[] {
+  private deliver(purge: KeptPurge, open = this.deps.sessions.opened()): Promise<number | string>[] {
     const missing = open.filter((session) => session.minor >= cacheSince && !purge.sent.has(session));
     return missing.map((session) => this.send(purge, session));
   }

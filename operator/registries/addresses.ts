@@ -8,7 +8,7 @@ import type { Log } from '#proxy/process/log.ts';
 import { createResolver, type Resolver } from '#proxy/primitives/resolver.ts';
 import type { DiscoveredAddress } from '#operator/resources/registry/discovered-service.ts';
 import type { Instance } from './driver.ts';
-import { mostInstances } from './instances.ts';
+import { maxInstances } from './instances.ts';
 
 export interface AddressBookOptions {
   /** The connect policy. */
@@ -113,7 +113,7 @@ export class AddressBook implements Disposable {
       this.options.log.warn(fields, 'ignoring instances whose name does not resolve or whose address is not allowed');
     }
     this.unusable.set(service, unusable);
-    return addresses.length === 0 && instances.length > 0 ? null : addresses.slice(0, mostInstances);
+    return addresses.length === 0 && instances.length > 0 ? null : addresses.slice(0, maxInstances);
   }
 
   [Symbol.dispose](): void {

@@ -4,8 +4,8 @@ import { isIP, SocketAddress } from 'node:net';
 import type { Instance } from './driver.ts';
 
 /** Per service. */
-export const mostInstances = 5000;
-export const mostTags = 256;
+export const maxInstances = 5000;
+export const maxTags = 256;
 
 const noTags: readonly string[] = [];
 
@@ -21,7 +21,7 @@ export function checkInstances(listed: readonly Instance[]): Checked {
   for (const instance of listed.toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
     const { id, port, scheme = 'http', weight = 0, tags = [], expired } = instance;
     const address = addressOf(instance.address);
-    if (address === null || !Number.isInteger(port) || port < 1 || port > 65_535 || byPlace.size >= mostInstances) {
+    if (address === null || !Number.isInteger(port) || port < 1 || port > 65_535 || byPlace.size >= maxInstances) {
       dropped++;
       continue;
     }
@@ -35,7 +35,7 @@ export function checkInstances(listed: readonly Instance[]): Checked {
       port,
       scheme,
       weight: Number.isFinite(weight) && weight > 0 ? weight : 0,
-      tags: all.size === 0 ? noTags : [...all].toSorted().slice(0, mostTags),
+      tags: all.size === 0 ? noTags : [...all].toSorted().slice(0, maxTags),
       ...(expired && (twin === undefined || twin.expired) && { expired }),
     });
   }

@@ -57,7 +57,7 @@ export interface Answer {
 }
 
 /** Per response, after decompression. */
-export const mostResponseBytes = 64 * 1024 * 1024;
+export const maxResponseBytes = 64 * 1024 * 1024;
 
 export class Link {
   readonly spec: ServiceRegistrySpec;
@@ -135,7 +135,7 @@ export class Link {
       let size = 0;
       for await (const chunk of response as AsyncIterable<Buffer>) {
         size += chunk.length;
-        if (size > mostResponseBytes) throw new TooLargeError();
+        if (size > maxResponseBytes) throw new TooLargeError();
         chunks.push(chunk);
       }
       const body = Buffer.concat(chunks);
@@ -308,7 +308,7 @@ const tlsRemedies: readonly (readonly [codes: RegExp, remedy: string])[] = [
 
 async function unzipped(body: Buffer): Promise<Buffer> {
   try {
-    return await promisify(gunzip)(body, { maxOutputLength: mostResponseBytes });
+    return await promisify(gunzip)(body, { maxOutputLength: maxResponseBytes });
   } catch (error) {
     if (error instanceof RangeError) throw new TooLargeError();
     throw new RegistryError('BadResponse', 'the compressed response is invalid');

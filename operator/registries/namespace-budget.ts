@@ -4,15 +4,15 @@ import type { Instance } from './driver.ts';
 import { RegistryError } from './registry-error.ts';
 
 /** Across all registries of a namespace. An instance counts once more for each KiB of its tags. */
-export const mostInstancesOfNamespace = 100_000;
+export const maxInstancesPerNamespace = 100_000;
 
 export class NamespaceBudget {
   private used = 0;
 
   /** Returns null if `next` may replace `former`. */
   refusalOf(former: readonly Instance[], next: readonly Instance[]): RegistryError | null {
-    if (this.used - sizeOf(former) + sizeOf(next) <= mostInstancesOfNamespace) return null;
-    const limit = `the registries of a namespace may deliver ${mostInstancesOfNamespace} instances`;
+    if (this.used - sizeOf(former) + sizeOf(next) <= maxInstancesPerNamespace) return null;
+    const limit = `the registries of a namespace may deliver ${maxInstancesPerNamespace} instances`;
     return new RegistryError('TooMany', `${limit}; remove pools, or move a ServiceRegistry to another namespace`);
   }
 

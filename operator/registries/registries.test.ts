@@ -274,7 +274,7 @@ describe('a ServiceRegistry', () => {
     ['BadResponse', 30_000],
   ] as const)(
     'is retried while it is %s, with pauses of at most %i ms, and keeps one status',
-    async (reason, longestMs) => {
+    async (reason, maxBackOffMs) => {
       const world = await start([registry({ endpoints: ['a.test:1', 'b.test:1'] }), pool('a')], {});
       const messages = new Set<string | undefined>();
       const attemptsIn = async (ms: number): Promise<number> => {
@@ -287,10 +287,10 @@ describe('a ServiceRegistry', () => {
       };
       world.fault.reason = reason;
       world.sessions[0]?.fail(new RegistryError(reason, 'it fails'));
-      await attemptsIn(longestMs * 20);
+      await attemptsIn(maxBackOffMs * 20);
       messages.clear();
       // With jitter, a pause is between half the maximum and the maximum.
-      const attempts = await attemptsIn(longestMs * 10);
+      const attempts = await attemptsIn(maxBackOffMs * 10);
       expect([attempts >= 8, attempts <= 21]).toEqual([true, true]);
       expect([...messages]).toEqual(['a.test:1: it fails (2 endpoints fail)']);
     },

@@ -33,7 +33,7 @@ export interface RegistriesOptions {
   readonly lookup?: AddressBookOptions['lookup'];
 }
 
-export interface RegistriesKit extends RegistriesOptions {
+export interface RegistriesDeps extends RegistriesOptions {
   readonly store: Pick<Store, 'apply'>;
   /** Requests that the status of these objects be recomputed. */
   readonly refresh: (keys: readonly string[]) => void;
@@ -52,7 +52,7 @@ export class Registries implements KindStatus, AsyncDisposable {
   readonly accesses = new Map<string, Access>();
   /** By `namespace/name`. */
   readonly followed = new Map<string, Followed>();
-  private readonly kit: RegistriesKit;
+  private readonly deps: RegistriesDeps;
   /** Endpoints unit → what it looks up. */
   private readonly lookups = new Map<string, readonly { readonly registry: string; readonly service: string }[]>();
   private readonly further = new Map<string, readonly FurtherCondition[]>();
@@ -64,8 +64,8 @@ export class Registries implements KindStatus, AsyncDisposable {
   private cancel: (() => void) | null = null;
   private ended = false;
 
-  constructor(kit: RegistriesKit) {
-    this.kit = kit;
+  constructor(deps: RegistriesDeps) {
+    this.deps = deps;
   }
 
   /** `listener` gets the key of each entry of `accesses` that is new, changed or gone. */
@@ -149,7 +149,7 @@ export class Registries implements KindStatus, AsyncDisposable {
   private entry(registry: string): Followed {
     const known = this.followed.get(registry);
     if (known !== undefined) return known;
-    const { policy, lookup, clock, log } = this.kit;
+    const { policy, lookup, clock, log } = this.deps;
     const book = new AddressBook({
       allows: (address) => policy?.allows(address) ?? true,
       changed: (service) => {
@@ -173,12 +173,12 @@ export class Registries implements KindStatus, AsyncDisposable {
     this.accesses.delete(`${kind}/${registry}`);
     if (given === null) return;
     const { spec, credentials, outside } = given;
-    const { policy, timing, clock, log } = this.kit;
+    const { policy, timing, clock, log } = this.deps;
     const access: Access = { spec, credentials, allows: (address) => policy?.allows(address, outside) ?? true };
     this.accesses.set(`${kind}/${registry}`, access);
     followed.watcher = new RegistryWatcher({
       ...access,
-      driver: lazyDriver((this.kit.drivers ?? drivers)[spec.type]),
+      driver: lazyDriver((this.deps.drivers ?? drivers)[spec.type]),
       name: registry,
       onInstances(service, instances, certain) {
         if (certain) followed.set(service, instances);
@@ -206,7 +206,7 @@ export class Registries implements KindStatus, AsyncDisposable {
   }
 
   private soon(): void {
-    if (!this.ended) this.cancel ??= this.kit.clock.timer(gatherMs, () => this.flush());
+    if (!this.ended) this.cancel ??= this.deps.clock.timer(gatherMs, () => this.flush());
   }
 
   private flush(): void {
@@ -224,9 +224,9 @@ export class Registries implements KindStatus, AsyncDisposable {
         else if (book?.has(service) !== true) events.push({ type: 'delete', key });
       }
     }
-    this.kit.store.apply(events);
+    this.deps.store.apply(events);
     for (const key of changedStates) this.followed.get(key.slice(kind.length + 1))?.review();
-    if (changedStates.size > 0) this.kit.refresh([...changedStates]);
+    if (changedStates.size > 0) this.deps.refresh([...changedStates]);
   }
 }
 

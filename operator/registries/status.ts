@@ -57,13 +57,13 @@ export function remarksOf(type: RegistryType, { empty, dropped, expired }: Count
   return remarks.filter((remark) => remark !== false).join(' ');
 }
 
-const mostNamed = 5;
+const maxNamesShown = 5;
 
 /** For example `"a", "b" and further services`. */
 export function listOf(services: readonly string[]): string {
-  const named = services.toSorted().slice(0, mostNamed);
+  const named = services.toSorted().slice(0, maxNamesShown);
   const text = named.map((service) => JSON.stringify(service.slice(0, 255))).join(', ');
-  return services.length > mostNamed ? `${text} and further services` : text;
+  return services.length > maxNamesShown ? `${text} and further services` : text;
 }
 
 /** Null if nothing is known about the registry itself. */

@@ -28,14 +28,20 @@ export interface Timing {
   /** The maximum back-off while the registry is unreachable. Such attempts put no load on it. */
   readonly unreachableMs: number;
   /** The maximum back-off while the registry responds with errors. */
-  readonly longestMs: number;
+  readonly maxBackOffMs: number;
   /** The delay between a sudden loss and the read that confirms it. */
   readonly confirmMs: number;
   /** How long a registry may need after its start to list its instances again. */
   readonly startMs: number;
 }
 
-const productTiming: Timing = { firstMs: 100, unreachableMs: 4000, longestMs: 30_000, confirmMs: 250, startMs: 90_000 };
+const productTiming: Timing = {
+  firstMs: 100,
+  unreachableMs: 4000,
+  maxBackOffMs: 30_000,
+  confirmMs: 250,
+  startMs: 90_000,
+};
 
 export interface WatcherOptions extends Pick<LinkOptions, 'spec' | 'credentials' | 'allows' | 'clock'> {
   readonly driver: Pick<Driver, 'watch' | 'read'>;
@@ -118,7 +124,7 @@ export class RegistryWatcher implements AsyncDisposable {
     }
     if (services.size > 0) this.running ??= this.run();
     for (const listener of this.session?.listeners ?? []) listener();
-    this.judge();
+    this.updateState();
   }
 
   counts(): Counts {
@@ -139,7 +145,7 @@ export class RegistryWatcher implements AsyncDisposable {
 
   private async run(): Promise<void> {
     const { signal } = this.ended;
-    const { firstMs, unreachableMs, longestMs } = this.timing;
+    const { firstMs, unreachableMs, maxBackOffMs } = this.timing;
     let turn = 0;
     let attempts = 0;
     // Lets the first `want` finish.
@@ -153,11 +159,11 @@ export class RegistryWatcher implements AsyncDisposable {
       if (failure !== null) {
         this.failedEndpoints.set(turn++ % this.options.spec.endpoints.length, failure);
         this.note(failure);
-        this.judge();
+        this.updateState();
       }
       const rounds = Math.floor(attempts++ / this.options.spec.endpoints.length);
-      const longest = failure === null || failure.reason === 'Unreachable' ? unreachableMs : longestMs;
-      await pause(this.clock, Math.min(longest, firstMs * 2 ** rounds) * (0.5 + Math.random() / 2), signal);
+      const maxDelayMs = failure === null || failure.reason === 'Unreachable' ? unreachableMs : maxBackOffMs;
+      await pause(this.clock, Math.min(maxDelayMs, firstMs * 2 ** rounds) * (0.5 + Math.random() / 2), signal);
     }
   }
 
@@ -204,10 +210,10 @@ export class RegistryWatcher implements AsyncDisposable {
         if (!isCurrent() || !this.known.has(service)) return;
         session.awaited.delete(service);
         this.failService(service, asFailure(session.link, error));
-        this.judge();
+        this.updateState();
       },
       alive: () => {
-        if (isCurrent()) this.judge();
+        if (isCurrent()) this.updateState();
       },
     };
   }
@@ -242,7 +248,7 @@ export class RegistryWatcher implements AsyncDisposable {
         this.doubt(session, service, known, isStarting ? this.timing.startMs : this.timing.confirmMs);
       }
     }
-    this.judge();
+    this.updateState();
   }
 
   private doubt(session: Session, service: string, known: Known, ms: number): void {
@@ -253,7 +259,7 @@ export class RegistryWatcher implements AsyncDisposable {
       // A push during the read may be newer than its result.
       if (doubt.reports !== reports && instances.length > 0) return confirm();
       this.accept(service, known, instances);
-      this.judge();
+      this.updateState();
     };
     const doubt = { reports: 0, cancel: this.clock.timer(ms, () => void confirm().catch(session.fail)) };
     known.doubt = doubt;
@@ -280,7 +286,7 @@ export class RegistryWatcher implements AsyncDisposable {
     this.note(failure);
   }
 
-  private judge(): void {
+  private updateState(): void {
     if (this.session?.awaited.size === 0 && this.wanted.size > 0) {
       this.failedEndpoints.clear();
       this.synced = true;

@@ -7,11 +7,11 @@ import { hostName } from '#proxy/primitives/host-name.ts';
 import { isMapping } from '#proxy/primitives/mapping.ts';
 import { writtenOut } from '#proxy/primitives/regexp.ts';
 import { closes, type Finding } from './finding.ts';
-import { isHostText, mostHosts, mostRules, ruleSchema, type RuleSpec } from './http-server.ts';
+import { isHostText, maxHosts, maxRules, ruleSchema, type RuleSpec } from './http-server.ts';
 import { regexpBounds } from './regexp-bounds.ts';
 
 /** Maximum size of the hosts in a rule, in bytes. */
-const longestRule = 500_000;
+const maxRuleBytes = 500_000;
 
 type Host = RuleSpec['hosts'][number];
 
@@ -19,9 +19,9 @@ type Host = RuleSpec['hosts'][number];
 export function rulesFault(rules: unknown): Finding | null {
   const { length } = listOf(rules);
   const hosts = listOf(rules).reduce((sum: number, rule) => sum + countHosts(rule), 0);
-  if (length <= mostRules && hosts <= mostHosts) return null;
-  const [count, what, most] = hosts > mostHosts ? [hosts, 'hosts in total', mostHosts] : [length, 'entries', mostRules];
-  const message = `\`rules\` has ${count} ${what}; expected at most ${most}${closes.hosts}; split them into several HTTPServers`;
+  if (length <= maxRules && hosts <= maxHosts) return null;
+  const [count, what, max] = hosts > maxHosts ? [hosts, 'hosts in total', maxHosts] : [length, 'entries', maxRules];
+  const message = `\`rules\` has ${count} ${what}; expected at most ${max}${closes.hosts}; split them into several HTTPServers`;
   return { code: 'InvalidField', path: ['spec', 'rules'], message };
 }
 
@@ -77,7 +77,7 @@ export function inGroups<T>(hosts: readonly T[]): T[][] {
     room -= bytes;
     if (room < 0) {
       groups.push([]);
-      room = longestRule - bytes;
+      room = maxRuleBytes - bytes;
     }
     groups.at(-1)?.push(host);
   }

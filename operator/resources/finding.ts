@@ -114,8 +114,8 @@ export function showValue(value: unknown, secret: boolean): string {
   return `is ${cut(JSON.stringify(shown) ?? typeof value, 80)}`;
 }
 
-function cut(text: string, most: number): string {
-  return text.length > most ? `${text.slice(0, most)}…` : text;
+function cut(text: string, maxLength: number): string {
+  return text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;
 }
 
 export interface Reading<T> {

@@ -104,22 +104,22 @@ const pathSchema = z
   })
   .meta({ description: 'A route: which requests it matches, and where they go.' });
 
-const longestHost = 253;
-export const mostRules = 1000;
+const maxHostLength = 253;
+export const maxRules = 1000;
 /** The limit for all rules together. Each host is compared with all others and uses memory in every proxy. */
-export const mostHosts = 2000;
+export const maxHosts = 2000;
 /** Per rule, which is a single unit for proxies. */
-const mostPaths = 2000;
+const maxPaths = 2000;
 
 const hostText = (description: string) =>
-  text(description, longestHost).refine(isHostText, {
+  text(description, maxHostLength).refine(isHostText, {
     error: 'a host name, with at most one `*` at its beginning or end',
   });
 
 export function isHostText(host: string): boolean {
-  if (host.length > longestHost || !/^[*]?[^*\s/]*$|^[^*\s/]+[*]$/.test(host)) return false;
+  if (host.length > maxHostLength || !/^[*]?[^*\s/]*$|^[^*\s/]+[*]$/.test(host)) return false;
   const name = hostName(host);
-  return name.length <= longestHost && (name !== '' || host === '');
+  return name.length <= maxHostLength && (name !== '' || host === '');
 }
 
 export const ruleSchema = z
@@ -143,21 +143,21 @@ export const ruleSchema = z
             ctx.addIssue({ code: 'custom', path: ['value'], message: issue.message });
           }
         }),
-      mostHosts,
+      maxHosts,
       'Host names to match, in addition to `host` and `hostRegexp`. If all three are empty, the rule matches any host.',
     )
       .default([])
       .meta({ restricts: true }),
     paths: list(
       pathSchema,
-      mostPaths,
+      maxPaths,
       'Routes, tried in order. The first one whose conditions all match is used.',
     ).default([]),
   })
   .meta({ description: 'Routes for a set of host names.' });
 
 /** Maximum number of certificates from Secrets, and of those in the object itself. */
-const mostCertificates = 1000;
+const maxCertificates = 1000;
 
 const fields = z.strictObject({
   className: text('Class of the gateway that serves this object. Default: `easegress`.', 253).default(defaultClassName),
@@ -187,14 +187,14 @@ const fields = z.strictObject({
     .optional(),
   certs: map(
     text('PEM, plain or base64-encoded.', 262_144),
-    mostCertificates,
+    maxCertificates,
     'Certificates by label. Clients get the one that matches the server name they request (SNI).',
   )
     .meta({ protects: true })
     .default({}),
   keys: map(
     text('PEM, plain or base64-encoded.', 262_144).meta({ secret: true }),
-    mostCertificates,
+    maxCertificates,
     'Private keys, under the same labels as their certificates.',
   )
     .meta({ secret: true, protects: true })
@@ -204,7 +204,7 @@ const fields = z.strictObject({
       name: requiredText('Name of a Secret of type kubernetes.io/tls.', 253),
       namespace: text('Namespace of the Secret. Default: the namespace of this object.', 253).optional(),
     }),
-    mostCertificates,
+    maxCertificates,
     'Secrets that contain certificates, at most 1,000.',
   )
     .meta({ protects: true })
@@ -238,7 +238,7 @@ const fields = z.strictObject({
   tracing: tracingSchema.optional(),
   ipFilter: ipFilterSchema.optional(),
   // Protects: without the rules, requests for these hosts would go to a server that matches any host.
-  rules: list(ruleSchema, mostRules, 'Rules, tried in order.').meta({ protects: true }).default([]),
+  rules: list(ruleSchema, maxRules, 'Rules, tried in order.').meta({ protects: true }).default([]),
   globalFilter: text('Name of a GlobalFilter, whose pipelines run before and after that of the route.', 253)
     .meta({ protects: true })
     .default(''),

@@ -38,7 +38,7 @@ interface Walk {
 }
 
 /** Finding a similar field takes some 30 µs, so an object with very many unknown fields could block the operator. */
-const mostLookedFor = 1000;
+const maxSuggestionSearches = 1000;
 
 const withoutValue = 'has no value, but restricts access; set its value';
 
@@ -165,8 +165,8 @@ function isOff(schema: z.ZodType, value: unknown): boolean {
 function unknownField(walk: Walk, shape: ObjectShape, name: string, place: Place): Finding {
   const path = [...place.path, name];
   const shown = formatPath([name]);
-  if (++walk.unknown > mostLookedFor) {
-    const message = `there is no field \`${shown}\` here, and there are ${mostLookedFor} more unknown fields; remove them all, because one of them could be meant to restrict access`;
+  if (++walk.unknown > maxSuggestionSearches) {
+    const message = `there is no field \`${shown}\` here, and there are ${maxSuggestionSearches} more unknown fields; remove them all, because one of them could be meant to restrict access`;
     return { code: 'UnknownProtectingField', path, message };
   }
   const reference = `${name}Ref`;

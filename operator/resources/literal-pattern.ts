@@ -11,12 +11,12 @@ const inPaths = /[|^{}\\]|\[[^[\]]+\]|\.[*+]|\(\?|[)/]\?|\)[*+]|.\$$/;
 /** Brackets around the whole host are an IPv6 address. */
 const inHosts = /[|^${}\\()+?]|\[[^[\]:]+\]/;
 /** Longer values are truncated, and the message suggests no replacement. */
-const longestShown = 80;
+const maxShownLength = 80;
 
 /** For an Ingress, which does not support regular expressions. */
 export function patternInIngress(path: string, at: FieldPath): Finding[] {
   if (!inPaths.test(path)) return [];
-  const meant = path.length > longestShown ? null : plainPath(path);
+  const meant = path.length > maxShownLength ? null : plainPath(path);
   const instead =
     meant === null
       ? 'list the paths one by one, or use `pathRegexp` in an HTTPServer'
@@ -28,12 +28,12 @@ export function patternInIngress(path: string, at: FieldPath): Finding[] {
 export function patternInServer(field: 'path' | 'pathPrefix' | 'host', text: string, at: FieldPath): Finding[] {
   if (!(field === 'host' ? inHosts : inPaths).test(text)) return [];
   const beside = field === 'host' ? 'hostRegexp' : 'pathRegexp';
-  const expression = text.length > longestShown ? '' : `: ${expressionOf(text, field !== 'pathPrefix')}`;
+  const expression = text.length > maxShownLength ? '' : `: ${expressionOf(text, field !== 'pathPrefix')}`;
   return [finding(field, text, `use \`${beside}${expression}\``, at)];
 }
 
 function finding(field: string, text: string, instead: string, at: FieldPath): Finding {
-  const shown = JSON.stringify(text.slice(0, longestShown));
+  const shown = JSON.stringify(text.slice(0, maxShownLength));
   const message = `\`${field}\` is ${shown}, which is compared as plain text, not as a regular expression; ${instead}`;
   return { code: 'LiteralPattern', path: at, message };
 }

@@ -12,14 +12,14 @@ import { portLimitsSchema } from './port-limits.ts';
 
 const protects = { protects: true };
 const pemSize = 262_144;
-const most = 2_147_483_647;
+const max = 2_147_483_647;
 const { className, address, certificateRefs, caCertBase64, tls, proxyProtocolFrom } = httpServerSchema.shape;
 
 const rateLimit = (description: string) =>
   z
     .strictObject({
-      requestRate: integer('Packets in each period. 0 disables the limit.', 0, most).default(0),
-      bytesRate: integer('Bytes in each period. 0 disables the limit.', 0, most).default(0),
+      requestRate: integer('Packets in each period. 0 disables the limit.', 0, max).default(0),
+      bytesRate: integer('Bytes in each period. 0 disables the limit.', 0, max).default(0),
       timePeriod: integer('Length of a period in seconds. 0 means 1.', 0, 86_400).default(1),
     })
     .meta({ description, ...protects })
@@ -56,13 +56,13 @@ const size = (description: string, mebibytes: number) =>
 
 const sessionsSchema = z
   .strictObject({
-    maxCount: integer('Maximum number of sessions, connected or not.', 1, most).default(100_000),
+    maxCount: integer('Maximum number of sessions, connected or not.', 1, max).default(100_000),
     maxBytes: size('Maximum size of the queues, subscriptions and wills of all sessions.', 128),
     maxExpiry: durationField('How long a persistent session outlives its connection at most.')
-      .refine((written) => (parseDuration(written) ?? 0) <= most * 1000, { error: 'a duration of at most 68 years' })
+      .refine((written) => (parseDuration(written) ?? 0) <= max * 1000, { error: 'a duration of at most 68 years' })
       .default('168h'),
-    maxSubscriptions: integer('Maximum number of subscriptions of each session.', 1, most).default(10_000),
-    maxQueuedMessages: integer('Maximum number of undelivered messages of each session.', 1, most).default(100_000),
+    maxSubscriptions: integer('Maximum number of subscriptions of each session.', 1, max).default(10_000),
+    maxQueuedMessages: integer('Maximum number of undelivered messages of each session.', 1, max).default(100_000),
     maxQueuedBytes: size('Maximum size of these messages.', 32),
     whenQueueFull: z
       .enum(['skipAbsent', 'refuse', 'dropOldest'])
@@ -80,7 +80,7 @@ const sessionsSchema = z
 
 const retainedSchema = z
   .strictObject({
-    maxCount: integer('Maximum number of retained messages.', 0, most).default(200_000),
+    maxCount: integer('Maximum number of retained messages.', 0, max).default(200_000),
     maxBytes: size('Maximum size of all retained messages.', 128),
   })
   .meta({ description: 'Limits of retained messages.' });
@@ -139,7 +139,7 @@ export const mqttProxySchema = z.strictObject({
         'What happens to an MQTT 3 message of QoS 1 or 2 that the Publish pipeline forbids. `drop` acknowledges it. `disconnect` closes the connection instead.',
     })
     .default('drop'),
-  maxAllowedConnection: integer('Maximum number of clients on each proxy. 0 disables the limit.', 0, most)
+  maxAllowedConnection: integer('Maximum number of clients on each proxy. 0 disables the limit.', 0, max)
     .meta(protects)
     .default(0),
   connectionLimit: rateLimit(
@@ -160,7 +160,7 @@ export const mqttProxySchema = z.strictObject({
       { error: '`0s`, or a duration from `100ms` to `24h`' },
     )
     .default('30s'),
-  topicCacheSize: integer('Has no effect: matching topics needs no cache.', 0, most).default(0),
+  topicCacheSize: integer('Has no effect: matching topics needs no cache.', 0, max).default(0),
   sessions: sessionsSchema.prefault({}),
   retained: retainedSchema.prefault({}),
   store: z

@@ -134,7 +134,7 @@ function lacking(path: FieldPath, message: string): Finding {
 }
 
 function usable({ label, certificate, key, certificateAt, keyAt }: Pair, findings: Finding[]): UsableCertificate[] {
-  const read = judgeKeyPair(certificate, key);
+  const read = validateKeyPair(certificate, key);
   if (!('part' in read)) return [{ label, key, ...read }];
   const path = read.part === 'key' ? keyAt : certificateAt;
   const field = String(path[1]);
@@ -143,18 +143,18 @@ function usable({ label, certificate, key, certificateAt, keyAt }: Pair, finding
 }
 
 /** Cached results by hash of certificate and key, so that an edit of a server does not parse all of its keys again. */
-const judged = new Map<string, ReadCertificate | KeyPairFault>();
-const maxJudged = 16_384;
+const validatedPairs = new Map<string, ReadCertificate | KeyPairFault>();
+const maxValidatedPairs = 16_384;
 
 /**
  * Parses each pair once, even if several objects have it. The chain in `certificate` is in the order in which it is served.
  */
-export function judgeKeyPair(
+export function validateKeyPair(
   certificate: string,
   key: string,
 ): (ReadCertificate & { readonly certificate: string }) | KeyPairFault {
   const id = sha256(`${certificate}\0${key}`).toString('base64');
-  const read = judged.get(id) ?? readKeyPair(certificate, key);
+  const read = validatedPairs.get(id) ?? readKeyPair(certificate, key);
   if ('part' in read || read.ordered === undefined) remember(id, read);
   if ('part' in read) return read;
   const { ordered = certificate, ...rest } = read;
@@ -163,10 +163,10 @@ export function judgeKeyPair(
 
 /** Reordered chains are not cached, because they are long. */
 function remember(id: string, read: ReadCertificate | KeyPairFault): void {
-  if (judged.has(id)) return;
-  const [oldest] = judged.keys();
-  if (judged.size >= maxJudged && oldest !== undefined) judged.delete(oldest);
-  judged.set(id, read);
+  if (validatedPairs.has(id)) return;
+  const [oldest] = validatedPairs.keys();
+  if (validatedPairs.size >= maxValidatedPairs && oldest !== undefined) validatedPairs.delete(oldest);
+  validatedPairs.set(id, read);
 }
 
 /** Reads the TLS policy of a port, including client certificates. */

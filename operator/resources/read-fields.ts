@@ -80,13 +80,13 @@ function issueFinding(root: z.ZodType, value: unknown, issue: Issue, at: FieldPa
   if (issue.code === 'invalid_key') return say('is too long', 'a name of at most 1024 characters');
   const shown = showValue(place.value, place.secret);
   if (issue.code === 'custom') {
-    const most: unknown = issue.params?.['mostEntries'];
-    if (typeof most !== 'number') return say(shown, issue.message);
-    return say(`has ${Object.keys(place.value as object).length} entries`, `at most ${most}`);
+    const maxEntries: unknown = issue.params?.['mostEntries'];
+    if (typeof maxEntries !== 'number') return say(shown, issue.message);
+    return say(`has ${Object.keys(place.value as object).length} entries`, `at most ${maxEntries}`);
   }
   if ((issue.code === 'too_big' || issue.code === 'too_small') && Array.isArray(place.value)) {
-    const most = issue.code === 'too_big' ? `at most ${issue.maximum}` : `at least ${issue.minimum}`;
-    return say(`has ${place.value.length} entries`, most);
+    const maxEntries = issue.code === 'too_big' ? `at most ${issue.maximum}` : `at least ${issue.minimum}`;
+    return say(`has ${place.value.length} entries`, maxEntries);
   }
   if (issue.code === 'too_big' && typeof place.value === 'string') {
     return say(`has ${place.value.length} characters`, `at most ${issue.maximum}`);

@@ -8,7 +8,7 @@ import { list } from '#proxy/primitives/fields.ts';
 import { splitPath, type FieldPath, type Finding } from './finding.ts';
 import {
   httpServerSchema,
-  mostRules,
+  maxRules,
   ruleSchema,
   type HttpServerFields,
   type RuleFields,
@@ -18,7 +18,7 @@ import { readFields, type Read } from './read-fields.ts';
 
 const at: FieldPath = ['spec'];
 const shellSchema = httpServerSchema.extend({
-  rules: list(z.unknown(), mostRules, '').meta({ protects: true }).default([]),
+  rules: list(z.unknown(), maxRules, '').meta({ protects: true }).default([]),
 });
 
 /** Equivalent to validating the whole object with its schema, except for the order of findings. */

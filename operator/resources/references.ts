@@ -9,7 +9,7 @@ import type { ReadOptions, Kinds } from './kind.ts';
 import type { RawObject } from './object.ts';
 
 /** Above the limits of all schemas. Further references are ignored. */
-const most = 1024;
+const max = 1024;
 
 /** Keys of the Secrets and ConfigMaps to fetch, without duplicates. Objects of other gateways have none. */
 export function referencesOf(object: RawObject, options: ReadOptions): readonly string[] {
@@ -19,7 +19,7 @@ export function referencesOf(object: RawObject, options: ReadOptions): readonly 
     referenceKey('Secret', secretKeyRef?.name, secretKeyRef?.namespace, object.namespace),
   );
   const keys = [...new Set([...(kind.references?.(object, options) ?? []), ...sourced])];
-  const keysOf = (wanted: string): string[] => keys.filter((key) => key.startsWith(`${wanted}/`)).slice(0, most);
+  const keysOf = (wanted: string): string[] => keys.filter((key) => key.startsWith(`${wanted}/`)).slice(0, max);
   const readsConfigMaps = options.configMaps === true || kind.needs?.includes('ConfigMap') === true;
   return [...keysOf('Secret'), ...(readsConfigMaps ? keysOf('ConfigMap') : [])];
 }
@@ -41,7 +41,7 @@ export function certificateReferences({ spec, namespace }: RawObject): string[] 
 export function configMapsIn(value: unknown, namespace: string): string[] {
   const found = new Set<string>();
   const collect = (member: unknown): void => {
-    if (typeof member !== 'object' || member === null || found.size >= most) return;
+    if (typeof member !== 'object' || member === null || found.size >= max) return;
     if ('valueFrom' in member) {
       const reference = mappingOf(mappingOf(member.valueFrom)['configMapKeyRef']);
       for (const key of referenceKey('ConfigMap', reference['name'], reference['namespace'], namespace)) found.add(key);
@@ -93,6 +93,6 @@ function sourcesOf(filter: Readonly<Record<string, unknown>>): readonly SourceUs
 export function entries(value: unknown): readonly Readonly<Record<string, unknown>>[] {
   if (!Array.isArray(value)) return [];
   return value
-    .slice(0, most)
+    .slice(0, max)
     .filter((entry): entry is Record<string, unknown> => typeof entry === 'object' && entry !== null);
 }

@@ -16,7 +16,7 @@ import type { FromRunner, ToRunner } from '#proxy/contract/runner-child.ts';
 import type { Log } from '#proxy/process/log.ts';
 
 const firstWaitMs = 100;
-const longestWaitMs = 10_000;
+const maxWaitMs = 10_000;
 /** A runner that has run this long is restarted without further back-off. */
 const healthyMs = 30_000;
 const stopMs = 3000;
@@ -31,7 +31,7 @@ export interface ChildRunnerOptions {
   readonly argv: readonly string[];
 }
 
-interface ChildKit extends ChildRunnerOptions {
+interface ChildDeps extends ChildRunnerOptions {
   readonly sessions: Sessions;
   readonly store: Store;
   readonly log: Log;
@@ -40,7 +40,7 @@ interface ChildKit extends ChildRunnerOptions {
 }
 
 export class ChildRunner implements AsyncDisposable {
-  private readonly kit: ChildKit;
+  private readonly deps: ChildDeps;
   private readonly namespaces = new Set<string>();
   private child: ChildProcess | null = null;
   private session: Session | null = null;
@@ -49,8 +49,8 @@ export class ChildRunner implements AsyncDisposable {
   private waitMs = firstWaitMs;
   private ended = false;
 
-  constructor(kit: ChildKit) {
-    this.kit = kit;
+  constructor(deps: ChildDeps) {
+    this.deps = deps;
   }
 
   published({ upserts }: CompileDelta): void {
@@ -75,7 +75,7 @@ export class ChildRunner implements AsyncDisposable {
   }
 
   private start(): void {
-    const { argv, env, log } = this.kit;
+    const { argv, env, log } = this.deps;
     const own = import.meta.url;
     const entry = own.endsWith('.ts') ? fileURLToPath(new URL('../cli.ts', own)) : (process.argv[1] ?? own);
     // The child gets its own process group, because after Ctrl-C it must keep serving until the proxy has drained.
@@ -93,7 +93,7 @@ export class ChildRunner implements AsyncDisposable {
       this.session?.closed();
       if (this.ended) return;
       this.announce();
-      this.waitMs = performance.now() - startedAt > healthyMs ? firstWaitMs : Math.min(longestWaitMs, this.waitMs * 2);
+      this.waitMs = performance.now() - startedAt > healthyMs ? firstWaitMs : Math.min(maxWaitMs, this.waitMs * 2);
       log.warn({ ...fields, waitMs: this.waitMs }, 'the runner has ended; starting it again');
       this.restart = setTimeout(() => this.start(), this.waitMs);
     };
@@ -105,7 +105,7 @@ export class ChildRunner implements AsyncDisposable {
   }
 
   private receive(child: ChildProcess, message: FromRunner): void {
-    if (message.type === 'log') return this.kit.log[message.level](message.fields, message.message);
+    if (message.type === 'log') return this.deps.log[message.level](message.fields, message.message);
     if (this.child !== child) return;
     if (message.type !== 'connect') return this.session?.receive(message);
     const { session, host, port } = message;
@@ -113,7 +113,7 @@ export class ChildRunner implements AsyncDisposable {
     // A failure means that the child has ended, which `exit` reports.
     const post = (sent: ToRunner): boolean => child.send(sent, () => {}) || true;
     this.session?.closed();
-    this.session = this.kit.sessions.open(
+    this.session = this.deps.sessions.open(
       identity,
       { send: (sent) => post({ session, message: sent }), close: () => {} },
       () => Promise.resolve(identity),
@@ -125,11 +125,11 @@ export class ChildRunner implements AsyncDisposable {
   private announce(): void {
     if (this.ended) return;
     const objects = [...this.namespaces].flatMap((namespace) => this.objectsIn(namespace));
-    this.kit.store.apply(objects.map((object) => ({ type: 'upsert', object })));
+    this.deps.store.apply(objects.map((object) => ({ type: 'upsert', object })));
   }
 
   private objectsIn(namespace: string): RawObject[] {
-    const { name, port } = runnerService(this.kit.release);
+    const { name, port } = runnerService(this.deps.release);
     const { address } = this;
     const plain = { namespace, name, createdAt: '', generation: 0, annotations: {}, location: '', imported: false };
     const slice = {

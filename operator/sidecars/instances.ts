@@ -18,7 +18,7 @@ export const instanceBounds = { perService: 1_000, all: 20_000 };
 const missedHeartbeats = 3;
 const forgetMs = 20 * 60_000;
 
-export interface InstancesKit {
+export interface InstancesDeps {
   readonly apply: (events: readonly ObjectEvent[]) => void;
   readonly clock: Clock;
   readonly log: Log;
@@ -45,12 +45,12 @@ interface Instance {
 export class Instances implements Disposable {
   /** Announcements that were ignored because of `instanceBounds`. */
   refused = 0;
-  private readonly kit: InstancesKit;
+  private readonly deps: InstancesDeps;
   private readonly services = new Map<string, Map<string, Instance>>();
   private count = 0;
 
-  constructor(kit: InstancesKit) {
-    this.kit = kit;
+  constructor(deps: InstancesDeps) {
+    this.deps = deps;
   }
 
   take(service: MeshServiceName, report: InstanceReport): void {
@@ -84,7 +84,8 @@ export class Instances implements Disposable {
   private add(service: MeshServiceName, name: string, report: InstanceReport): Instance | undefined {
     const instances = this.services.get(keyOf(service)) ?? new Map<string, Instance>();
     if (instances.size >= instanceBounds.perService || this.count >= instanceBounds.all) {
-      if (this.refused++ === 0) this.kit.log.warn({ service: keyOf(service) }, 'too many instances; ignoring new ones');
+      if (this.refused++ === 0)
+        this.deps.log.warn({ service: keyOf(service) }, 'too many instances; ignoring new ones');
       return undefined;
     }
     const instance = { service, name, report, isFresh: true, stored: null, cancel: () => {} };
@@ -94,7 +95,7 @@ export class Instances implements Disposable {
   }
 
   private refresh(instance: Instance): void {
-    const { clock } = this.kit;
+    const { clock } = this.deps;
     const freshMs = missedHeartbeats * instance.report.intervalMs;
     instance.cancel();
     instance.isFresh = true;
@@ -111,7 +112,7 @@ export class Instances implements Disposable {
     instances?.delete(name);
     if (instances?.size === 0) this.services.delete(keyOf(service));
     this.count--;
-    this.kit.log.info({ service: keyOf(service), ip: report.ip, port: report.port }, 'an instance is gone');
+    this.deps.log.info({ service: keyOf(service), ip: report.ip, port: report.port }, 'an instance is gone');
     this.store(service, [{ type: 'delete', key: { kind: 'EndpointSlice', namespace: service.namespace, name } }]);
   }
 
@@ -124,13 +125,13 @@ export class Instances implements Disposable {
       if (sameValue(instance.stored, { ready, labels })) continue;
       if (instance.stored?.ready !== ready) {
         const fields = { service: keyOf(service), ip, port };
-        if (ready) this.kit.log.info(fields, 'an instance is up');
-        else this.kit.log.warn({ ...fields, reason: reasons[state] }, 'an instance is out of service');
+        if (ready) this.deps.log.info(fields, 'an instance is up');
+        else this.deps.log.warn({ ...fields, reason: reasons[state] }, 'an instance is out of service');
       }
       instance.stored = { ready, labels };
       events.push({ type: 'upsert', object: sliceOf(instance, ready) });
     }
-    if (events.length > 0) this.kit.apply(events);
+    if (events.length > 0) this.deps.apply(events);
   }
 }
 

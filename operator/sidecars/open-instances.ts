@@ -12,7 +12,7 @@ import type { Metrics, Sample } from '#proxy/process/metrics.ts';
 import { InstanceFile } from './instance-file.ts';
 import { Instances, type InstanceRow } from './instances.ts';
 
-interface Kit {
+interface Deps {
   readonly control: { readonly store: Store; readonly sessions: Sessions; readonly loop: Loop };
   readonly admin: Admin;
   readonly metrics: Metrics;
@@ -21,7 +21,7 @@ interface Kit {
 }
 
 /** Resolves when the saved instances have been compiled. */
-export async function openInstances(stateDir: string, { control, admin, metrics, log, run }: Kit): Promise<void> {
+export async function openInstances(stateDir: string, { control, admin, metrics, log, run }: Deps): Promise<void> {
   const { sidecars } = control.sessions;
   const file = run.use(new InstanceFile(join(stateDir, 'instances.json'), log));
   const withStatus = (status: InstanceRow['status']): InstanceRow[] =>

@@ -20,7 +20,7 @@ import type { ObjectEvent } from './object-event.ts';
 import { readYaml, type YamlPart } from './yaml.ts';
 
 /** Returns the errors that reject an edit, in which case the previous version stays. An empty list accepts the edit. */
-export type EditJudge = (known: RawObject, edited: RawObject) => readonly Diagnostic[];
+export type EditValidator = (known: RawObject, edited: RawObject) => readonly Diagnostic[];
 
 interface FileState extends Statement {
   readonly parts: ReadonlyMap<string, YamlPart>;
@@ -39,12 +39,12 @@ export class FileTable {
   /** The last reported object of each key. */
   private readonly told = new Map<string, RawObject>();
   private readonly kinds: Kinds;
-  private readonly judge: EditJudge;
+  private readonly validateEdit: EditValidator;
 
   /** By default, every edit is accepted. */
-  constructor(kinds: Kinds, judge: EditJudge = () => []) {
+  constructor(kinds: Kinds, validateEdit: EditValidator = () => []) {
     this.kinds = kinds;
-    this.judge = judge;
+    this.validateEdit = validateEdit;
   }
 
   get places(): IterableIterator<string> {
@@ -87,7 +87,7 @@ export class FileTable {
     for (const [key, object] of objects) {
       const known = before.get(key) ?? this.movedFrom(place, key);
       if (known === undefined || known === object) continue;
-      const refusedEdit = this.judge(known, object);
+      const refusedEdit = this.validateEdit(known, object);
       if (refusedEdit.length === 0) continue;
       refused = true;
       copyPosition(object, known);
@@ -243,7 +243,7 @@ function readState(place: string, text: string, before: FileState | undefined, k
 }
 
 /** Longer lists of names do not help the reader. */
-const mostNamed = 4;
+const maxNamesShown = 4;
 
 /** Findings for objects that are served in their previous version while their file is unreadable. */
 function keptFindings(
@@ -255,8 +255,8 @@ function keptFindings(
     missing.has(key) ? [`${kind} ${namespace}/${name}`] : [],
   );
   if (names.length === 0) return [];
-  const more = names.length > mostNamed ? ` and ${names.length - mostNamed} more` : '';
-  const message = `the previous version of these objects is served until the next restart: ${names.slice(0, mostNamed).join(', ')}${more}`;
+  const more = names.length > maxNamesShown ? ` and ${names.length - maxNamesShown} more` : '';
+  const message = `the previous version of these objects is served until the next restart: ${names.slice(0, maxNamesShown).join(', ')}${more}`;
   return [diagnostic('EarlierVersionServed', { kind: 'File', namespace: '', name: place }, '', `${place}: ${message}`)];
 }
 

@@ -14,7 +14,7 @@ import { lstat, realpath } from 'node:fs/promises';
 import path from 'node:path';
 import { addAll } from '#proxy/primitives/add-all.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
-import { aboutFile, FileTable, type EditJudge } from './file-table.ts';
+import { aboutFile, FileTable, type EditValidator } from './file-table.ts';
 import {
   isManifest,
   listFolder,
@@ -29,7 +29,7 @@ import type { ObjectEvent, ObjectSource } from './object-event.ts';
 export interface FileSourceOptions {
   readonly kinds: Kinds;
   /** If absent, every readable edit is accepted. */
-  readonly judge?: EditJudge;
+  readonly validateEdit?: EditValidator;
   /** Milliseconds between full scans. */
   readonly pollMs?: number;
   /** Milliseconds without a change before a file is read. */
@@ -42,11 +42,11 @@ export function fileSource(place: string, options: FileSourceOptions): ObjectSou
   return new FileSource(path.resolve(place), options);
 }
 
-const mostQuietMs = 150;
+const maxQuietMs = 150;
 /** Files read concurrently. */
 const atOnce = 32;
 /** A file that is written continuously is accepted after this many settle periods. */
-const mostSettled = 20;
+const maxSettleRounds = 20;
 
 type Listener = (events: readonly ObjectEvent[]) => void;
 
@@ -73,7 +73,7 @@ class FileSource implements ObjectSource {
 
   constructor(place: string, options: FileSourceOptions) {
     this.place = place;
-    this.table = new FileTable(options.kinds, options.judge);
+    this.table = new FileTable(options.kinds, options.validateEdit);
     this.pollMs = options.pollMs ?? 5000;
     this.quietMs = options.quietMs ?? 15;
     this.settledMs = options.settledMs ?? 500;
@@ -111,7 +111,7 @@ class FileSource implements ObjectSource {
     }
     const started = performance.now();
     while (await this.woken(this.quietMs)) {
-      if (this.stopped.signal.aborted || performance.now() - started > mostQuietMs) break;
+      if (this.stopped.signal.aborted || performance.now() - started > maxQuietMs) break;
     }
     this.markDue();
   }
@@ -209,7 +209,7 @@ class FileSource implements ObjectSource {
   private take(place: string, { signature, contents }: SignedContents): ObjectEvent[] {
     const now = performance.now();
     const known = this.unsettled.get(place);
-    const latest = known?.latest ?? now + mostSettled * this.settledMs;
+    const latest = known?.latest ?? now + maxSettleRounds * this.settledMs;
     const until = known?.signature === signature ? known.until : Math.min(now + this.settledMs, latest);
     const events = this.table.update(place, contents, now >= until);
     if (contents === null) this.signatures.delete(place);

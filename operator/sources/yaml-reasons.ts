@@ -126,15 +126,15 @@ const reasonsWithNames: readonly (readonly [form: RegExp, told: (name: string) =
   ],
   [
     /^aliases exceeded maxAliases \((\d+)\)$/,
-    (most) => `the document has more than ${most} aliases; write out what they repeat, or split it with \`---\``,
+    (max) => `the document has more than ${max} aliases; write out what they repeat, or split it with \`---\``,
   ],
   [
     /^merge keys exceeded maxTotalMergeKeys \((\d+)\)$/,
-    (most) => `\`<<\` adds more than ${most} keys to the document; write them out, or split it with \`---\``,
+    (max) => `\`<<\` adds more than ${max} keys to the document; write them out, or split it with \`---\``,
   ],
   [
     /^nesting exceeded maxDepth \((\d+)\)$/,
-    (most) => `mappings and lists are nested more than ${most} levels deep; close open brackets, or nest less`,
+    (max) => `mappings and lists are nested more than ${max} levels deep; close open brackets, or nest less`,
   ],
   [
     /^unknown (?:scalar|sequence|mapping) tag !<(.*)>$/s,

@@ -7,7 +7,7 @@ import { keyOf } from '#operator/resources/object.ts';
 import { redactedObject, redactedUnit } from '#operator/resources/redacted.ts';
 import type { Control } from './control.ts';
 
-const figuresTimeoutMs = 2_000;
+const statsTimeoutMs = 2_000;
 
 /** Debug pages of the control plane, which `easegress run` serves next to the proxy's. */
 export function registerPages(admin: Admin, control: Control, fleet: FleetSharing | null = null): void {
@@ -18,7 +18,7 @@ export function registerPages(admin: Admin, control: Control, fleet: FleetSharin
   admin.debug('sessions', () => sessions.rows());
   admin.debug('runners', () => sessions.rows('runners'));
   admin.debug('sidecars', () => sessions.rows('sidecars'));
-  admin.debug('figures', () => sessions.askAll('figures', null, figuresTimeoutMs));
+  admin.debug('figures', () => sessions.askAll('figures', null, statsTimeoutMs));
   admin.debug('states', readStates);
   admin.debug('top', async (query) =>
     (await import('#operator/top/read-top.ts')).readTop({ ...control, readStates }, query),

@@ -26,8 +26,8 @@ it('a missing, invalid or expired default certificate is reported once per state
     lines.push([level, message, typeof reason === 'string' ? reason.split(';')[0] : ''].join(' | '));
   });
   const usable = async (): Promise<boolean> => (await metrics.render()).includes('default_certificate_usable 1\n');
-  const kit = { store, metrics, clock, wallClock: () => now, log };
-  using _watch = watchDefaultCertificate('gateway/default', kit);
+  const deps = { store, metrics, clock, wallClock: () => now, log };
+  using _watch = watchDefaultCertificate('gateway/default', deps);
   expect(await usable()).toBe(false);
   store.apply([{ type: 'upsert', object: { ...good, name: 'another' } }]);
   store.apply([{ type: 'upsert', object: good }]);

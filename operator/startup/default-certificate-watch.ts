@@ -10,7 +10,7 @@ import type { RawObject } from '#operator/resources/object.ts';
 import { secretKind } from '#operator/resources/secret.ts';
 import type { Store } from '#operator/store/store.ts';
 
-export interface CertificateWatchKit {
+export interface CertificateWatchDeps {
   readonly store: Pick<Store, 'get' | 'onChange'>;
   readonly metrics: Pick<Metrics, 'gauge'>;
   readonly clock: Clock;
@@ -23,21 +23,21 @@ export interface CertificateWatchKit {
 const lookMs = 60_000;
 
 /** `secret`: `namespace/name`. */
-export function watchDefaultCertificate(secret: string, kit: CertificateWatchKit): Disposable {
-  const { store, metrics, clock, wallClock, log } = kit;
+export function watchDefaultCertificate(secret: string, deps: CertificateWatchDeps): Disposable {
+  const { store, metrics, clock, wallClock, log } = deps;
   const object = `Secret ${secret}`;
   let seen: RawObject | null | undefined;
-  let judged: Judged = { fault: null, notAfter: 0 };
+  let checked: CertificateCheck = { fault: null, notAfter: 0 };
   let told: string | null = null;
   const look = (): void => {
     const now = store.get(`Secret/${secret}`) ?? null;
     // Objects are frozen, so the same reference means the same content.
-    if (now !== seen) judged = judge(now);
+    if (now !== seen) checked = checkSecret(now);
     seen = now;
-    const over = judged.fault === null && judged.notAfter <= wallClock();
+    const over = checked.fault === null && checked.notAfter <= wallClock();
     const fault = over
-      ? `expired on ${new Date(judged.notAfter).toISOString()}; put a new certificate into it`
-      : judged.fault;
+      ? `expired on ${new Date(checked.notAfter).toISOString()}; put a new certificate into it`
+      : checked.fault;
     if (fault === told) return;
     told = fault;
     if (fault === null) log.info({ object }, 'the default certificate is usable again');
@@ -62,7 +62,7 @@ export function watchDefaultCertificate(secret: string, kit: CertificateWatchKit
       name: 'easegress_operator_default_certificate_end_timestamp_seconds',
       help: 'Expiry of the default certificate as a Unix timestamp; 0 if there is none.',
     },
-    () => judged.notAfter / 1000,
+    () => checked.notAfter / 1000,
   );
   return {
     [Symbol.dispose]() {
@@ -72,14 +72,14 @@ export function watchDefaultCertificate(secret: string, kit: CertificateWatchKit
   };
 }
 
-interface Judged {
+interface CertificateCheck {
   /** Null if the certificate is readable. */
   readonly fault: string | null;
   /** Milliseconds since 1970; 0 = unknown. */
   readonly notAfter: number;
 }
 
-function judge(secret: RawObject | null): Judged {
+function checkSecret(secret: RawObject | null): CertificateCheck {
   if (secret === null) return { fault: 'does not exist; create it or correct --default-certificate', notAfter: 0 };
   const spec = secretKind.schema.safeParse(secret.spec);
   const pair = spec.success ? pairOf(spec.data) : { fault: 'cannot be read' };

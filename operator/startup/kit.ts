@@ -7,7 +7,7 @@ import type { ApiClient } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
 import type { KubernetesSource } from '#operator/sources/kubernetes.ts';
 
-export interface OperatorKit {
+export interface OperatorDeps {
   /** Null when objects come from files. */
   readonly client: ApiClient | null;
   /** The watches on the API server; null when objects come from files. */

@@ -1,7 +1,7 @@
 // Opens Easegress's admin API, for the operator and for `easegress run`. Its code is only loaded if it is switched on.
 
 import type { Log } from '#proxy/process/log.ts';
-import type { AdminApiKit } from '#operator/admin-api/api.ts';
+import type { AdminApiDeps } from '#operator/admin-api/api.ts';
 import type { Address } from '#operator/settings/optional-address.ts';
 import { RunningExtensions } from './combine.ts';
 import type { Control } from './control.ts';
@@ -11,7 +11,7 @@ export interface PreparedAdminApi {
   readonly log: Log;
   /** Null if the API is off. */
   open(
-    kit: AdminApiKit & { readonly control: Control },
+    deps: AdminApiDeps & { readonly control: Control },
     extended: Pick<RunningExtensions, 'routes'>,
   ): Promise<AsyncDisposable | null>;
 }
@@ -26,9 +26,9 @@ export async function prepareAdminApi(address: Address | null, processLog: Log):
   const { log, routes: logRoutes } = keepLog(processLog);
   return {
     log,
-    async open(kit, extended) {
-      const routes = [...adminRoutes(kit), ...(await extended.routes(kit.control)), ...logRoutes];
-      const version = (): number => kit.control.store.sequence;
+    async open(deps, extended) {
+      const routes = [...adminRoutes(deps), ...(await extended.routes(deps.control)), ...logRoutes];
+      const version = (): number => deps.control.store.sequence;
       const server = await startApiServer({ address, routes, version, log }).catch((error: Error) => {
         throw new Error(`cannot open the admin API (${error.message}); set another address with --api-addr`, {
           cause: error,

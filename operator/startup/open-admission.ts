@@ -6,7 +6,7 @@ import type { Log } from '#proxy/process/log.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
 import { registerAdmissionMetrics } from '#operator/admission/admission-metrics.ts';
 import { keepCaBundle } from '#operator/admission/ca-bundle.ts';
-import { judge } from '#operator/admission/judge.ts';
+import { validateAdmission } from '#operator/admission/judge.ts';
 import { startWebhook, type Webhook, type WebhookOptions } from '#operator/admission/server.ts';
 import type { Compiler } from '#operator/compile/compile.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
@@ -17,7 +17,7 @@ import type { RawObject } from '#operator/resources/object.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
 import type { Store } from '#operator/store/store.ts';
 
-export interface AdmissionKit {
+export interface AdmissionDeps {
   readonly store: Store;
   readonly compiling: CompilerOptions;
   readonly compiled: Pick<Compiler, 'lostHosts' | 'preview'>;
@@ -33,10 +33,10 @@ export interface AdmissionKit {
 }
 
 /** Resolves once the webhook is listening, or with null if no address is configured. */
-export async function openAdmission(settings: OperatorSettings, kit: AdmissionKit): Promise<Webhook | null> {
+export async function openAdmission(settings: OperatorSettings, deps: AdmissionDeps): Promise<Webhook | null> {
   const { webhookListen: address, release, podNamespace } = settings;
   if (address === null) return null;
-  const { store, compiling: compiler, compiled, authority, client, leadership, log, run } = kit;
+  const { store, compiling: compiler, compiled, authority, client, leadership, log, run } = deps;
   const service = `${release}-webhook`;
   const ofService = podNamespace === '' ? [] : [`${service}.${podNamespace}`, `${service}.${podNamespace}.svc`];
   // The configuration is cluster-scoped, and another namespace may have a release of the same name.
@@ -49,8 +49,8 @@ export async function openAdmission(settings: OperatorSettings, kit: AdmissionKi
     await startWebhook({
       address,
       certificate: () => authority.issue(names),
-      judge: (request, proven) => judge(request, { ...asked, tellsNames: proven }),
-      ...kit.webhook,
+      validateAdmission: (request, proven) => validateAdmission(request, { ...asked, tellsNames: proven }),
+      ...deps.webhook,
       proof,
       clock: systemClock,
       log,
@@ -60,7 +60,7 @@ export async function openAdmission(settings: OperatorSettings, kit: AdmissionKi
   const certificate = (): string => authority.certificate;
   const kept = { name, certificate, proof, leadership, clock: systemClock, random, log };
   const configurations =
-    kit.webhook.inject === undefined ? (['validating'] as const) : (['validating', 'mutating'] as const);
+    deps.webhook.inject === undefined ? (['validating'] as const) : (['validating', 'mutating'] as const);
   const bundles =
     client === null
       ? []
@@ -71,6 +71,6 @@ export async function openAdmission(settings: OperatorSettings, kit: AdmissionKi
       for (const bundle of bundles) bundle.look();
     }),
   );
-  registerAdmissionMetrics(kit.metrics, webhook, bundles);
+  registerAdmissionMetrics(deps.metrics, webhook, bundles);
   return webhook;
 }

@@ -15,14 +15,14 @@ export interface OpenConsole extends AsyncDisposable {
   register(admin: Admin, metrics: Metrics): void;
 }
 
-export interface ConsoleKit {
+export interface ConsoleDeps {
   readonly source: ConsoleSource;
   /** Null when objects come from files. `proxyNamespace` is empty if it is unknown. */
   readonly cluster: { readonly access: Cluster; readonly proxyNamespace: string } | null;
   readonly log: Log;
 }
 
-export async function openConsole(address: Address, { source, cluster, log }: ConsoleKit): Promise<OpenConsole> {
+export async function openConsole(address: Address, { source, cluster, log }: ConsoleDeps): Promise<OpenConsole> {
   const [{ startConsoleServer }, { Views }, { LinkSignIn }, { TokenSignIn }] = await Promise.all([
     import('#operator/console/server.ts'),
     import('#operator/console/views.ts'),

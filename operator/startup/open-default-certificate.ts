@@ -12,7 +12,7 @@ import type { RawObject } from '#operator/resources/object.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
 import type { ObjectEvent, ObjectSource } from '#operator/sources/object-event.ts';
 
-export interface DefaultCertificateKit {
+export interface DefaultCertificateDeps {
   readonly client: ApiClient;
   readonly leadership: Leadership;
   readonly log: Log;
@@ -27,15 +27,15 @@ type Pair = { readonly certificate: string; readonly key: string };
 export async function withDefaultCertificate(
   source: ObjectSource,
   { release, podNamespace: namespace }: Pick<OperatorSettings, 'release' | 'podNamespace'>,
-  kit: DefaultCertificateKit,
+  deps: DefaultCertificateDeps,
 ): Promise<ObjectSource> {
   // Outside a cluster there is no namespace to keep it in.
   if (namespace === '')
     return joined(source, { pair: selfMadeCertificate(Date.now()), onChange: () => () => undefined });
   const random = (): number => Math.random();
-  const wallClock = (): number => kit.client.serverClock.now();
-  const kept = kit.run.use(
-    await openDefaultCertificate({ ...kit, release, namespace, wallClock, clock: systemClock, random }),
+  const wallClock = (): number => deps.client.serverClock.now();
+  const kept = deps.run.use(
+    await openDefaultCertificate({ ...deps, release, namespace, wallClock, clock: systemClock, random }),
   );
   return joined(source, kept);
 }

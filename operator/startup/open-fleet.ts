@@ -8,17 +8,17 @@ import { datedReader } from '#operator/loop/dated.ts';
 import { registerFleetMetrics } from '#operator/peers/fleet-metrics.ts';
 import { FleetSharing } from '#operator/peers/fleet-sharing.ts';
 import type { Peers } from '#operator/peers/peers.ts';
-import type { StreamDoor } from '#operator/publish/door.ts';
+import type { StreamHandler } from '#operator/publish/door.ts';
 import type { Identity } from '#operator/publish/identity/identity.ts';
 import { registerPushMetrics } from '#operator/publish/push-metrics.ts';
 import { startPushServer, type PushServer } from '#operator/publish/server.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
 import type { Control } from './control.ts';
-import type { OperatorKit } from './kit.ts';
+import type { OperatorDeps } from './kit.ts';
 import { followIdentity } from './open-identity.ts';
 import { openPeers, openYielding, type Replica } from './open-replicas.ts';
 
-export interface FleetKit extends OperatorKit {
+export interface FleetDeps extends OperatorDeps {
   readonly replica: Replica;
   readonly identity: Identity;
   readonly control: Control;
@@ -28,14 +28,14 @@ export interface Fleet {
   /** Null when there is a single replica. */
   readonly peers: Peers | null;
   /** The push port handlers for the other replicas, by path. */
-  readonly doors: ReadonlyMap<string, StreamDoor>;
+  readonly handlers: ReadonlyMap<string, StreamHandler>;
   readonly sharing: FleetSharing;
   /** Whether this replica leaves its proxies to the others because its watches have stalled. */
   readonly yields: () => boolean;
 }
 
-export function joinFleet(settings: OperatorSettings, kit: FleetKit): Fleet {
-  const { cluster, replica, control, leadership, metrics, run } = kit;
+export function joinFleet(settings: OperatorSettings, deps: FleetDeps): Fleet {
+  const { cluster, replica, control, leadership, metrics, run } = deps;
   const { sessions, questions, loop } = control;
   if (cluster !== null && replica.elected !== null) {
     const { election } = replica.elected;
@@ -43,7 +43,7 @@ export function joinFleet(settings: OperatorSettings, kit: FleetKit): Fleet {
       datedReader({ versions: () => cluster.versions(), quiet: () => loop.quiet, cluster: () => election.uid }),
     );
   }
-  const { peers, doors } = openPeers(settings, { ...kit, sessions, questions });
+  const { peers, handlers } = openPeers(settings, { ...deps, sessions, questions });
   const sharing = peers?.fleet ?? run.use(new FleetSharing(sessions, systemClock));
   registerFleetMetrics(metrics, sharing, leadership);
   metrics.counter(
@@ -57,7 +57,7 @@ export function joinFleet(settings: OperatorSettings, kit: FleetKit): Fleet {
   // Read the status that the previous leader wrote before writing our own.
   run.defer(leadership.onChange(() => loop.acked(sessions.acks(), 'all')));
   const stalled = (): boolean => (cluster?.stalled() ?? []).length > 0;
-  return { peers, doors, sharing, yields: openYielding(replica, stalled, { sessions, run }) };
+  return { peers, handlers, sharing, yields: openYielding(replica, stalled, { sessions, run }) };
 }
 
 /** Resolves when proxies can connect. */
@@ -65,10 +65,10 @@ export async function openPush(
   settings: OperatorSettings,
   { yields }: Fleet,
   { verifier, handlers }: FleetContext['push'],
-  kit: FleetKit,
+  deps: FleetDeps,
 ): Promise<PushServer> {
-  const { identity, metrics, log, run } = kit;
-  const { sessions } = kit.control;
+  const { identity, metrics, log, run } = deps;
+  const { sessions } = deps.control;
   const push = run.use(
     await startPushServer({
       address: settings.listen,
@@ -76,7 +76,7 @@ export async function openPush(
       verifier,
       sessions,
       unready: yields,
-      doors: handlers,
+      handlers: handlers,
       log,
     }),
   );

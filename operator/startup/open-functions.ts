@@ -16,7 +16,7 @@ import { registerFunctionMetrics, registerScalingMetrics } from '#operator/funct
 import { watchReadyProxies } from '#operator/functions/ready-proxies.ts';
 import { ChildRunner } from '#operator/runner/child.ts';
 
-const mostWorkers = 100_000;
+const maxWorkers = 100_000;
 
 export function startFunctions(context: StartContext): Running {
   const { settings, compiling, cluster, proxy, store, sessions, leadership, refresh, env, log, run } = context;
@@ -29,7 +29,7 @@ export function startFunctions(context: StartContext): Running {
     const reported = runners.get(cluster === null ? allFunctions : runnerAudience(namespace));
     if (reported === undefined) return null;
     // A tenant's runner can report any number, including one that the API server would refuse in a status.
-    return Math.min(mostWorkers, Math.round(Number(reported[`${namespace}/${revision}`] ?? 0)));
+    return Math.min(maxWorkers, Math.round(Number(reported[`${namespace}/${revision}`] ?? 0)));
   };
   const shared = { leadership, clock: systemClock, log };
   const common = { ...shared, compiling, gateway, workers, refresh, objectOf: (key: string) => store.get(key) };
@@ -39,7 +39,7 @@ export function startFunctions(context: StartContext): Running {
 
   if (cluster === null) {
     const folder = { published: () => [], stored: () => undefined, wallClock: () => Date.now() };
-    functions = run.use(new Functions({ ...common, ...folder, backend: (kit) => folderBackend(store, kit) }));
+    functions = run.use(new Functions({ ...common, ...folder, backend: (deps) => folderBackend(store, deps) }));
     child = run.use(
       new ChildRunner({ env, argv: proxy === null ? [] : policyFlags(proxy), sessions, store, log, release }),
     );

@@ -18,7 +18,7 @@ import type { PushServer } from '#operator/publish/server.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
 
-export interface IdentityKit {
+export interface IdentityDeps {
   /** Null when objects come from files. */
   readonly client: ApiClient | null;
   readonly leadership: Leadership;
@@ -28,15 +28,15 @@ export interface IdentityKit {
   readonly signal?: AbortSignal;
 }
 
-export async function openIdentity(settings: OperatorSettings, kit: IdentityKit): Promise<Identity> {
+export async function openIdentity(settings: OperatorSettings, deps: IdentityDeps): Promise<Identity> {
   const { podAddress, listen } = settings;
   const names = [...settings.names, podAddress, listen.host].filter((name) => name !== '');
-  const { client } = kit;
-  if (client !== null && settings.podNamespace !== '') return { names, ...(await ofCluster(settings, client, kit)) };
+  const { client } = deps;
+  if (client !== null && settings.podNamespace !== '') return { names, ...(await ofCluster(settings, client, deps)) };
   const authority = await openAuthority(settings.stateDir);
   const tokenFile = settings.tokenFile === '' ? join(settings.stateDir, 'token') : settings.tokenFile;
   const verifier = await tokenFileVerifier(tokenFile);
-  kit.log.info({ ca: authority.path, tokenFile }, 'proxies need these two files to connect');
+  deps.log.info({ ca: authority.path, tokenFile }, 'proxies need these two files to connect');
   return { authority, verifier, sidecars: await tokenFileVerifier(tokenFile, anyService), cluster: null, names };
 }
 
@@ -61,7 +61,7 @@ interface IdentityUsers {
 async function ofCluster(
   settings: OperatorSettings,
   client: ApiClient,
-  { leadership, log, run, signal }: IdentityKit,
+  { leadership, log, run, signal }: IdentityDeps,
 ): Promise<Omit<Identity, 'names'>> {
   const cluster = run.use(
     await openClusterIdentity({

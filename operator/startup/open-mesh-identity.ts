@@ -11,7 +11,7 @@ import type { Identity } from '#operator/publish/identity/identity.ts';
 import { folderMeshRoot } from '#operator/publish/mesh-identity/folder-root.ts';
 import { clusterMeshRoot, type MeshRoot } from '#operator/publish/mesh-identity/mesh-root.ts';
 import { meshVerifier } from '#operator/publish/mesh-identity/mesh-verifier.ts';
-import { signingDoor } from '#operator/publish/mesh-identity/signing-door.ts';
+import { signingHandler } from '#operator/publish/mesh-identity/signing-door.ts';
 import { openInstances } from '#operator/sidecars/open-instances.ts';
 import { meshAccounts } from './mesh-accounts.ts';
 
@@ -36,7 +36,7 @@ function admitSidecars(context: StartContext, { metrics, run }: OpenContext, { i
   const { settings, cluster, store, log } = context;
   const accountsOf = meshAccounts(store, settings.className);
   push.verifier = meshVerifier({ others: push.verifier, sidecars: identity.sidecars, accountsOf });
-  const door = signingDoor({
+  const handler = signingHandler({
     verifier: push.verifier,
     root: run.use(openRoot(context, identity)),
     operatorCa: () => identity.authority.certificate,
@@ -44,10 +44,10 @@ function admitSidecars(context: StartContext, { metrics, run }: OpenContext, { i
     now: () => cluster?.client.serverClock.now() ?? Date.now(),
     log,
   });
-  push.handlers.set(signingPath, door);
+  push.handlers.set(signingPath, handler);
   metrics.counter(
     { name: 'easegress_operator_mesh_certificates_total', help: 'Requests for mesh certificates, by outcome.' },
-    () => Object.entries(door.counts).map(([outcome, count]): Sample => [{ outcome }, count]),
+    () => Object.entries(handler.counts).map(([outcome, count]): Sample => [{ outcome }, count]),
   );
 }
 

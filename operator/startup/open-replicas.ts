@@ -17,11 +17,11 @@ import { peerPath } from '#operator/peers/messages.ts';
 import { registerPeerMetrics } from '#operator/peers/peer-metrics.ts';
 import { startPeers, type Peers } from '#operator/peers/peers.ts';
 import { QuestionClient } from '#operator/peers/question-client.ts';
-import { questionDoor } from '#operator/peers/question-door.ts';
+import { questionHandler } from '#operator/peers/question-door.ts';
 import { questionPath } from '#operator/peers/question-messages.ts';
 import { yieldWhenStalled } from '#operator/peers/yielding.ts';
 import type { FleetQuestions } from '#operator/publish/ask-fleet.ts';
-import type { StreamDoor } from '#operator/publish/door.ts';
+import type { StreamHandler } from '#operator/publish/door.ts';
 import type { Identity } from '#operator/publish/identity/identity.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
@@ -32,13 +32,13 @@ export interface Replica {
   readonly elected: { readonly election: Election; readonly identity: string } | null;
 }
 
-interface Kit {
+interface Deps {
   readonly log: Log;
   /** Disposes of everything opened here. */
   readonly run: AsyncDisposableStack;
 }
 
-export function joinReplicas(settings: OperatorSettings, client: ApiClient | null, { log, run }: Kit): Replica {
+export function joinReplicas(settings: OperatorSettings, client: ApiClient | null, { log, run }: Deps): Replica {
   const { podNamespace: namespace, podName, podUid, podAddress, release, listen } = settings;
   if (client === null || namespace === '') return { leadership: soleLeadership, elected: null };
   const host = podAddress.includes(':') ? `[${podAddress}]` : podAddress;
@@ -62,7 +62,7 @@ export function joinReplicas(settings: OperatorSettings, client: ApiClient | nul
   return { leadership: election, elected: { election, identity } };
 }
 
-interface PeersKit extends Kit {
+interface PeersDeps extends Deps {
   readonly client: ApiClient | null;
   readonly replica: Replica;
   readonly identity: Identity;
@@ -91,13 +91,13 @@ interface OpenPeers {
   /** Null when there is a single replica. */
   readonly peers: Peers | null;
   /** The push port handlers for the other replicas, by path. */
-  readonly doors: ReadonlyMap<string, StreamDoor>;
+  readonly handlers: ReadonlyMap<string, StreamHandler>;
 }
 
-export function openPeers(settings: OperatorSettings, kit: PeersKit): OpenPeers {
-  const { client, replica, identity: known, sessions, questions, metrics, admin, log, run } = kit;
+export function openPeers(settings: OperatorSettings, deps: PeersDeps): OpenPeers {
+  const { client, replica, identity: known, sessions, questions, metrics, admin, log, run } = deps;
   const { elected } = replica;
-  if (client === null || elected === null || known.cluster === null) return { peers: null, doors: new Map() };
+  if (client === null || elected === null || known.cluster === null) return { peers: null, handlers: new Map() };
   const { podNamespace: namespace, release, peerTokenFile } = settings;
   const service = { namespace, name: `${release}-operator` };
   const options = {
@@ -120,9 +120,9 @@ export function openPeers(settings: OperatorSettings, kit: PeersKit): OpenPeers 
   registerPeerMetrics(metrics, { election, acks: () => sessions.acks(), remote, client: reporter });
   admin.debug('replicas', () => [...remote.rows()]);
   admin.debug('leader', () => ({ leading: election.leading, leader: election.holder }));
-  const doors = new Map([
-    [peerPath, peers.door],
-    [questionPath, questionDoor({ ...options, askOwn: questions.askOwn })],
+  const handlers = new Map([
+    [peerPath, peers.handler],
+    [questionPath, questionHandler({ ...options, askOwn: questions.askOwn })],
   ]);
-  return { peers, doors };
+  return { peers, handlers };
 }

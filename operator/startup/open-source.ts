@@ -3,7 +3,7 @@
 import { access } from 'node:fs/promises';
 import { systemClock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
-import { editJudge } from '#operator/admission/edit-judge.ts';
+import { editValidator } from '#operator/admission/edit-judge.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import { createApiClient, type ApiClient } from '#operator/kubernetes/client.ts';
 import { openCluster } from '#operator/kubernetes/open-cluster.ts';
@@ -14,20 +14,20 @@ import { kubernetesSource, type KubernetesSource } from '#operator/sources/kuber
 import { withNamedFiles } from '#operator/sources/named-files.ts';
 import type { ObjectSource } from '#operator/sources/object-event.ts';
 import { withCompiledPolicies } from '#operator/sources/rego/compiled-policies.ts';
-import type { OperatorKit } from './kit.ts';
+import type { OperatorDeps } from './kit.ts';
 import { withDefaultCertificate } from './open-default-certificate.ts';
 
 /** The users' objects, with their policies compiled and with the default certificate if the fleet needs one. */
 export async function openSource(
   settings: OperatorSettings,
   compiling: CompilerOptions,
-  kit: OperatorKit,
+  deps: OperatorDeps,
 ): Promise<ObjectSource> {
-  const { client, cluster } = kit;
+  const { client, cluster } = deps;
   if (client === null || cluster === null) return folderSource(settings.files, compiling);
   const objects = withCompiledPolicies(cluster, 'affected objects');
   const needsCertificate = compiling.portMode === 'fleet' && compiling.fleet.selfMade;
-  return needsCertificate ? withDefaultCertificate(objects, settings, { ...kit, client }) : objects;
+  return needsCertificate ? withDefaultCertificate(objects, settings, { ...deps, client }) : objects;
 }
 
 /** A missing mount must not be served as an empty folder: proxies would drop their configuration. */
@@ -35,7 +35,7 @@ export async function folderSource(files: string, compiling: CompilerOptions): P
   try {
     await access(files);
     const { kinds } = compiling;
-    const source = withNamedFiles(fileSource(files, { kinds, judge: editJudge(compiling) }), files, kinds);
+    const source = withNamedFiles(fileSource(files, { kinds, validateEdit: editValidator(compiling) }), files, kinds);
     return withCompiledPolicies(source, 'all changes');
   } catch (error) {
     const reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
@@ -49,7 +49,7 @@ export async function folderSource(files: string, compiling: CompilerOptions): P
 export async function openClient(
   { kubeconfig, context, namespace }: OperatorSettings,
   env: NodeJS.ProcessEnv,
-  { log, run }: Pick<OperatorKit, 'log' | 'run'>,
+  { log, run }: Pick<OperatorDeps, 'log' | 'run'>,
 ): Promise<ApiClient> {
   const cluster = await openCluster(kubeconfig, env, () => Date.now(), context);
   log.info({ server: cluster.server, namespaces: namespace }, 'reading objects from the Kubernetes API');

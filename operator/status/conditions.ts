@@ -231,11 +231,11 @@ export function findingText({ path, message }: Diagnostic): string {
 }
 
 /** Messages are truncated to stay readable, although the CRDs allow 32,768 characters. */
-const longestMessage = 4_096;
+const maxMessageLength = 4_096;
 
 /** A message as it is written to an object. */
 export function shortened(message: string): string {
-  return message.length <= longestMessage ? message : `${message.slice(0, longestMessage - 1)}…`;
+  return message.length <= maxMessageLength ? message : `${message.slice(0, maxMessageLength - 1)}…`;
 }
 
 function proxies(count: number): string {

@@ -5,7 +5,7 @@ import { visible } from '#proxy/primitives/control-characters.ts';
 import { type Condition, conditionReasons, conditionTypes, findingText } from './conditions.ts';
 import type { ObjectStatus } from './status.ts';
 
-const mostFindings = 10;
+const maxFindings = 10;
 
 /** `locationOf` gives the place of a field (`web.yaml:12`), or of the object for an empty path; `` when it has none. */
 export function printChanges(
@@ -32,7 +32,7 @@ export function printChanges(
 /** Lists the findings that the conditions only count, so that the user can fix them all at once. */
 function furtherFindings({ diagnostics }: ObjectStatus, state: string, where: (path: string) => string): string[] {
   const further = diagnostics.filter((one) => !state.includes(findingText(one)));
-  const shown = further.slice(0, mostFindings).map((one) => findingText(one) + where(one.path));
+  const shown = further.slice(0, maxFindings).map((one) => findingText(one) + where(one.path));
   return further.length > shown.length ? [...shown, `and ${further.length - shown.length} more`] : shown;
 }
 

@@ -29,8 +29,8 @@ export interface Reporter extends Disposable {
 /** Milliseconds to wait for changes to settle. */
 const settleMs = 300;
 /** Pending is reported after three seconds. */
-const mostPostponed = 9;
-const mostLines = 100;
+const maxPostponed = 9;
+const maxLines = 100;
 /** Interval between certificate expiry checks. */
 const clockMs = 3_600_000;
 
@@ -52,7 +52,7 @@ export function startReporter(parts: ReporterParts): Reporter {
     for (const [key, status] of changed) {
       const times = postponed.get(key) ?? 0;
       const pending = isPending(status);
-      if (pending && times < mostPostponed) {
+      if (pending && times < maxPostponed) {
         postponed.set(key, times + 1);
         continue;
       }
@@ -62,8 +62,8 @@ export function startReporter(parts: ReporterParts): Reporter {
     }
     if (changed.size > 0) cancel = timer(settleMs, tell);
     const lines = [...fileLines(store, told), ...objectLines(objects, { store, statuses, told, edited })];
-    for (const line of lines.slice(0, mostLines)) print(line);
-    if (lines.length > mostLines) print(`and ${lines.length - mostLines} more`);
+    for (const line of lines.slice(0, maxLines)) print(line);
+    if (lines.length > maxLines) print(`and ${lines.length - maxLines} more`);
   };
 
   const update = (change: StatusChange): void => {
@@ -134,7 +134,7 @@ function objectLines(
   }
   // A large batch is truncated, so its faults come first.
   const ordered =
-    byKey.length > mostLines ? byKey.toSorted(([, a], [, b]) => Number(isFaulty(b)) - Number(isFaulty(a))) : byKey;
+    byKey.length > maxLines ? byKey.toSorted(([, a], [, b]) => Number(isFaulty(b)) - Number(isFaulty(a))) : byKey;
   for (const [key, status] of ordered) {
     const object = store.get(key);
     const [line = ''] = printChanges(

@@ -1,6 +1,6 @@
 // Follows a problem of a route down its path, to the filter, pool or server where it arises.
 
-import type { Figures } from '#operator/figures/figures.ts';
+import type { TrafficStats } from '#operator/figures/figures.ts';
 import type { RateWindow } from '#proxy/contract/traffic.ts';
 import { amount, counted, duration, percent } from './amounts.ts';
 import { objectOf, titleOf, unitOf, type Units } from './names.ts';
@@ -11,9 +11,9 @@ type Cause = Problem['cause'];
 
 export interface RoutePath {
   readonly units: Units;
-  readonly route: Figures;
+  readonly route: TrafficStats;
   /** The stats of the filters, pools and servers in the route's pipeline. */
-  readonly below: readonly Figures[];
+  readonly below: readonly TrafficStats[];
   /** Why the object of a unit is not served as it specifies. Empty if it is. */
   readonly faultOf: (unit: string) => string;
 }
@@ -30,7 +30,7 @@ export function causeOf(kind: Problem['kind'], path: RoutePath): Cause {
 
 function causeOfFailures(path: RoutePath, window: RateWindow): Cause {
   const { units, route, faultOf } = path;
-  const failuresOf = ({ rates }: Figures): number => rates[window].failures;
+  const failuresOf = ({ rates }: TrafficStats): number => rates[window].failures;
   const content = unitOf(units, route.unit, 'rule')?.content.paths[Number(route.part)];
   if (content?.pipeline === null && content.redirect === undefined) {
     const fault = faultOf(route.unit);
@@ -66,7 +66,7 @@ function causeOfFailures(path: RoutePath, window: RateWindow): Cause {
 
 function causeOfRefusals(path: RoutePath): Cause {
   const { units, route } = path;
-  const refusalsOf = ({ rates: { m1 } }: Figures): number => m1.errors - m1.failures;
+  const refusalsOf = ({ rates: { m1 } }: TrafficStats): number => m1.errors - m1.failures;
   const source = highest([...poolsOf(path), ...filtersOf(path)], refusalsOf);
   if (source === null || refusalsOf(source) < refusalsOf(route) / 2) return null;
   const text =
@@ -76,8 +76,8 @@ function causeOfRefusals(path: RoutePath): Cause {
 
 function causeOfDelay(path: RoutePath): Cause {
   const { units } = path;
-  const meanOf = ({ rates }: Figures): number => rates.now.meanMs ?? rates.m1.meanMs ?? 0;
-  const timeOf = (row: Figures): number => meanOf(row) * row.rates.m1.requests;
+  const meanOf = ({ rates }: TrafficStats): number => rates.now.meanMs ?? rates.m1.meanMs ?? 0;
+  const timeOf = (row: TrafficStats): number => meanOf(row) * row.rates.m1.requests;
   const filter = highest(filtersOf(path), timeOf);
   if (filter === null) return null;
   const object = objectOf(units, filter.unit);
@@ -105,12 +105,12 @@ function causeOfDelay(path: RoutePath): Cause {
   return { object, text: `calls to ${which}${place} take ${duration(meanOf(pool))}` };
 }
 
-function filtersOf({ below, route }: RoutePath): Figures[] {
+function filtersOf({ below, route }: RoutePath): TrafficStats[] {
   return below.filter(({ kind, unit }) => kind === 'filter' && unit === route.row.pipeline);
 }
 
 /** Clients do not wait for mirrors. */
-function poolsOf({ units, below, route }: RoutePath): Figures[] {
+function poolsOf({ units, below, route }: RoutePath): TrafficStats[] {
   const filters = unitOf(units, route.row.pipeline, 'pipeline')?.content.filters ?? [];
   const names = new Set(filters.flatMap(({ upstreams }) => Object.values(upstreams)));
   const isMirror = (unit: string): boolean =>
@@ -118,43 +118,43 @@ function poolsOf({ units, below, route }: RoutePath): Figures[] {
   return below.filter(({ kind, unit }) => kind === 'pool' && names.has(unit) && !isMirror(unit));
 }
 
-function serversOf({ below }: RoutePath, pool: Figures, window: RateWindow): Figures[] {
+function serversOf({ below }: RoutePath, pool: TrafficStats, window: RateWindow): TrafficStats[] {
   return below.filter(
     ({ kind, unit, rates }) => kind === 'endpoint' && unit === pool.unit && rates[window].requests > 0,
   );
 }
 
-function hasServers(units: Units, pool: Figures): boolean {
+function hasServers(units: Units, pool: TrafficStats): boolean {
   const content = unitOf(units, pool.unit, 'upstream')?.content;
   const addresses = unitOf(units, content?.endpoints ?? null, 'endpoints')?.content.addresses ?? [];
   return (content?.servers.length ?? 0) > 0 || addresses.some(({ ready, terminating }) => ready || terminating);
 }
 
 /** A Service's pool is shown under the Service's name. */
-function poolName(units: Units, pool: Figures): string {
+function poolName(units: Units, pool: TrafficStats): string {
   const content = unitOf(units, pool.unit, 'upstream')?.content;
   const service = objectOf(units, content?.endpoints ?? null);
   return service === null ? `pool ${content?.title ?? pool.unit}` : titleOf(service);
 }
 
-function filterName(units: Units, { unit, part }: Figures): string {
+function filterName(units: Units, { unit, part }: TrafficStats): string {
   const kind = unitOf(units, unit, 'pipeline')?.content.filters.find(({ name }) => name === part)?.kind;
   return `filter ${part}${kind === undefined ? '' : ` (${kind})`}`;
 }
 
-function filterResult(units: Units, filter: Figures): string {
+function filterResult(units: Units, filter: TrafficStats): string {
   const results = Object.entries(filter.codes).filter(([result]) => result !== 'ok');
   const [result] = results.toSorted((a, b) => b[1] - a[1])[0] ?? [];
   return `${filterName(units, filter)} ends them${result === undefined ? '' : ` with the result ${result}`}`;
 }
 
-function listed(servers: readonly Figures[]): string {
+function listed(servers: readonly TrafficStats[]): string {
   const named = servers.slice(0, namedServers).map(({ part }) => part);
   const more = servers.length > namedServers ? ` and ${amount(servers.length - namedServers)} more` : '';
   return `${servers.length === 1 ? 'server' : 'servers'} ${named.join(', ')}${more}`;
 }
 
 /** Null if no score is above zero. In a tie, the first row wins. */
-function highest(rows: readonly Figures[], scoreOf: (row: Figures) => number): Figures | null {
+function highest(rows: readonly TrafficStats[], scoreOf: (row: TrafficStats) => number): TrafficStats | null {
   return rows.filter((row) => scoreOf(row) > 0).toSorted((a, b) => scoreOf(b) - scoreOf(a))[0] ?? null;
 }

@@ -1,10 +1,10 @@
 // The status of objects in the format of Easegress's `GET /status/objects`. The stats of all proxies are merged, so
 // there is one member.
 
-import { figureId, mostNames } from '#proxy/contract/traffic.ts';
+import { statsId, maxNames } from '#proxy/contract/traffic.ts';
 import type { AnyUnit } from '#proxy/contract/units.ts';
-import { sumFigures, type Figures } from '#operator/figures/figures.ts';
-import { readFigures } from '#operator/figures/read-figures.ts';
+import { sumStats, type TrafficStats } from '#operator/figures/figures.ts';
+import { readStats } from '#operator/figures/read-figures.ts';
 import type { AskFleet } from '#operator/publish/ask-fleet.ts';
 import type { ReadOptions, Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
@@ -48,16 +48,16 @@ export async function objectStatuses(
     if (unit.origins[0] !== undefined) own.get(keyOf(unit.origins[0]))?.push(unit);
   }
   const ids = [...own.values()].flatMap(idsOf);
-  const figures = new Map<string, Figures>();
+  const stats = new Map<string, TrafficStats>();
   const warnings = new Set<string>();
-  for (let from = 0; from < ids.length; from += mostNames) {
-    const { rows, missing } = await readFigures(sources.askFleet, { names: ids.slice(from, from + mostNames) });
-    for (const row of rows) figures.set(row.id, row);
+  for (let from = 0; from < ids.length; from += maxNames) {
+    const { rows, missing } = await readStats(sources.askFleet, { names: ids.slice(from, from + maxNames) });
+    for (const row of rows) stats.set(row.id, row);
     for (const { who, reason } of missing) warnings.add(`${who}: ${reason}`);
   }
   const result: Record<string, MemberStatus> = {};
   for (const object of objects) {
-    const parts = { units, own: own.get(keyOf(object)) ?? [], figures };
+    const parts = { units, own: own.get(keyOf(object)) ?? [], stats };
     const error = faultIn(sources.statuses.all.get(keyOf(object))?.conditions);
     const isServer =
       parts.own.some(({ kind }) => kind === 'owner' || kind === 'rule') || object.kind.endsWith('Server');
@@ -86,7 +86,7 @@ interface Parts {
   readonly units: Units;
   /** The units of one object. */
   readonly own: readonly AnyUnit[];
-  readonly figures: ReadonlyMap<string, Figures>;
+  readonly stats: ReadonlyMap<string, TrafficStats>;
 }
 
 function idsOf(own: readonly AnyUnit[]): string[] {
@@ -98,17 +98,15 @@ function idsOf(own: readonly AnyUnit[]): string[] {
 function trafficIds(own: readonly AnyUnit[]): string[] {
   const owners = own.filter(({ kind, name }) => kind === 'owner' && !name.startsWith('owner/Ingress/'));
   if (owners.length > 0) return owners.map(({ name }) => name);
-  return own.flatMap((unit) =>
-    unit.kind === 'rule' ? unit.content.paths.map((_, at) => figureId(unit.name, at)) : [],
-  );
+  return own.flatMap((unit) => (unit.kind === 'rule' ? unit.content.paths.map((_, at) => statsId(unit.name, at)) : []));
 }
 
-async function serverStatus(askFleet: AskFleet, { units, own, figures }: Parts, error: string) {
-  const all = sumFigures(trafficIds(own).flatMap((id) => figures.get(id) ?? []));
+async function serverStatus(askFleet: AskFleet, { units, own, stats }: Parts, error: string) {
+  const all = sumStats(trafficIds(own).flatMap((id) => stats.get(id) ?? []));
   const rules = own.filter(({ kind }) => kind === 'rule').map(({ name }) => name);
   const isIdle = all === null || all.rates.m15.requests === 0;
-  const query = { kinds: ['route' as const], under: rules.slice(0, mostNames), limit: busiestRoutes };
-  const topN = (isIdle ? [] : (await readFigures(askFleet, query)).rows).map((route) => {
+  const query = { kinds: ['route' as const], under: rules.slice(0, maxNames), limit: busiestRoutes };
+  const topN = (isIdle ? [] : (await readStats(askFleet, query)).rows).map((route) => {
     const path = unitOf(units, route.unit, 'rule')?.content.paths[Number(route.part)];
     return { path: path === undefined ? route.id : pathPattern(path), ...statOf(route) };
   });
@@ -117,7 +115,7 @@ async function serverStatus(askFleet: AskFleet, { units, own, figures }: Parts, 
 }
 
 /** Only filters with pools have a status. */
-function filterStatuses({ units, own, figures }: Parts): Record<string, unknown> {
+function filterStatuses({ units, own, stats }: Parts): Record<string, unknown> {
   const filters = own.flatMap((unit) => (unit.kind === 'pipeline' ? unit.content.filters : []));
   return Object.fromEntries(
     filters.map(({ name, upstreams }) => {
@@ -125,7 +123,7 @@ function filterStatuses({ units, own, figures }: Parts): Record<string, unknown>
       const withRole = (role: RegExp) =>
         pools
           .filter((pool) => role.test(unitOf(units, pool, 'upstream')?.content.title ?? ''))
-          .map((pool) => ({ stat: statOf(figures.get(pool) ?? null) }));
+          .map((pool) => ({ stat: statOf(stats.get(pool) ?? null) }));
       const [[mainPool], candidatePools, [mirrorPool]] = [
         withRole(/#main$/),
         withRole(/#candidate#\d+$/),
@@ -142,8 +140,8 @@ function filterStatuses({ units, own, figures }: Parts): Record<string, unknown>
 }
 
 /** Easegress has `min`, `max` and `mean` as integers, and its percentages as fractions of 1. */
-function statOf(figures: Figures | null) {
-  const { rates, latency, totals, codes = {} } = figures ?? {};
+function statOf(stats: TrafficStats | null) {
+  const { rates, latency, totals, codes = {} } = stats ?? {};
   const windows = (['m1', 'm5', 'm15'] as const).flatMap((window): [string, number][] => {
     const { requests = 0, errors = 0 } = rates?.[window] ?? {};
     return [

@@ -1,7 +1,7 @@
 // Human-readable names. Proxies send only unit names, so the rest comes from what the operator has compiled.
 
 import type { CompiledUnit } from '#operator/compile/result.ts';
-import type { Figures } from '#operator/figures/figures.ts';
+import type { TrafficStats } from '#operator/figures/figures.ts';
 import type { HostMatch, Origin, PathContent, Unit, UnitKind } from '#proxy/contract/units.ts';
 
 export type Units = ReadonlyMap<string, CompiledUnit>;
@@ -22,7 +22,7 @@ export function titleOf({ kind, namespace, name }: Origin): string {
 }
 
 /** Returns the id of a row whose unit no longer exists. */
-export function nameOf(units: Units, { id, unit: name, part }: Pick<Figures, 'id' | 'unit' | 'part'>): string {
+export function nameOf(units: Units, { id, unit: name, part }: Pick<TrafficStats, 'id' | 'unit' | 'part'>): string {
   const unit = units.get(name)?.unit;
   if (unit?.kind === 'listener') {
     const { protocol, address, port } = unit.content;

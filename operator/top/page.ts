@@ -3,13 +3,13 @@
 
 import { z } from 'zod';
 import { reportedState, statesPage } from '#proxy/contract/live-state.ts';
-import { mostRows, type FigureKind } from '#proxy/contract/traffic.ts';
+import { maxRows, type StatsKind } from '#proxy/contract/traffic.ts';
 
 /** In the order in which a request passes them. */
 export const viewNames = ['listeners', 'hosts', 'routes', 'pipelines', 'filters', 'pools', 'servers'] as const;
 export type View = (typeof viewNames)[number];
 
-export const kindOfView: Readonly<Record<View, FigureKind>> = {
+export const kindOfView: Readonly<Record<View, StatsKind>> = {
   listeners: 'listener',
   hosts: 'owner',
   routes: 'route',
@@ -24,7 +24,7 @@ export const sortNames = ['requests', 'errors', 'failures', 'latency'] as const;
 export const topQuery = z.object({
   view: z.enum(viewNames).default('routes'),
   sort: z.enum(sortNames).default('requests'),
-  limit: z.coerce.number().int().min(1).max(mostRows).default(20),
+  limit: z.coerce.number().int().min(1).max(maxRows).default(20),
   /** Together they select objects; '' matches all. `kind` may be in any case, and plural. */
   kind: z.string().default(''),
   namespace: z.string().default(''),

@@ -2,8 +2,8 @@
 //
 //   the routes that lead by failures, errors, latency and requests ─▶ symptoms.ts ─▶ one per pipeline ─▶ causes.ts
 
-import { ratesOf, type Figures, type Rates } from '#operator/figures/figures.ts';
-import { readFigures, type FleetFigures } from '#operator/figures/read-figures.ts';
+import { ratesOf, type TrafficStats, type Rates } from '#operator/figures/figures.ts';
+import { readStats, type FleetStats } from '#operator/figures/read-figures.ts';
 import { readAnswers, type AskFleet } from '#operator/publish/ask-fleet.ts';
 import {
   failuresAnswer,
@@ -11,7 +11,7 @@ import {
   type FailuresInput,
   type SeenRequest,
 } from '#proxy/contract/seen-requests.ts';
-import { mostRows, stepSeconds } from '#proxy/contract/traffic.ts';
+import { maxRows, stepSeconds } from '#proxy/contract/traffic.ts';
 import { unitReferences } from '#proxy/contract/units.ts';
 import { causeOf } from './causes.ts';
 import { nameOf, objectOf, titleOf, unitOf, type Units } from './names.ts';
@@ -29,7 +29,7 @@ export interface ProblemSources {
 }
 
 interface Suspect extends Symptom {
-  readonly route: Figures;
+  readonly route: TrafficStats;
 }
 
 /** The number of routes examined for each sort order. */
@@ -73,7 +73,7 @@ export async function readProblems(sources: ProblemSources, scope: Scope | null)
 }
 
 /** Requests that reach no route only show at their listener, as after the deletion of an Ingress. */
-async function readUnrouted({ askFleet, units }: ProblemSources, routes: readonly Figures[]): Promise<Problem[]> {
+async function readUnrouted({ askFleet, units }: ProblemSources, routes: readonly TrafficStats[]): Promise<Problem[]> {
   const refusalsOf = ({ m1 }: Rates): number => m1.errors - m1.failures;
   const { rows } = await readListeners(askFleet);
   const found = rows.flatMap((listener) => {
@@ -104,20 +104,19 @@ async function readUnrouted({ askFleet, units }: ProblemSources, routes: readonl
 }
 
 /** The totals ask the same question, so they share the answer. */
-export function readListeners(askFleet: AskFleet): Promise<FleetFigures> {
-  return readFigures(askFleet, { kinds: ['listener'], limit: mostRows, history: true });
+export function readListeners(askFleet: AskFleet): Promise<FleetStats> {
+  return readStats(askFleet, { kinds: ['listener'], limit: maxRows, history: true });
 }
 
 /** One question for each pipeline, so that a large pool cannot displace the servers of another. */
-async function readBelow({ askFleet, units }: ProblemSources, suspects: readonly Suspect[]): Promise<Figures[]> {
+async function readBelow({ askFleet, units }: ProblemSources, suspects: readonly Suspect[]): Promise<TrafficStats[]> {
   const parts = await Promise.all(
     suspects.map(async ({ kind, route }) => {
       const pipeline = unitOf(units, route.row.pipeline, 'pipeline');
       if (pipeline === null) return [];
       const under = [pipeline.name, ...unitReferences(pipeline)];
       const sort = isFailure(kind) ? 'failures' : kind === 'refusing' ? 'errors' : 'latency';
-      return (await readFigures(askFleet, { kinds: ['filter', 'pool', 'endpoint'], under, sort, limit: mostRows }))
-        .rows;
+      return (await readStats(askFleet, { kinds: ['filter', 'pool', 'endpoint'], under, sort, limit: maxRows })).rows;
     }),
   );
   return [...new Map(parts.flat().map((row) => [row.id, row])).values()];
@@ -130,7 +129,7 @@ async function readRequests(askFleet: AskFleet, kind: FailureKind): Promise<Seen
   return answers.flatMap(({ value }) => value.requests).toSorted((a, b) => a.ageMs - b.ageMs);
 }
 
-function lastFailureOf({ unit, part }: Figures, failures: readonly SeenRequest[]): string {
+function lastFailureOf({ unit, part }: TrafficStats, failures: readonly SeenRequest[]): string {
   return failureText(failures.find(({ rule, pathIndex }) => rule === unit && String(pathIndex) === part));
 }
 
@@ -142,7 +141,7 @@ function failureText(last: SeenRequest | undefined): string {
   return `${method} ${(host + target).slice(0, 100)} got ${status || 'no response'}${reason && `: ${reason}`}${trace}`;
 }
 
-function changesAt(since: number, route: Figures, { units, changes }: ProblemSources): Problem['changes'] {
+function changesAt(since: number, route: TrafficStats, { units, changes }: ProblemSources): Problem['changes'] {
   const pipeline = unitOf(units, route.row.pipeline, 'pipeline');
   const pools = pipeline === null ? [] : unitReferences(pipeline);
   const endpoints = pools.flatMap((pool) => unitOf(units, pool, 'upstream')?.content.endpoints ?? []);

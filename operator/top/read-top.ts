@@ -1,6 +1,6 @@
 // Builds the page /debug/top from the stats of the whole fleet, the live states and the status of objects.
 
-import { sumFigures, type Figures, type Rate } from '#operator/figures/figures.ts';
+import { sumStats, type TrafficStats, type Rate } from '#operator/figures/figures.ts';
 import type { AskFleet, MissingAnswer } from '#operator/publish/ask-fleet.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
 import type { Store } from '#operator/store/store.ts';
@@ -53,7 +53,7 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
     readMesh(askFleet, units),
     readGoneProxies(askFleet),
   ]);
-  const total = sumFigures(listeners.rows);
+  const total = sumStats(listeners.rows);
   const inScope = scope === null ? null : new Set(Object.values(scope.under).flat());
   const isSelected = (unit: string): boolean =>
     inScope === null || inScope.has(unit) || units.get(unit)?.unit.origins.some((one) => matches?.(one)) === true;
@@ -120,7 +120,7 @@ function originOf({ kind, namespace, name }: Origin): Origin {
   return { kind, namespace, name };
 }
 
-function trafficOf({ rates, latency, codes, totals, history }: Figures): Traffic {
+function trafficOf({ rates, latency, codes, totals, history }: TrafficStats): Traffic {
   const steps = 60 / stepSeconds;
   const minutes = Array.from({ length: history.length / steps }, (_, minute) =>
     meanOf(history.slice(minute * steps, (minute + 1) * steps)),

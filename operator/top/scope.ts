@@ -1,19 +1,19 @@
 // Narrows `top` to some objects. The scope of an object is everything that its requests pass through: for a Service,
 // for example, the pipelines that call it and the routes that lead there.
 
-import type { Figures } from '#operator/figures/figures.ts';
-import { readFigures, type FleetFigures } from '#operator/figures/read-figures.ts';
+import type { TrafficStats } from '#operator/figures/figures.ts';
+import { readStats, type FleetStats } from '#operator/figures/read-figures.ts';
 import type { AskFleet } from '#operator/publish/ask-fleet.ts';
-import { mostNames, mostRows, type FigureKind, type FullQuery } from '#proxy/contract/traffic.ts';
+import { maxNames, maxRows, type StatsKind, type FullQuery } from '#proxy/contract/traffic.ts';
 import { unitReferences, type AnyUnit, type Origin } from '#proxy/contract/units.ts';
 import { unitOf, type Units } from './names.ts';
 import type { TopQuery } from './page.ts';
 
 export interface Scope {
   /** The parent units of the rows of each kind. */
-  readonly under: Readonly<Record<FigureKind, readonly string[]>>;
+  readonly under: Readonly<Record<StatsKind, readonly string[]>>;
   /** Only some paths of a rule may lead to the objects. */
-  readonly hasRoute: (route: Figures) => boolean;
+  readonly hasRoute: (route: TrafficStats) => boolean;
 }
 
 /** Null if the query selects everything. */
@@ -63,33 +63,33 @@ export function scopeOf(units: Units, matches: (object: Origin) => boolean): Sco
 }
 
 export interface RowsQuery extends Pick<FullQuery, 'sort' | 'limit'> {
-  readonly kind: FigureKind;
+  readonly kind: StatsKind;
 }
 
 /** The top rows of one kind, with their history. */
-export async function readRows(askFleet: AskFleet, scope: Scope | null, query: RowsQuery): Promise<FleetFigures> {
+export async function readRows(askFleet: AskFleet, scope: Scope | null, query: RowsQuery): Promise<FleetStats> {
   const { kind, sort, limit } = query;
-  if (scope === null) return readFigures(askFleet, { kinds: [kind], sort, limit, history: true });
+  if (scope === null) return readStats(askFleet, { kinds: [kind], sort, limit, history: true });
   // Find the top rows first, without their history. A large scope takes several questions.
   const under = scope.under[kind];
   const parts = await Promise.all(
-    Array.from({ length: Math.max(1, Math.ceil(under.length / mostNames)) }, (_, part) =>
-      readFigures(askFleet, {
+    Array.from({ length: Math.max(1, Math.ceil(under.length / maxNames)) }, (_, part) =>
+      readStats(askFleet, {
         kinds: [kind],
-        under: under.slice(part * mostNames, (part + 1) * mostNames),
+        under: under.slice(part * maxNames, (part + 1) * maxNames),
         sort,
-        limit: kind === 'route' ? mostRows : limit,
+        limit: kind === 'route' ? maxRows : limit,
       }),
     ),
   );
-  const scoreOf = ({ rates }: Figures, window: 'm1' | 'm15'): number =>
+  const scoreOf = ({ rates }: TrafficStats, window: 'm1' | 'm15'): number =>
     rates[window][sort === 'latency' ? 'meanMs' : sort] ?? 0;
   const found = parts
     .flatMap(({ rows }) => rows)
     .filter((row) => kind !== 'route' || scope.hasRoute(row))
     .toSorted((a, b) => scoreOf(b, 'm1') - scoreOf(a, 'm1') || scoreOf(b, 'm15') - scoreOf(a, 'm15'));
   const names = found.slice(0, limit).map(({ id }) => id);
-  const { rows, ...coverage } = await readFigures(askFleet, { names, history: true });
+  const { rows, ...coverage } = await readStats(askFleet, { names, history: true });
   return {
     ...coverage,
     rows: rows.toSorted((a, b) => names.indexOf(a.id) - names.indexOf(b.id)),

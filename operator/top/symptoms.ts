@@ -1,7 +1,7 @@
 // Decides from the stats of one route whether it has a problem, and since when. A route is compared with its own last
 // 15 minutes, because what is slow for one route is normal for another.
 
-import type { Figures, HistoryPoint, Rate } from '#operator/figures/figures.ts';
+import type { TrafficStats, HistoryPoint, Rate } from '#operator/figures/figures.ts';
 import { stepSeconds } from '#proxy/contract/traffic.ts';
 import { amount, duration, percent } from './amounts.ts';
 import type { Problem } from './page.ts';
@@ -19,7 +19,7 @@ const slower = { factor: 3, byMs: 50 };
 const slowMedianMs = 1_000;
 const refusing = { factor: 4, share: 0.2 };
 
-export function symptomsOf(route: Figures): Symptom[] {
+export function symptomsOf(route: TrafficStats): Symptom[] {
   const [failure, delay, refusal] = [
     failing(route) ?? recovered(route),
     slowerThanUsual(route) ?? slow(route),
@@ -32,7 +32,7 @@ export function symptomsOf(route: Figures): Symptom[] {
 }
 
 /** Whether the most frequent 4xx is 499, which stands for a client that left before the response. */
-export function clientsLeave({ codes }: Pick<Figures, 'codes'>): boolean {
+export function clientsLeave({ codes }: Pick<TrafficStats, 'codes'>): boolean {
   return frequentCodes(codes, 4)[0] === '499';
 }
 
@@ -40,11 +40,11 @@ export function clientsLeave({ codes }: Pick<Figures, 'codes'>): boolean {
  * The last minute would understate a problem that has just begun. The last step is more accurate, if it has enough
  * failures.
  */
-export function failureWindow({ rates }: Figures): 'now' | 'm1' {
+export function failureWindow({ rates }: TrafficStats): 'now' | 'm1' {
   return rates.now.failures * stepSeconds >= minRequests ? 'now' : 'm1';
 }
 
-function failing(route: Figures): Symptom | null {
+function failing(route: TrafficStats): Symptom | null {
   const { history, codes } = route;
   const current = route.rates[failureWindow(route)];
   if (current.failures === 0) return null;
@@ -55,7 +55,7 @@ function failing(route: Figures): Symptom | null {
   return { kind: 'failing', symptom, since, until: null, weight: current.failures };
 }
 
-function recovered({ history }: Figures): Symptom | null {
+function recovered({ history }: TrafficStats): Symptom | null {
   const last = incident(history, ({ failures }) => failures > 0, history.length);
   if (last === null) return null;
   const failures = sumOf(last.points, 'failures');
@@ -64,7 +64,7 @@ function recovered({ history }: Figures): Symptom | null {
   return { kind: 'recovered', symptom, since: last.since, until: last.until, weight: failures };
 }
 
-function slowerThanUsual(route: Figures): Symptom | null {
+function slowerThanUsual(route: TrafficStats): Symptom | null {
   const { history, latency } = route;
   const usualMs = Math.min(
     usual(history, ({ meanMs }) => meanMs ?? 0),
@@ -82,14 +82,14 @@ function slowerThanUsual(route: Figures): Symptom | null {
 }
 
 /** Reveals a slowdown that is older than the history. Infinity if there were too few requests before it. */
-function meanBeforeHistory({ history, totals }: Figures): number {
+function meanBeforeHistory({ history, totals }: TrafficStats): number {
   const requests = totals.requests - sumOf(history, 'requests');
   // The history is rounded, so a small difference means nothing.
   if (requests < Math.max(100, totals.requests / 4)) return Infinity;
   return Math.max(0, totals.durationMs - timeOf(history)) / requests;
 }
 
-function slow({ rates: { m1 }, history, latency }: Figures): Symptom | null {
+function slow({ rates: { m1 }, history, latency }: TrafficStats): Symptom | null {
   if (latency === null || latency.p50 < slowMedianMs) return null;
   const found = incident(history, ({ meanMs }) => (meanMs ?? 0) >= slowMedianMs / 2);
   if (found === null || m1.requests === 0) return null;
@@ -97,7 +97,7 @@ function slow({ rates: { m1 }, history, latency }: Figures): Symptom | null {
   return { kind: 'slow', symptom, since: found.since, until: null, weight: m1.requests * latency.p50 };
 }
 
-export function refusingMore({ history, codes }: Figures): Symptom | null {
+export function refusingMore({ history, codes }: TrafficStats): Symptom | null {
   const share = ({ errors, failures, requests }: Rate): number => (errors - failures) / requests;
   const usualShare = usual(history, share);
   const found = ongoing(history, (point) => share(point) >= Math.max(refusing.share, usualShare * refusing.factor));
@@ -167,12 +167,12 @@ function sumOf(points: readonly HistoryPoint[], column: 'requests' | 'errors' | 
 }
 
 /** ` with 503 and 504`: the two most frequent codes of a class. */
-function withCodes(codes: Figures['codes'], hundreds: 4 | 5): string {
+function withCodes(codes: TrafficStats['codes'], hundreds: 4 | 5): string {
   const frequent = frequentCodes(codes, hundreds).slice(0, 2);
   return frequent.length === 0 ? '' : ` with ${frequent.join(' and ')}`;
 }
 
-function frequentCodes(codes: Figures['codes'], hundreds: 4 | 5): string[] {
+function frequentCodes(codes: TrafficStats['codes'], hundreds: 4 | 5): string[] {
   return Object.entries(codes)
     .filter(([code]) => Math.floor(Number(code) / 100) === hundreds)
     .toSorted((a, b) => b[1] - a[1])

@@ -25,7 +25,7 @@ import { originsOf } from './origins.ts';
 import { stepsOf, summaryOf } from './steps.ts';
 import type { BadInput, Why, WhyAnswer, WhyQuestion } from './types.ts';
 
-export interface WhyKit {
+export interface WhyDeps {
   readonly compiler: Pick<Compiler, 'units' | 'diagnostics'>;
   readonly compiling: CompilerOptions;
   readonly statuses: { readonly all: ReadonlyMap<string, ObjectStatus> };
@@ -39,20 +39,20 @@ const maxUrl = 8_192;
 const maxHeaders = 100;
 const maxHeaderText = 32_768;
 
-export async function explainWhy(kit: WhyKit, question: WhyQuestion): Promise<Why | { bad: BadInput }> {
+export async function explainWhy(deps: WhyDeps, question: WhyQuestion): Promise<Why | { bad: BadInput }> {
   const request = requestOf(question);
   if ('bad' in request) return request;
-  const explain = await kit.loadRouter();
-  const units = kit.compiler.units();
+  const explain = await deps.loadRouter();
+  const units = deps.compiler.units();
   const all = new Map<string, AnyUnit>();
   for (const [name, { unit }] of units) all.set(name, unit);
-  const publicPorts = publicPortsOf(kit.store.list('Service'), kit.compiling);
-  const answers = askListeners(all, { ...request, publicPorts, portOffset: kit.portOffset ?? 0 }, explain);
+  const publicPorts = publicPortsOf(deps.store.list('Service'), deps.compiling);
+  const answers = askListeners(all, { ...request, publicPorts, portOffset: deps.portOffset ?? 0 }, explain);
   const isClaimed = answers.some(({ owner }) => owner !== null);
   return {
     method: request.method,
-    answers: answers.map((answer) => answerOf(kit, answer)),
-    claims: isClaimed ? [] : claimsOf(kit, hostOf(request)),
+    answers: answers.map((answer) => answerOf(deps, answer)),
+    claims: isClaimed ? [] : claimsOf(deps, hostOf(request)),
   };
 }
 
@@ -80,8 +80,8 @@ function requestOf(question: WhyQuestion): Request | { bad: BadInput } {
   return { place, method, ip, headers: headers.filter((header) => header !== null) };
 }
 
-function answerOf(kit: WhyKit, answer: ListenerAnswer): WhyAnswer {
-  const units = kit.compiler.units();
+function answerOf(deps: WhyDeps, answer: ListenerAnswer): WhyAnswer {
+  const units = deps.compiler.units();
   return {
     url: answer.url,
     isServed: isServed(answer),
@@ -92,30 +92,30 @@ function answerOf(kit: WhyKit, answer: ListenerAnswer): WhyAnswer {
     routesOmitted: answer.routesOmitted,
     rivals: answer.rivals.map((owner) => ({ owner, objects: originsOf(units, [owner]) })),
     findings: routeFindings(answer, {
-      kinds: kit.compiling.kinds,
+      kinds: deps.compiling.kinds,
       units,
-      objectOf: (key) => kit.store.get(key),
-      findingsOf: (key) => findingsOf(kit, key),
+      objectOf: (key) => deps.store.get(key),
+      findingsOf: (key) => findingsOf(deps, key),
     }),
   };
 }
 
 /** Kinds without a status have only the findings of compile. */
-function findingsOf({ statuses, compiler }: WhyKit, key: string): readonly Diagnostic[] {
+function findingsOf({ statuses, compiler }: WhyDeps, key: string): readonly Diagnostic[] {
   return statuses.all.get(key)?.diagnostics ?? compiler.diagnostics().get(key) ?? [];
 }
 
-function claimsOf(kit: WhyKit, host: string): Why['claims'] {
-  const objects = claimingKinds(kit.compiling.kinds).flatMap((kind) => kit.store.list(kind));
+function claimsOf(deps: WhyDeps, host: string): Why['claims'] {
+  const objects = claimingKinds(deps.compiling.kinds).flatMap((kind) => deps.store.list(kind));
   const claims = claimsByObject(host, {
     objects,
-    compiler: kit.compiling,
-    units: kit.compiler.units(),
-    statuses: kit.statuses.all,
+    compiler: deps.compiling,
+    units: deps.compiler.units(),
+    statuses: deps.statuses.all,
   });
   return claims.map(({ object: { kind, namespace, name }, reason }) => {
     const object: Origin = { kind, namespace, name };
-    const found = findingsOf(kit, keyOf(object)).map(({ path, message }) =>
+    const found = findingsOf(deps, keyOf(object)).map(({ path, message }) =>
       path === '' ? message : `${path}: ${message}`,
     );
     return { object, reasons: reason !== null ? [reason] : found.length > 0 ? found : ['produces no routes'] };

@@ -17,7 +17,7 @@ import type { BadInput, Failures, FailuresQuestion, Sample, SampleQuestion, Show
 
 type Units = ReadonlyMap<string, CompiledUnit>;
 
-export interface RequestsKit {
+export interface RequestsDeps {
   readonly askFleet: AskFleet;
   readonly compiler: { units(): Units };
 }
@@ -26,17 +26,17 @@ export interface RequestsKit {
 const failuresOf = new WeakMap<FleetAnswers, Failures>();
 const samplesOf = new WeakMap<FleetAnswers, Sample>();
 
-export async function readFailures(kit: RequestsKit, { kind }: FailuresQuestion = {}): Promise<Failures> {
-  const result = await kit.askFleet('failures', { kind: kind ?? null });
+export async function readFailures(deps: RequestsDeps, { kind }: FailuresQuestion = {}): Promise<Failures> {
+  const result = await deps.askFleet('failures', { kind: kind ?? null });
   const known = failuresOf.get(result);
   if (known !== undefined) return known;
   const read = readAnswers(result, failuresAnswer);
-  const failures = { requests: merged(read, kit.compiler.units(), Infinity), missing: silent(read) };
+  const failures = { requests: merged(read, deps.compiler.units(), Infinity), missing: silent(read) };
   failuresOf.set(result, failures);
   return failures;
 }
 
-export async function readSample(kit: RequestsKit, question: SampleQuestion): Promise<Sample | { bad: BadInput }> {
+export async function readSample(deps: RequestsDeps, question: SampleQuestion): Promise<Sample | { bad: BadInput }> {
   const { filter, scope } = question;
   try {
     parseFilter(filter);
@@ -44,18 +44,18 @@ export async function readSample(kit: RequestsKit, question: SampleQuestion): Pr
     if (!(error instanceof FilterError)) throw error;
     return { bad: { field: 'filter', message: error.message, position: error.position } };
   }
-  const units = scope === undefined ? null : unitsIn(kit.compiler.units(), scope);
+  const units = scope === undefined ? null : unitsIn(deps.compiler.units(), scope);
   if (units !== null && units.length > maxScopeUnits) {
     const message = `the scope has ${units.length} hosts and rules, and a sample can follow ${maxScopeUnits}; select one object`;
     return { bad: { field: 'scope', message, position: null } };
   }
-  const result = await kit.askFleet('sample', { filter: filter.trim(), units });
+  const result = await deps.askFleet('sample', { filter: filter.trim(), units });
   const known = samplesOf.get(result);
   if (known !== undefined) return known;
   const read = readAnswers(result, sampleAnswer);
   const sum = (count: keyof Sample['counts']): number => read.answers.reduce((all, { value }) => all + value[count], 0);
   const sample = {
-    requests: merged(read, kit.compiler.units(), shownSamples),
+    requests: merged(read, deps.compiler.units(), shownSamples),
     counts: { seen: sum('seen'), matched: sum('matched'), dropped: sum('dropped'), skipped: sum('skipped') },
     missing: silent(read),
   };
@@ -78,11 +78,11 @@ function unitsIn(units: Units, { namespace, kind, name }: NonNullable<SampleQues
   return [...names].toSorted();
 }
 
-function merged({ answers }: FleetAnswers<{ requests: SeenRequest[] }>, units: Units, most: number): ShownRequest[] {
+function merged({ answers }: FleetAnswers<{ requests: SeenRequest[] }>, units: Units, max: number): ShownRequest[] {
   return answers
     .flatMap(({ proxy, value }) => value.requests.map((request) => ({ proxy, request })))
     .toSorted((a, b) => a.request.ageMs - b.request.ageMs)
-    .slice(0, most)
+    .slice(0, max)
     .map(({ proxy, request }) => {
       const owner = units.get(request.owner)?.unit;
       const around =

@@ -12,7 +12,7 @@ const decoders = new Map<string, (options: { chunkSize: number }) => Transform>(
 ]);
 
 /** Bounds the work for one response. A body that expands further is not stored. */
-const mostDecodedBytes = 128 * 1024 * 1024;
+const maxDecodedBytes = 128 * 1024 * 1024;
 /** Estimated memory of a decoder. */
 const decoderBytes = 256 * 1024;
 
@@ -27,7 +27,7 @@ export function checkCoding(coding: string | undefined, body: Buffer, done: (isV
   decoder
     .on('data', (data: Buffer) => {
       decoded += data.length;
-      if (decoded > mostDecodedBytes) decoder.destroy();
+      if (decoded > maxDecodedBytes) decoder.destroy();
     })
     .on('end', () => (isValid = true))
     .on('error', () => (isValid = false))

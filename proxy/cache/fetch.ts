@@ -85,7 +85,7 @@ export class Fetch extends Forward {
     // The stored response may be a GET response, which is now outdated (RFC 9111 4.3.5).
     if (this.method === 'HEAD' && head.status === 200) this.removeStale();
     const length = body?.length ?? 0;
-    const verdict = this.judge(completed(head, length), length);
+    const verdict = this.checkStorable(completed(head, length), length);
     if (typeof verdict === 'string') return this.respond(head, body, `fwd=${reason}; detail=${verdict}`);
     if (body === null) this.store(verdict, noBytes);
     else this.record(verdict, head.headers.get('content-encoding'), body);
@@ -131,7 +131,7 @@ export class Fetch extends Forward {
   private revalidated(stale: Entry, news: HeaderList): void {
     const { lookup, receiver } = this;
     const head = updated(stale.record, news);
-    const verdict = this.judge(head, stale.body.length);
+    const verdict = this.checkStorable(head, stale.body.length);
     if (typeof verdict !== 'string') this.store(verdict, stale.body);
     if (receiver === null) return;
     this.repeated({ endpoint: this.endpoint, status: 304, error: null, wait: 0 });
@@ -163,7 +163,7 @@ export class Fetch extends Forward {
   }
 
   /** A refusal finishes the fetch. */
-  private judge(head: ResponseHead, length: number): Admitted | Refusal {
+  private checkStorable(head: ResponseHead, length: number): Admitted | Refusal {
     const { cache, facts } = this.lookup;
     const timing = { sentAt: this.sentAt, receivedAt: cache.scope.now(), wallClock: Date.now() };
     const verdict = admit(head, length, { personal: facts.personal, policy: cache.policy, timing });

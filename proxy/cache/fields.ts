@@ -7,7 +7,7 @@ export type Directives = ReadonlyMap<string, string>;
 
 export const noDirectives: Directives = new Map();
 /** RFC 9111 1.2.2. */
-const mostSeconds = 2 ** 31;
+const maxSeconds = 2 ** 31;
 
 /** The first occurrence counts (RFC 9111 4.2.1). Some servers separate with `;` or a space, which must not hide `private`. */
 export function directivesOf(headers: HeaderList, name = 'cache-control'): Directives {
@@ -57,7 +57,7 @@ export function ageOf(headers: HeaderList): number | null {
 
 /** Converts delta-seconds; null if absent or invalid. */
 export function millisecondsOf(seconds: string | undefined): number | null {
-  return seconds !== undefined && /^\d+$/.test(seconds) ? Math.min(Number(seconds), mostSeconds) * 1000 : null;
+  return seconds !== undefined && /^\d+$/.test(seconds) ? Math.min(Number(seconds), maxSeconds) * 1000 : null;
 }
 
 /** The three formats of RFC 9110 5.6.7, else null. Date.parse() alone would read `Expires: 3600` as a year. */

@@ -30,7 +30,7 @@ interface Subject {
 }
 
 /** A request waits a second time if the first response was another variant. */
-const mostWaits = 2;
+const maxWaits = 2;
 /** After a failed refresh, no further refresh is attempted for this long. */
 const refreshPauseMs = 1000;
 /** After this long without a further failure, requests wait for the server again. */
@@ -157,7 +157,7 @@ class Lookup implements Requester, UpstreamCall {
       return this.serve(stale, this.waits > 0 ? 'fwd=stale; collapsed' : 'hit; detail=stale-if-error', now);
     }
     const isLate = this.timeLeft <= 0;
-    const waitedInVain = isLate || this.awaited?.tag === flight.tag || this.waits === mostWaits;
+    const waitedInVain = isLate || this.awaited?.tag === flight.tag || this.waits === maxWaits;
     if (waitedInVain && stale !== null && coversError(stale.record, now)) {
       return this.serve(stale, 'fwd=stale; collapsed', now);
     }

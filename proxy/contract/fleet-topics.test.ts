@@ -3,7 +3,7 @@ import { fleetTopics, mergeValues, readValues, type FleetTopic } from './fleet-t
 import { maxReportBytes } from './messages.ts';
 
 function merged(merge: FleetTopic['merge'], ...parts: Readonly<Record<string, unknown>>[]): unknown {
-  const topic = { merge, mostKeys: 10 };
+  const topic = { merge, maxKeys: 10 };
   const read = parts.map((part, index) => {
     const values = readValues(topic, part);
     if (values === null) throw new Error('not of the topic');

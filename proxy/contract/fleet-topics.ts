@@ -35,9 +35,9 @@ interface Merge<V> {
 
 const same = <V>(value: V): V => value;
 const number = z.number().nonnegative();
-const mostMembers = 100;
-const mostCharacters = 512;
-const text = z.string().max(mostCharacters);
+const maxMembers = 100;
+const maxCharacters = 512;
+const text = z.string().max(maxCharacters);
 const dated = z.object({ value: z.union([z.number(), text]), ageMs: number });
 
 export const merges = {
@@ -52,8 +52,8 @@ export const merges = {
   } satisfies Merge<z.infer<typeof dated>>,
   /** All members that any proxy has, sorted. */
   set: {
-    value: z.array(text).max(mostMembers),
-    join: (a, b) => [...new Set([...a, ...b])].toSorted().slice(0, mostMembers),
+    value: z.array(text).max(maxMembers),
+    join: (a, b) => [...new Set([...a, ...b])].toSorted().slice(0, maxMembers),
     rank: (members) => members.length,
     later: same,
   } satisfies Merge<string[]>,
@@ -71,7 +71,7 @@ export const merges = {
 
 export interface FleetTopic {
   readonly merge: keyof typeof merges;
-  readonly mostKeys: number;
+  readonly maxKeys: number;
   /** The result is not returned to proxies. */
   readonly operatorsOnly?: true;
   /** Proxies only report such a topic while they need it. */
@@ -89,19 +89,19 @@ export interface FleetTopic {
 
 export const fleetTopics = {
   /** Requests in the last minute, by listener. */
-  requests: { merge: 'sum', mostKeys: 1_000 },
+  requests: { merge: 'sum', maxKeys: 1_000 },
   /** See live-state.ts. */
-  states: { merge: 'state', mostKeys: maxStates, operatorsOnly: true },
+  states: { merge: 'state', maxKeys: maxStates, operatorsOnly: true },
   /** See budget-use.ts. */
-  limits: { merge: 'budget', mostKeys: maxSharedBudgets, fast: true },
+  limits: { merge: 'budget', maxKeys: maxSharedBudgets, fast: true },
   /** See function-demand.ts. */
-  functions: { merge: 'demand', mostKeys: 1_000, fast: true, forLeader: true, isUrgent: hasWaiting },
+  functions: { merge: 'demand', maxKeys: 1_000, fast: true, forLeader: true, isUrgent: hasWaiting },
   /** `namespace/function/id` of asynchronous calls that clients have just cancelled. */
-  cancels: { merge: 'max', mostKeys: 500, fast: true, forThreads: true },
+  cancels: { merge: 'max', maxKeys: 500, fast: true, forThreads: true },
   /** See shared-data.ts. */
-  data: { merge: 'data', mostKeys: 1_000, fast: true },
+  data: { merge: 'data', maxKeys: 1_000, fast: true },
   /** Workers by `namespace/revision`. Only runners report it. */
-  runners: { merge: 'sum', mostKeys: 1_000, operatorsOnly: true },
+  runners: { merge: 'sum', maxKeys: 1_000, operatorsOnly: true },
 } as const satisfies Record<string, FleetTopic>;
 export type TopicName = keyof typeof fleetTopics;
 
@@ -148,7 +148,7 @@ export interface Merged {
   readonly dropped: number;
 }
 
-export function mergeValues({ merge, mostKeys }: FleetTopic, parts: Iterable<Part>): Merged {
+export function mergeValues({ merge, maxKeys }: FleetTopic, parts: Iterable<Part>): Merged {
   // Each value was validated by the schema of this same merge.
   const { join, rank, later } = merges[merge] as unknown as Merge<unknown>;
   const joined = new Map<string, unknown>();
@@ -158,14 +158,14 @@ export function mergeValues({ merge, mostKeys }: FleetTopic, parts: Iterable<Par
       joined.set(key, joined.has(key) ? join(joined.get(key), now, key) : now);
     }
   }
-  const busiest = [...joined].toSorted(([keyA, a], [keyB, b]) => rank(b, keyB) - rank(a, keyA)).slice(0, mostKeys);
+  const busiest = [...joined].toSorted(([keyA, a], [keyB, b]) => rank(b, keyB) - rank(a, keyA)).slice(0, maxKeys);
   const kept = withinBytes(busiest);
   return { values: Object.fromEntries(kept), dropped: joined.size - kept.length };
 }
 
 /** Whether the values are at the limit, so that keys may have been dropped along the way. */
-export function isFull({ mostKeys }: FleetTopic, values: FleetValues): boolean {
-  return Object.keys(values).length >= mostKeys || Buffer.byteLength(JSON.stringify(values)) > maxReportBytes - 2048;
+export function isFull({ maxKeys }: FleetTopic, values: FleetValues): boolean {
+  return Object.keys(values).length >= maxKeys || Buffer.byteLength(JSON.stringify(values)) > maxReportBytes - 2048;
 }
 
 export interface FleetDemand {

@@ -45,7 +45,7 @@ export const maxReportBytes = 64 * 1024;
 /** Limit on the JSON of an answer's value. */
 export const maxAnswerBytes = 512 * 1024;
 /** The maximum number of questions that a proxy handles concurrently. */
-export const mostQuestions = 16;
+export const maxQuestions = 16;
 
 /** The content of a unit that is too large for one message, as canonical JSON. */
 const largeContent = z.object({

@@ -7,8 +7,8 @@
 import { mergeHistograms } from './histogram.ts';
 import {
   columnCount,
-  figureId,
-  figureKinds,
+  statsId,
+  statsKinds,
   scoreOf,
   windowNames,
   type FullQuery,
@@ -108,12 +108,12 @@ function bestRows(rows: readonly TrafficRow[], { sort, limit }: FullQuery): Traf
     .toSorted((a, b) => b.score - a.score || (idOf(a.row) < idOf(b.row) ? -1 : 1));
   const byKind = Map.groupBy(scored, ({ row }) => row.kind);
   return Array.from({ length: limit }, (_, rank) =>
-    figureKinds.flatMap((kind) => byKind.get(kind)?.[rank]?.row ?? []),
+    statsKinds.flatMap((kind) => byKind.get(kind)?.[rank]?.row ?? []),
   ).flat();
 }
 
 function idOf({ unit, part }: TrafficRow): string {
-  return figureId(unit, part);
+  return statsId(unit, part);
 }
 
 function added(sum: number[], values: readonly number[]): number[] {

@@ -8,8 +8,8 @@ import { bucketCount } from './histogram.ts';
 export const trafficQuestion = 'traffic';
 
 /** An owner is an HTTPServer or a host of Ingresses. A route is one path of a rule. */
-export const figureKinds = ['listener', 'owner', 'route', 'pipeline', 'filter', 'pool', 'endpoint'] as const;
-export type FigureKind = (typeof figureKinds)[number];
+export const statsKinds = ['listener', 'owner', 'route', 'pipeline', 'filter', 'pool', 'endpoint'] as const;
+export type StatsKind = (typeof statsKinds)[number];
 
 /** The windows of rates, in seconds. */
 export const rateWindows = { now: 15, m1: 60, m5: 300, m15: 900 } as const;
@@ -23,15 +23,15 @@ export const historySteps = rateWindows.m15 / stepSeconds;
 export const column = { requests: 0, errors: 1, failures: 2, durationMs: 3 } as const;
 export const columnCount = 4;
 
-export const mostRows = 200;
-export const mostNames = 2_000;
+export const maxRows = 200;
+export const maxNames = 2_000;
 
-const ids = z.array(z.string().max(2048)).max(mostNames);
+const ids = z.array(z.string().max(2048)).max(maxNames);
 
 export const trafficQuery = z.object({
   /** Selects exactly these ids. `kinds`, `under` and `limit` are then ignored. */
   names: ids.optional(),
-  kinds: z.array(z.enum(figureKinds)).default([...figureKinds]),
+  kinds: z.array(z.enum(statsKinds)).default([...statsKinds]),
   /**
    * Selects only what belongs to one of these units: owners of a listener; routes of a listener, owner or rule; filters
    * and pools of a pipeline; endpoints of a pool. The units themselves are selected too.
@@ -40,7 +40,7 @@ export const trafficQuery = z.object({
   /** By the last minute, highest first. `latency` is the mean. */
   sort: z.enum(['requests', 'errors', 'failures', 'latency']).default('requests'),
   /** The maximum number of rows per kind. */
-  limit: z.int().min(1).max(mostRows).default(20),
+  limit: z.int().min(1).max(maxRows).default(20),
   history: z.boolean().default(false),
 });
 export type TrafficQuery = z.input<typeof trafficQuery>;
@@ -49,7 +49,7 @@ export type FullQuery = z.output<typeof trafficQuery>;
 const amount = z.number().nonnegative();
 
 const trafficRow = z.object({
-  kind: z.enum(figureKinds),
+  kind: z.enum(statsKinds),
   /** The unit itself; for a route its rule, for a filter its pipeline, for an endpoint its pool. */
   unit: z.string(),
   /** The index of a route's path, a filter's name in the flow, or an endpoint's `host:port`. Empty for units. */
@@ -78,7 +78,7 @@ export const trafficAnswer = z.object({
 export type TrafficAnswer = z.infer<typeof trafficAnswer>;
 
 /** The id of a row: the name of a unit, or `UNIT#PART`. */
-export function figureId(unit: string, part: string | number = ''): string {
+export function statsId(unit: string, part: string | number = ''): string {
   return part === '' ? unit : `${unit}#${part}`;
 }
 

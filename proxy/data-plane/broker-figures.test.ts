@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import type { BrokerCounters } from '#proxy/mqtt/broker-types.ts';
-import type { StoreFigures } from '#proxy/mqtt/store/store.ts';
+import type { StoreStats } from '#proxy/mqtt/store/store.ts';
 import { BrokerReader } from './broker-figures.ts';
 
 it('shows drops for a minute, and a store fault while it lasts', () => {
   const counters = { received: [0, 0, 0], sent: [0, 0, 0], dropped: {}, refusedConnects: {} } as BrokerCounters;
-  const store = { figures: () => ({}) as StoreFigures, fault: undefined as string | undefined };
+  const store = { figures: () => ({}) as StoreStats, fault: undefined as string | undefined };
   const storeDrops = { queueFull: 0, expired: 0 };
   let now = 0;
   const reader = new BrokerReader(new Map([['a/b', { broker: { counters }, store, storeDrops }]]), () => now);

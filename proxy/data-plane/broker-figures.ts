@@ -3,7 +3,7 @@
 import { hostname } from 'node:os';
 import type { LiveState, UnitState } from '#proxy/contract/live-state.ts';
 import type { Broker, BrokerCounters } from '#proxy/mqtt/broker-types.ts';
-import type { Store, StoreFigures } from '#proxy/mqtt/store/store.ts';
+import type { Store, StoreStats } from '#proxy/mqtt/store/store.ts';
 
 type Counts = Readonly<Record<string, number>>;
 
@@ -13,7 +13,7 @@ export interface CountedBroker {
   readonly storeDrops: Counts;
 }
 
-export interface BrokerFigures extends Omit<BrokerCounters, 'dropped'>, StoreFigures {
+export interface BrokerStats extends Omit<BrokerCounters, 'dropped'>, StoreStats {
   /** `namespace/name`. */
   readonly object: string;
   readonly dropped: Counts;
@@ -35,19 +35,19 @@ export class BrokerReader {
     this.now = now;
   }
 
-  figures(): BrokerFigures[] {
-    return [...this.running].map(([object, one]) => figuresOf(object, one));
+  figures(): BrokerStats[] {
+    return [...this.running].map(([object, one]) => statsOf(object, one));
   }
 
   *states(): Generator<UnitState> {
     for (const [object, one] of this.running) {
       // Equal subjects from several proxies are merged into one line, which would show only the first proxy's stats.
       const about = { unit: `broker/${object}`, kind: 'broker', subject: `broker at ${hostname()}` };
-      for (const state of this.statesOf(figuresOf(object, one), one.broker)) yield { ...about, ...state };
+      for (const state of this.statesOf(statsOf(object, one), one.broker)) yield { ...about, ...state };
     }
   }
 
-  private *statesOf(figures: BrokerFigures, key: object): Generator<Omit<LiveState, 'kind' | 'subject'>> {
+  private *statesOf(figures: BrokerStats, key: object): Generator<Omit<LiveState, 'kind' | 'subject'>> {
     yield { state: 'serving', degraded: false, reason: summaryOf(figures) };
     if (figures.storeFault !== undefined)
       yield { state: 'without its store', degraded: true, reason: figures.storeFault };
@@ -67,7 +67,7 @@ export class BrokerReader {
   }
 }
 
-function figuresOf(object: string, { broker, store, storeDrops }: CountedBroker): BrokerFigures {
+function statsOf(object: string, { broker, store, storeDrops }: CountedBroker): BrokerStats {
   const dropped = { ...broker.counters.dropped, ...storeDrops };
   return {
     ...broker.counters,
@@ -79,7 +79,7 @@ function figuresOf(object: string, { broker, store, storeDrops }: CountedBroker)
   };
 }
 
-function summaryOf(figures: BrokerFigures): string {
+function summaryOf(figures: BrokerStats): string {
   const { connections, sessions, subscriptions, queuedMessages, retainedMessages, received, sent } = figures;
   const dropped = Object.values(figures.dropped).reduce((sum, count) => sum + count, 0);
   const held = `connections ${connections}, sessions ${sessions}, subscriptions ${subscriptions}`;

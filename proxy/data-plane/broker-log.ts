@@ -6,8 +6,8 @@ import type { Log } from '#proxy/process/log.ts';
 
 const periodMs = 60_000;
 /** Per reason and period. Each client appears once, so one that keeps failing does not hide the others. */
-const mostClients = 10;
-const longestText = 256;
+const maxClients = 10;
+const maxTextLength = 256;
 
 const messages: Readonly<Record<Incident['kind'], string>> = {
   connect: 'refused an MQTT client',
@@ -38,13 +38,13 @@ export class BrokerLog {
 
   incident({ kind, reason, detail, clientId, address, topic }: Incident): void {
     if (!this.isNew(`${kind} ${reason}`, clientId ?? address)) return;
-    const texts = { clientId: clientId?.slice(0, longestText), topic: topic?.slice(0, longestText) };
+    const texts = { clientId: clientId?.slice(0, maxTextLength), topic: topic?.slice(0, maxTextLength) };
     this.log.info({ object: this.object, ...texts, address, reason, detail }, messages[kind]);
   }
 
   fullQueue(clientId: string, outcome: keyof typeof fullQueueMessages): void {
     if (!this.isNew(outcome, clientId)) return;
-    this.log.warn({ object: this.object, clientId: clientId.slice(0, longestText) }, fullQueueMessages[outcome]);
+    this.log.warn({ object: this.object, clientId: clientId.slice(0, maxTextLength) }, fullQueueMessages[outcome]);
   }
 
   private isNew(reason: string, client: string): boolean {
@@ -54,7 +54,7 @@ export class BrokerLog {
       this.logged.clear();
     }
     const clients = this.logged.get(reason) ?? new Set();
-    if (clients.size >= mostClients || clients.has(client)) return false;
+    if (clients.size >= maxClients || clients.has(client)) return false;
     this.logged.set(reason, clients.add(client));
     return true;
   }

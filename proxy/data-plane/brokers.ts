@@ -19,22 +19,22 @@ import type { ThreadContext } from './thread-feature.ts';
 
 const unitPrefix = 'broker/';
 /** At shutdown, clients are disconnected over this time at most, so that they do not all reconnect at once. */
-const longestFarewellMs = 5000;
+const maxDisconnectMs = 5000;
 
 export class Brokers {
   /** By `namespace/name` of the MQTTProxy. Empty in all threads but the first. */
   readonly running = new Map<string, RunningBroker>();
-  private readonly kit: ThreadContext;
+  private readonly deps: ThreadContext;
   private readonly stopping = new Set<Promise<void>>();
   private links: readonly ThreadLink[] | null = null;
   private isDraining = false;
 
-  constructor(kit: ThreadContext) {
-    this.kit = kit;
+  constructor(deps: ThreadContext) {
+    this.deps = deps;
   }
 
   async prepare({ name, content: { service } }: Unit<'broker'>): Promise<Staged> {
-    const { index, pipelines } = this.kit;
+    const { index, pipelines } = this.deps;
     const key = name.slice(unitPrefix.length);
     const { webSocketEndpoint } = await import('#proxy/mqtt/websocket/endpoint.ts');
     await this.link();
@@ -50,7 +50,7 @@ export class Brokers {
         pipelines.staged(name, endpoint).commit();
         if (start === null || former?.update(service) === true) return;
         this.stop(key);
-        this.running.set(key, start(key, { ...this.kit, slot: (unit) => pipelines.slots.slot(unit) }));
+        this.running.set(key, start(key, { ...this.deps, slot: (unit) => pipelines.slots.slot(unit) }));
       },
       discard: () => undefined,
     };
@@ -79,7 +79,7 @@ export class Brokers {
     this.isDraining = true;
     if (this.links === null) return;
     await delay(graceMs);
-    const withinMs = Math.min(longestFarewellMs, deadlineMs / 4);
+    const withinMs = Math.min(maxDisconnectMs, deadlineMs / 4);
     await Promise.all([...this.running.values()].map(({ broker }) => broker.drain(withinMs)));
   }
 
@@ -92,7 +92,7 @@ export class Brokers {
 
   private accept(key: string, stream: Duplex, peer: Peer): void {
     const running = this.running.get(key);
-    const link = this.kit.index === 0 ? undefined : this.links?.[0];
+    const link = this.deps.index === 0 ? undefined : this.links?.[0];
     if (running !== undefined) running.broker.accept(stream, peer);
     else if (link === undefined) stream.destroy();
     else link.forward(key, stream, peer);
@@ -101,7 +101,7 @@ export class Brokers {
   /** The first thread has a link to every other thread. */
   private async link(): Promise<void> {
     const { ThreadLink: Link } = await import('#proxy/mqtt/websocket/thread-link.ts');
-    const { index, group = { id: '', count: 1 } } = this.kit;
+    const { index, group = { id: '', count: 1 } } = this.deps;
     const others = index === 0 ? Array.from({ length: group.count - 1 }, (_, at) => at + 1) : [index];
     this.links ??= others.map(
       (other) => new Link(`mqtt/${group.id}/${other}`, (key, stream, peer) => this.accept(key, stream, peer)),

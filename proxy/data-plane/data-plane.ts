@@ -20,7 +20,7 @@ import {
   type UnitKind,
 } from '#proxy/contract/units.ts';
 import type { Cut } from '#proxy/exchange/cut.ts';
-import type { PipelineKit } from '#proxy/pipeline/pipeline.ts';
+import type { PipelineDeps } from '#proxy/pipeline/pipeline.ts';
 import { shareTexts, SharedTexts } from '#proxy/primitives/shared-texts.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { threadCell, type SeriesPages } from '#proxy/process/series.ts';
@@ -28,10 +28,10 @@ import { Tunnels } from '#proxy/requests/tunnels.ts';
 import { seriesKey } from '#proxy/threads/shared-memory.ts';
 import type { ServingPlane } from '#proxy/threads/thread-host.ts';
 import type { PrepareStep, ResolvedNames, ServerNews } from '#proxy/threads/thread-messages.ts';
-import type { UpstreamKit } from '#proxy/upstream/kit.ts';
+import type { UpstreamDeps } from '#proxy/upstream/kit.ts';
 import { Certificates } from './certificates.ts';
 import { Pipelines } from './pipelines.ts';
-import { Ports, type PortKit } from './ports.ts';
+import { Ports, type PortDeps } from './ports.ts';
 import type { References } from './references.ts';
 import { Routes } from './routes.ts';
 import type { Staged } from './staged.ts';
@@ -40,14 +40,14 @@ import { isRejection, readUnit, rejectionOf } from './unit-door.ts';
 import { Upstreams } from './upstreams.ts';
 import { Values } from './values.ts';
 
-export interface PlaneKit {
+export interface PlaneDeps {
   readonly log: Log;
   readonly series: SeriesPages;
-  readonly upstream: UpstreamKit;
-  readonly pipeline: Omit<PipelineKit, 'previous' | 'upstream' | 'value'>;
+  readonly upstream: UpstreamDeps;
+  readonly pipeline: Omit<PipelineDeps, 'previous' | 'upstream' | 'value'>;
   /** Adds kinds to `pipeline.filters`, and returns the errors by kind. */
   readonly loadFilters: (kinds: readonly string[]) => Promise<ReadonlyMap<string, unknown>>;
-  readonly port: PortKit;
+  readonly port: PortDeps;
   readonly features?: readonly ThreadFeature[];
   /** Absent = this is the only data thread. */
   readonly group?: ThreadGroupFacts | undefined;
@@ -65,13 +65,13 @@ interface Preparing {
   readonly mark: (unit: string) => void;
 }
 
-export function createDataPlane(kit: PlaneKit): ServingPlane {
-  return new ThreadPlane(kit);
+export function createDataPlane(deps: PlaneDeps): ServingPlane {
+  return new ThreadPlane(deps);
 }
 
 class ThreadPlane implements ServingPlane {
   readonly answers: NonNullable<ServingPlane['answers']>;
-  private readonly kit: PlaneKit;
+  private readonly deps: PlaneDeps;
   private readonly parts: readonly ThreadPart[];
   private readonly upstreams: Upstreams;
   private readonly values = new Values();
@@ -84,24 +84,24 @@ class ThreadPlane implements ServingPlane {
   private readonly references = new Map<string, SlotNames>();
   private preparing: Preparing | null = null;
 
-  constructor(kit: PlaneKit) {
-    this.kit = kit;
-    this.upstreams = new Upstreams(kit.upstream);
+  constructor(deps: PlaneDeps) {
+    this.deps = deps;
+    this.upstreams = new Upstreams(deps.upstream);
     this.pipelines = new Pipelines({
-      ...kit.pipeline,
+      ...deps.pipeline,
       upstream: (name) => this.upstreams.slots.slot(name),
       value: (name) => this.values.find(name),
       forwarder: (name, settings, outside) => this.upstreams.forwarder(name, settings, outside),
     });
-    const { log, group, features = [] } = kit;
-    const context = { log, group, index: kit.port.index, outbound: kit.pipeline.outbound, pipelines: this.pipelines };
+    const { log, group, features = [] } = deps;
+    const context = { log, group, index: deps.port.index, outbound: deps.pipeline.outbound, pipelines: this.pipelines };
     this.parts = features.map((create) => create(context));
     this.answers = Object.fromEntries(this.parts.flatMap(({ answers = {} }) => Object.entries(answers)));
     this.routes = new Routes((name) => this.pipelines.slots.slot(name));
     this.certificates = new Certificates((listener, host) => this.routes.ownerOf(listener, host));
-    const { drainMs = 30_000, timer } = kit.port;
+    const { drainMs = 30_000, timer } = deps.port;
     this.tunnels = new Tunnels({ drainMs, timer, now: () => performance.now() });
-    this.ports = new Ports(kit.port, {
+    this.ports = new Ports(deps.port, {
       tunnels: this.tunnels,
       backends: this.upstreams,
       serviceOf: (name, content) => this.parts.flatMap((part) => part.listener?.(name, content) ?? [])[0],
@@ -179,7 +179,7 @@ class ThreadPlane implements ServingPlane {
     for (const wire of change.upserts) {
       const unit = readUnit(wire);
       if (isRejection(unit))
-        this.kit.log.warn({ unit: wire.name }, 'cannot read live unit; keeping the previous version');
+        this.deps.log.warn({ unit: wire.name }, 'cannot read live unit; keeping the previous version');
       else if (isLive(unit)) this.setLive(unit);
     }
     for (const name of change.removes) this.removeLive(name);
@@ -204,7 +204,7 @@ class ThreadPlane implements ServingPlane {
   }
 
   releaseSeries(names: readonly string[]): void {
-    for (const name of names) this.kit.series.release(name);
+    for (const name of names) this.deps.series.release(name);
   }
 
   states(): readonly UnitState[] {
@@ -223,13 +223,13 @@ class ThreadPlane implements ServingPlane {
     const [, cut] = await Promise.all([draining, this.ports.drain(graceMs, deadlineMs)]);
     for (const part of this.parts) await part.close?.();
     if (!(await this.pipelines.flush(Math.max(0, end - performance.now()))))
-      this.kit.log.warn({ deadlineMs }, 'the deadline has passed; messages that filters had queued are lost');
+      this.deps.log.warn({ deadlineMs }, 'the deadline has passed; messages that filters had queued are lost');
     this.upstreams.dispose();
     return cut;
   }
 
   private marker({ change }: PrepareStep): (unit: string) => void {
-    const { cells, base } = this.kit.series.thread;
+    const { cells, base } = this.deps.series.thread;
     const places = new Map(change.upserts.map(({ name }, index) => [name, index + 1]));
     return (unit) => void (cells[base + threadCell.building] = places.get(unit) ?? 0);
   }
@@ -248,8 +248,8 @@ class ThreadPlane implements ServingPlane {
   /** Slow builds run concurrently. */
   private async preparePipelines(change: Preparing): Promise<void> {
     const units = ofKind(change, 'pipeline');
-    const missing = units.flatMap(kindsOf).filter((kind) => !this.kit.pipeline.filters.has(kind));
-    const failures = missing.length === 0 ? null : await this.kit.loadFilters(missing);
+    const missing = units.flatMap(kindsOf).filter((kind) => !this.deps.pipeline.filters.has(kind));
+    const failures = missing.length === 0 ? null : await this.deps.loadFilters(missing);
     if (this.preparing !== change) return;
     const late: Promise<void>[] = [];
     for (const unit of units) {
@@ -342,9 +342,9 @@ class ThreadPlane implements ServingPlane {
 
   private takeSeries(step: PrepareStep, texts: SharedTexts): void {
     for (const { key, buffer } of step.shared) {
-      if (key.startsWith(seriesKey)) this.kit.series.addPage(Number(key.slice(seriesKey.length)), buffer);
+      if (key.startsWith(seriesKey)) this.deps.series.addPage(Number(key.slice(seriesKey.length)), buffer);
     }
-    for (const [name, slot] of Object.entries(step.series)) this.kit.series.assign(texts.shared(name), slot);
+    for (const [name, slot] of Object.entries(step.series)) this.deps.series.assign(texts.shared(name), slot);
   }
 }
 

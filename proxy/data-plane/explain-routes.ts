@@ -34,12 +34,12 @@ export interface Considered {
 }
 
 type Verdict = ConsideredRoute['verdict'];
-type Judged = Pick<ConsideredRoute, 'verdict' | 'reason'>;
+type RouteVerdict = Pick<ConsideredRoute, 'verdict' | 'reason'>;
 
 /** The maximum length of a list. */
-export const mostLines = 200;
+export const maxLines = 200;
 /** The maximum number of paths tried separately, besides the selected one. Each takes some tens of microseconds. */
-const mostTried = 2_000;
+const maxPathsTried = 2_000;
 
 /** Texts for errors of the router. */
 export const refusalTexts = {
@@ -77,13 +77,13 @@ export function considerRoutes(routed: Routed): Considered {
     }
     for (const [index, path] of content.paths.entries()) {
       const taken = match.rule?.name === rule && match.path?.index === index;
-      if (!taken && ++tried > mostTried) {
+      if (!taken && ++tried > maxPathsTried) {
         untried++;
         continue;
       }
-      const judged: Judged = taken ? selected(path) : judgePath(asked, { rule, content, path, shared });
-      all.push({ rule, path: index, match: textOfPath(path), ...judged });
-      if (taken || judged.verdict === 'shares') {
+      const checked: RouteVerdict = taken ? selected(path) : checkPath(asked, { rule, content, path, shared });
+      all.push({ rule, path: index, match: textOfPath(path), ...checked });
+      if (taken || checked.verdict === 'shares') {
         shared =
           (of.content.semantics === 'ordered' || (of === owner && of.content.merged === true)) &&
           (path.share?.rest ?? 0) > 0;
@@ -106,7 +106,7 @@ export function withoutShare({ share: _share, ...path }: PathContent): PathConte
   return path;
 }
 
-function selected({ share }: PathContent): Judged {
+function selected({ share }: PathContent): RouteVerdict {
   if (share === undefined || share.rest === 0) return { verdict: 'selected', reason: 'takes the request' };
   return { verdict: 'selected', reason: `takes ${share.weight} of ${share.weight + share.rest} such requests` };
 }
@@ -118,7 +118,7 @@ interface Candidate {
   readonly shared: boolean;
 }
 
-function judgePath(routed: Routed, { rule, content, path, shared }: Candidate): Judged {
+function checkPath(routed: Routed, { rule, content, path, shared }: Candidate): RouteVerdict {
   const { head, ip, owner } = routed;
   const ask = (variant: PathContent): ProxyErrorCode | null => {
     const alone = { ...content, ipFilter: variant === path ? content.ipFilter : null, paths: [withoutShare(variant)] };
@@ -181,9 +181,9 @@ const distances: Partial<Record<Verdict, number>> = { selected: 0, shares: 0, pa
 
 /** The routes that come closest to matching, in their original order. */
 function closest(all: readonly ConsideredRoute[]): readonly ConsideredRoute[] {
-  if (all.length <= mostLines) return all;
+  if (all.length <= maxLines) return all;
   const distance = ({ verdict }: ConsideredRoute): number => distances[verdict] ?? 1;
-  const kept = new Set(all.toSorted((a, b) => distance(a) - distance(b)).slice(0, mostLines));
+  const kept = new Set(all.toSorted((a, b) => distance(a) - distance(b)).slice(0, maxLines));
   return all.filter((route) => kept.has(route));
 }
 

@@ -36,7 +36,7 @@ import { preflightRoute } from '#proxy/router/preflight-route.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
 import { closedRule, compileRule, type CompiledRule } from '#proxy/router/rule.ts';
 import { explainCertificate } from './explain-certificate.ts';
-import { considerRoutes, mayHaveHost, mostLines, refusalTexts, withoutShare } from './explain-routes.ts';
+import { considerRoutes, mayHaveHost, maxLines, refusalTexts, withoutShare } from './explain-routes.ts';
 import { isAcmeChallenge, isPlainChallenge } from '#proxy/requests/request-rules.ts';
 import { statedServers } from '#proxy/upstream/endpoint-servers.ts';
 import { hostOwnerOf } from './routes.ts';
@@ -206,7 +206,7 @@ function explained(found: Found): Explanation {
     target: match.path === null || !isInside ? null : sent.target,
     ...considerRoutes({ ...found, rule: (name) => contentOf(units.get(name), 'rule'), slot: slotOf(units) }),
     others: cut(rivals.map(losing)),
-    rivals: rivals.slice(0, mostLines),
+    rivals: rivals.slice(0, maxLines),
   };
 }
 
@@ -284,7 +284,7 @@ function addressesOf(endpoints: EndpointsContent | null): { shown: string[]; usa
 }
 
 function cut(lines: string[]): string[] {
-  return lines.length > mostLines ? [...lines.slice(0, mostLines), `and ${lines.length - mostLines} more`] : lines;
+  return lines.length > maxLines ? [...lines.slice(0, maxLines), `and ${lines.length - maxLines} more`] : lines;
 }
 
 /** Owners that would get the request without this one. */
@@ -315,13 +315,13 @@ function routersOf(units: Units, listener: string, authority: string): Router[] 
   });
 }
 
-interface RuleKit {
+interface RuleDeps {
   readonly slot: (name: string) => PipelineSlot<PipelineContent>;
   readonly semantics: OwnerContent['semantics'];
 }
 
 /** As for traffic, a missing rule answers 503 for its hosts. */
-function ruleOf(units: Units, name: string, { slot, semantics }: RuleKit): Rule {
+function ruleOf(units: Units, name: string, { slot, semantics }: RuleDeps): Rule {
   const content: RuleContent | null = contentOf(units.get(name), 'rule');
   if (content === null) return closedRule(name, { hosts: [], ipFilter: null, paths: [] });
   try {

@@ -20,7 +20,7 @@ export interface AccessLogStart {
   readonly accessLogTuning?: AccessLogTuning;
 }
 
-interface Kit {
+interface Deps {
   /** The thread's own counters. */
   readonly cells: SeriesHandle;
   readonly arena: SharedArena;
@@ -36,11 +36,11 @@ export interface OpenAccessLog {
   close(): Promise<void>;
 }
 
-export function openAccessLog(start: AccessLogStart, kit: Kit): OpenAccessLog {
-  const writer = openWriter(start, kit);
+export function openAccessLog(start: AccessLogStart, deps: Deps): OpenAccessLog {
+  const writer = openWriter(start, deps);
   const { defaults, otlp = null } = start.accessLogTuning ?? {};
-  const exporter = otlp === null ? null : openExporter(otlp, kit);
-  const options = { format: start.accessLogFormat, defaults, writer, exporter, cells: kit.cells, random: Math.random };
+  const exporter = otlp === null ? null : openExporter(otlp, deps);
+  const options = { format: start.accessLogFormat, defaults, writer, exporter, cells: deps.cells, random: Math.random };
   return {
     lines: writer === null && exporter === null ? null : new AccessLog(options),
     reopen: () => writer?.reopen(),
@@ -50,7 +50,7 @@ export function openAccessLog(start: AccessLogStart, kit: Kit): OpenAccessLog {
   };
 }
 
-function openExporter(otlp: LogExport, { cells, log }: Kit): LogExporter {
+function openExporter(otlp: LogExport, { cells, log }: Deps): LogExporter {
   // No object chooses this address. If it needed --allow-upstreams, a sidecar collector would open loopback to tenants.
   const outbound = new Outbound(connectPolicyOf({ restrictUpstreams: false, allowUpstreams: [] }));
   const collector = new URL(otlp.collector.url).origin;
@@ -79,7 +79,7 @@ function openExporter(otlp: LogExport, { cells, log }: Kit): LogExporter {
 
 function openWriter(
   { accessLog: file, accessLogTuning }: AccessLogStart,
-  { cells, arena, log, threads = 1 }: Kit,
+  { cells, arena, log, threads = 1 }: Deps,
 ): LogWriter | null {
   if (file === 'off') return null;
   const limits = accessLogTuning?.rotation ?? null;

@@ -8,17 +8,17 @@ import type { Passthrough, PassthroughRoute } from '#proxy/listeners/passthrough
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
 import type { RequestObserver } from '#proxy/records/record.ts';
 import type { OpenTunnel, Tunnels } from '#proxy/requests/tunnels.ts';
-import { connect, type ConnectKit } from '#proxy/upstream/connect.ts';
+import { connect, type ConnectDeps } from '#proxy/upstream/connect.ts';
 import { endpointServers } from '#proxy/upstream/endpoint-servers.ts';
 import { connectionRecord } from './connection-record.ts';
 import type { Hosts } from './routes.ts';
 
 export interface Backends {
-  readonly connectKit: ConnectKit;
+  readonly connectDeps: ConnectDeps;
   endpointsOf(unit: string): EndpointsContent | null;
 }
 
-interface PassthroughKit {
+interface PassthroughDeps {
   readonly listener: string;
   readonly hosts: Hosts;
   readonly backends: Backends;
@@ -28,11 +28,11 @@ interface PassthroughKit {
 
 type Servers = ReturnType<typeof endpointServers>;
 
-const mostAttempts = 3;
+const maxAttempts = 3;
 
 export class ServiceRoute implements PassthroughRoute, OpenTunnel {
   unroutedAt = 0;
-  private readonly kit: PassthroughKit;
+  private readonly deps: PassthroughDeps;
   private readonly host: string;
   private readonly endpoints: string;
   private readonly owner: string;
@@ -42,21 +42,21 @@ export class ServiceRoute implements PassthroughRoute, OpenTunnel {
   private cancel: (() => void) | null = null;
   private endpoint = '';
 
-  constructor(kit: PassthroughKit, host: string, endpoints: string) {
-    this.kit = kit;
+  constructor(deps: PassthroughDeps, host: string, endpoints: string) {
+    this.deps = deps;
     this.host = host;
     this.endpoints = endpoints;
-    this.owner = kit.hosts.choose(host)?.name ?? '';
+    this.owner = deps.hosts.choose(host)?.name ?? '';
   }
 
   open(connection: Passthrough): void {
     this.connection = connection;
-    this.kit.tunnels.add(this);
-    this.attempt(connection, candidates(this.kit.backends.endpointsOf(this.endpoints), connection.peer.address));
+    this.deps.tunnels.add(this);
+    this.attempt(connection, candidates(this.deps.backends.endpointsOf(this.endpoints), connection.peer.address));
   }
 
   isRouted(): boolean {
-    return this.kit.hosts.choose(this.host)?.content.tls?.passthrough !== undefined;
+    return this.deps.hosts.choose(this.host)?.content.tls?.passthrough !== undefined;
   }
 
   end(): void {
@@ -64,7 +64,7 @@ export class ServiceRoute implements PassthroughRoute, OpenTunnel {
   }
 
   close(peer: Peer, { error, ...bytes }: Omit<Outcome, 'status'>): void {
-    const { listener, tunnels, observer } = this.kit;
+    const { listener, tunnels, observer } = this.deps;
     this.cancel?.();
     tunnels.remove(this);
     observer.done({
@@ -92,7 +92,7 @@ export class ServiceRoute implements PassthroughRoute, OpenTunnel {
     this.cancel = connect(
       { address, port, outside, tls: null, protocol: 'http1' },
       null,
-      this.kit.backends.connectKit,
+      this.deps.backends.connectDeps,
       {
         connected: (socket) => {
           this.cancel = null;
@@ -111,6 +111,6 @@ function candidates(endpoints: EndpointsContent | null, client: string): Servers
   return endpointServers(endpoints, false)
     .map((server) => ({ server, rank: rank(server.host) }))
     .toSorted((a, b) => a.rank - b.rank)
-    .slice(0, mostAttempts)
+    .slice(0, maxAttempts)
     .map(({ server }) => server);
 }

@@ -3,7 +3,7 @@
 
 import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { Unit } from '#proxy/contract/units.ts';
-import { preparePipeline, type PipelineInstance, type PipelineKit } from '#proxy/pipeline/pipeline.ts';
+import { preparePipeline, type PipelineInstance, type PipelineDeps } from '#proxy/pipeline/pipeline.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import { References } from './references.ts';
 import type { Staged } from './staged.ts';
@@ -12,16 +12,16 @@ type Slot = PipelineSlot<PipelineInstance>;
 
 export class Pipelines {
   readonly slots = new References<Slot>((name) => ({ name, current: null }));
-  private readonly kit: Omit<PipelineKit, 'previous'>;
+  private readonly deps: Omit<PipelineDeps, 'previous'>;
 
-  constructor(kit: Omit<PipelineKit, 'previous'>) {
-    this.kit = kit;
+  constructor(deps: Omit<PipelineDeps, 'previous'>) {
+    this.deps = deps;
   }
 
   /** Throws or rejects if the build fails. */
   prepare(unit: Unit<'pipeline'>): Staged | Promise<Staged> {
     const previous = this.slots.find(unit.name)?.current ?? null;
-    const built = preparePipeline(unit, { ...this.kit, previous });
+    const built = preparePipeline(unit, { ...this.deps, previous });
     return built instanceof Promise
       ? built.then((late) => this.staged(unit.name, late))
       : this.staged(unit.name, built);
@@ -57,7 +57,7 @@ export class Pipelines {
     const flushes = filters.flatMap(({ instance }) => instance.flush?.() ?? []);
     if (flushes.length === 0) return true;
     const { promise: late, resolve } = Promise.withResolvers<boolean>();
-    const cancel = this.kit.timer(ms, () => resolve(false));
+    const cancel = this.deps.timer(ms, () => resolve(false));
     const isDone = await Promise.race([Promise.allSettled(flushes).then(() => true), late]);
     cancel();
     return isDone;

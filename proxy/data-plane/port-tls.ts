@@ -3,7 +3,7 @@
 
 import { addressOf } from '#proxy/http/server-context.ts';
 import { handshakeFailures } from '#proxy/listeners/handshake-failure.ts';
-import type { CertificateSource, FailedHandshake, TlsKit } from '#proxy/listeners/tls-acceptor.ts';
+import type { CertificateSource, FailedHandshake, TlsDeps } from '#proxy/listeners/tls-acceptor.ts';
 import type { ServedCertificate } from '#proxy/listeners/tls-contexts.ts';
 import { MissingHosts } from '#proxy/listeners/tls-missing-hosts.ts';
 import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
@@ -16,7 +16,7 @@ export interface PortTlsOptions {
   readonly secret: TicketSecret;
   /** Certificate for ports that have no usable one. */
   readonly selfMade: KeyedCertificate;
-  readonly mesh?: TlsKit['mesh'];
+  readonly mesh?: TlsDeps['mesh'];
   /** Counters of the thread. */
   readonly cells: SeriesHandle;
   readonly log: Log;
@@ -49,7 +49,7 @@ export class PortTls {
     this.tickets.take(secret, this.options.wallClock());
   }
 
-  kitOf(listener: string, certificates: CertificateSource): TlsKit {
+  depsOf(listener: string, certificates: CertificateSource): TlsDeps {
     const { log, wallClock } = this.options;
     return {
       listener,

@@ -12,9 +12,9 @@ import type { Exchange, ExchangeHandler } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { connectionLimits, type ConnectionLimits } from '#proxy/http/limits.ts';
 import type { TunnelEnd } from '#proxy/http/server-context.ts';
-import type { AddressPlaces } from '#proxy/listeners/address-places.ts';
-import type { ClientPlaces } from '#proxy/listeners/client-places.ts';
-import { figuresOf, RequestCount } from '#proxy/listeners/figures.ts';
+import type { AddressSlots } from '#proxy/listeners/address-places.ts';
+import type { ClientSlots } from '#proxy/listeners/client-places.ts';
+import { statsOf, RequestCount } from '#proxy/listeners/figures.ts';
 import { openListener, type Listener } from '#proxy/listeners/listener.ts';
 import type { RawService } from '#proxy/listeners/raw-connection.ts';
 import type { HostTlsSource } from '#proxy/listeners/tls-dispatcher.ts';
@@ -46,7 +46,7 @@ export type AroundHandler = (listener: string, next: ExchangeHandler, hosts: Hos
  */
 export type Shed = ShedRequest | 'head' | 'reader' | 'greedy';
 
-export interface PortKit {
+export interface PortDeps {
   /** Index of the data thread. Thread 0 has the listeners that cannot be shared. */
   readonly index: number;
   readonly reusePort: boolean;
@@ -59,8 +59,8 @@ export interface PortKit {
   readonly requestIds?: boolean;
   /** Peers whose connections start with a PROXY protocol header. */
   readonly relays?: CidrSet;
-  readonly places?: AddressPlaces;
-  readonly clients?: ClientPlaces;
+  readonly addressSlots?: AddressSlots;
+  readonly clients?: ClientSlots;
   /** Called when load is shed. */
   readonly onShed?: (what: Shed) => void;
   readonly graceMs: number;
@@ -85,13 +85,13 @@ export interface PortScope {
 }
 
 export class Ports {
-  private readonly kit: PortKit;
+  private readonly deps: PortDeps;
   private readonly scope: PortScope;
   private readonly ports = new Map<string, Port>();
   private readonly closing = new Set<Promise<void>>();
 
-  constructor(kit: PortKit, scope: PortScope) {
-    this.kit = kit;
+  constructor(deps: PortDeps, scope: PortScope) {
+    this.deps = deps;
     this.scope = scope;
   }
 
@@ -103,36 +103,36 @@ export class Ports {
     const { name, content } = unit;
     const present = this.ports.get(name);
     if (present !== undefined) return { commit: () => present.open(content), discard: () => undefined };
-    if (content.placement === 'one' && this.kit.index > 0) return nothing;
+    if (content.placement === 'one' && this.deps.index > 0) return nothing;
     const block = blockOf(shared, connectionsKey + name);
     if (block === null) throw new Error(`no counter of connections for ${name}`);
-    const { relays, places, clients, onShed, index } = this.kit;
+    const { relays, addressSlots, clients, onShed, index } = this.deps;
     const words = new Int32Array(block);
-    const usual = { requests: new RequestCount(words, index), trustedPeers: this.kit.trustedPeers };
+    const usual = { requests: new RequestCount(words, index), trustedPeers: this.deps.trustedPeers };
     const port: Port = new Port(name, (made) => this.handlerOf(made), usual);
-    const tls = this.kit.tls.kitOf(name, this.scope.certificates.source(name));
+    const tls = this.deps.tls.depsOf(name, this.scope.certificates.source(name));
     const alpn = this.scope.serviceOf(name, content)?.alpn;
     try {
       const listener = await openListener({
         ...(relays === undefined ? {} : { relays }),
-        ...(places === undefined ? {} : { places }),
+        ...(addressSlots === undefined ? {} : { addressSlots }),
         ...(clients === undefined ? {} : { clients }),
         onHeadDropped: () => onShed?.('head'),
-        onTunnelEnded: (reason) => this.kit.onTunnelEnded?.(reason),
+        onTunnelEnded: (reason) => this.deps.onTunnelEnded?.(reason),
         onReaderDropped: () => onShed?.('reader'),
         onGreedyEnded: () => onShed?.('greedy'),
-        trustedPeers: this.kit.trustedPeers,
+        trustedPeers: this.deps.trustedPeers,
         content: { ...content, address: address.host, port: address.port },
         handler: port.handle,
-        limits: { ...connectionLimits, ...this.kit.limits },
-        reusePort: this.kit.reusePort,
+        limits: { ...connectionLimits, ...this.deps.limits },
+        reusePort: this.deps.reusePort,
         connections: words,
         share: 1 + index,
-        figures: figuresOf(words, index),
+        stats: statsOf(words, index),
         tls: alpn === undefined ? tls : { ...tls, alpn },
         serviceOf: (current) => this.scope.serviceOf(name, current),
         hostTls: this.hostTlsOf(name),
-        onRefused: (cause, peer) => this.kit.observer.done(connectionRecord(name, cause, peer)),
+        onRefused: (cause, peer) => this.deps.observer.done(connectionRecord(name, cause, peer)),
       });
       port.listener = listener;
     } catch (error) {
@@ -159,7 +159,7 @@ export class Ports {
   remove(name: string): void {
     const port = this.ports.get(name);
     if (port === undefined) return;
-    const cancel = this.kit.timer(this.kit.graceMs, () => {
+    const cancel = this.deps.timer(this.deps.graceMs, () => {
       this.ports.delete(name);
       this.track(port.listener?.retire(0));
     });
@@ -193,11 +193,11 @@ export class Ports {
   private hostTlsOf(listener: string): HostTlsSource {
     const { backends, tunnels } = this.scope;
     const hosts = this.scope.hosts(listener);
-    const kit = { listener, hosts, backends, tunnels, observer: this.kit.observer };
+    const deps = { listener, hosts, backends, tunnels, observer: this.deps.observer };
     return {
       any: () => hosts.withTls > 0,
       of: (host) => hosts.choose(host)?.content.tls,
-      passthrough: (host, endpoints) => new ServiceRoute(kit, host, endpoints),
+      passthrough: (host, endpoints) => new ServiceRoute(deps, host, endpoints),
     };
   }
 
@@ -208,18 +208,18 @@ export class Ports {
       certificateOf: (host) => certificates.table(name).select(host) ?? port.defaultCertificate,
       name,
       port,
-      requestIds: this.kit.requestIds ?? true,
+      requestIds: this.deps.requestIds ?? true,
       hosts: this.scope.hosts(name),
       tunnels: this.scope.tunnels,
       slot: (pipeline) => this.scope.pipeline(pipeline),
-      observer: this.kit.observer,
-      tracing: this.kit.tracing,
-      onShed: (what) => this.kit.onShed?.(what),
-      describeFailure: this.kit.failuresOf?.(name),
+      observer: this.deps.observer,
+      tracing: this.deps.tracing,
+      onShed: (what) => this.deps.onShed?.(what),
+      describeFailure: this.deps.failuresOf?.(name),
       now: () => performance.now(),
       wallClock: () => Date.now(),
     });
-    return this.kit.around?.(name, handler, this.scope.hosts(name)) ?? handler;
+    return this.deps.around?.(name, handler, this.scope.hosts(name)) ?? handler;
   }
 }
 

@@ -15,7 +15,7 @@ import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
 import { BrokerLog } from './broker-log.ts';
 
-export interface RunningKit {
+export interface RunningDeps {
   readonly log: Log;
   readonly outbound: Outbound;
   readonly slot: (pipeline: string) => PipelineSlot<PipelineInstance>;
@@ -27,17 +27,17 @@ type OpenStore = (options: StoreOptions) => Store & { readonly fault?: string | 
 const quietMs = 10_000;
 
 /** Loads what the service needs. The returned function takes the object's `namespace/name` and starts the broker. */
-export async function starter(service: BrokerService): Promise<(object: string, kit: RunningKit) => RunningBroker> {
+export async function starter(service: BrokerService): Promise<(object: string, deps: RunningDeps) => RunningBroker> {
   if (service.redis === undefined) {
-    return (object, kit) => new RunningBroker(object, service, kit, (options) => new MemoryStore(options));
+    return (object, deps) => new RunningBroker(object, service, deps, (options) => new MemoryStore(options));
   }
   const { openRedisStore } = await import('#proxy/mqtt/redis/redis-store.ts');
   const { host, port, outside, ...access } = service.redis;
   const server = { ...access, address: `${isIPv6(host) ? `[${host}]` : host}:${port}` };
-  return (object, kit) => {
-    const outbound = outside === true ? kit.outbound.within([]) : kit.outbound;
-    const open: OpenStore = (options) => openRedisStore({ ...options, server, object, outbound, log: kit.log });
-    return new RunningBroker(object, service, kit, open);
+  return (object, deps) => {
+    const outbound = outside === true ? deps.outbound.within([]) : deps.outbound;
+    const open: OpenStore = (options) => openRedisStore({ ...options, server, object, outbound, log: deps.log });
+    return new RunningBroker(object, service, deps, open);
   };
 }
 
@@ -48,16 +48,16 @@ export class RunningBroker {
   readonly shared: boolean;
   readonly storeDrops: Record<DropReason, number> = { queueFull: 0, expired: 0, tooLarge: 0, sessionEnded: 0 };
   private readonly object: string;
-  private readonly kit: RunningKit;
+  private readonly deps: RunningDeps;
   private readonly redis: BrokerService['redis'];
   private loggedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(object: string, service: BrokerService, kit: RunningKit, openStore: OpenStore) {
+  constructor(object: string, service: BrokerService, deps: RunningDeps, openStore: OpenStore) {
     this.object = `MQTTProxy ${object}`;
-    this.kit = kit;
+    this.deps = deps;
     this.redis = service.redis;
     this.shared = service.redis !== undefined;
-    const log = new BrokerLog(kit.log, this.object, () => performance.now());
+    const log = new BrokerLog(deps.log, this.object, () => performance.now());
     this.store = openStore({
       limits: service.limits,
       onWill: (message, client) => this.broker.publishWill(message, client),
@@ -103,16 +103,16 @@ export class RunningBroker {
   }
 
   private hooksOf({ pipelines }: BrokerService): PacketHooks {
-    const { object, kit } = this;
-    const slots = Object.fromEntries(Object.entries(pipelines).map(([type, unit]) => [type, kit.slot(unit)]));
-    return packetHooks(slots, (fields, message) => kit.log.warn({ object, ...fields }, message));
+    const { object, deps } = this;
+    const slots = Object.fromEntries(Object.entries(pipelines).map(([type, unit]) => [type, deps.slot(unit)]));
+    return packetHooks(slots, (fields, message) => deps.log.warn({ object, ...fields }, message));
   }
 
   private failed(err: unknown): void {
     const now = performance.now();
     if (now - this.loggedAt < quietMs) return;
     this.loggedAt = now;
-    this.kit.log.warn({ object: this.object, err }, 'an operation of the MQTT broker failed');
+    this.deps.log.warn({ object: this.object, err }, 'an operation of the MQTT broker failed');
   }
 }
 

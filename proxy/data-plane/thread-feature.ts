@@ -6,7 +6,7 @@ import type { RawService } from '#proxy/listeners/raw-connection.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { Pipelines } from './pipelines.ts';
 import type { Staged } from './staged.ts';
-import { type PipelineKit } from '#proxy/pipeline/pipeline.ts';
+import { type PipelineDeps } from '#proxy/pipeline/pipeline.ts';
 
 export type ThreadFeature = (context: ThreadContext) => ThreadPart;
 
@@ -15,7 +15,7 @@ export interface ThreadContext {
   /** Absent = this is the only data thread. */
   readonly group: ThreadGroupFacts | undefined;
   readonly pipelines: Pipelines;
-  readonly outbound: PipelineKit['outbound'];
+  readonly outbound: PipelineDeps['outbound'];
   readonly log: Log;
 }
 

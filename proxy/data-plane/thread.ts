@@ -6,10 +6,10 @@ import { CacheStore } from '#proxy/cache/store.ts';
 import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
 import { upstreamEvents, upstreamEventSeries } from '#proxy/contract/upstream-events.ts';
 import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
-import { openFigures } from '#proxy/figures/open-figures.ts';
+import { openStats } from '#proxy/figures/open-figures.ts';
 import { loadedFilters, loadFilters } from '#proxy/filters/index.ts';
-import { AddressPlaces } from '#proxy/listeners/address-places.ts';
-import { ClientPlaces } from '#proxy/listeners/client-places.ts';
+import { AddressSlots } from '#proxy/listeners/address-places.ts';
+import { ClientSlots } from '#proxy/listeners/client-places.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import { DataThread } from '#proxy/pipeline/data-thread.ts';
 import { connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
@@ -79,7 +79,7 @@ export function startPlane(
   const cache = new CacheStore(start.cache, start.index);
   const tables = new TableRequests(answer);
   const accessLog = openAccessLog(start, { cells: series.thread, arena, log, threads: start.count ?? 1 });
-  const figures = openFigures({ series, memoryBudget: start.memoryBudget, now: processNow, timer: runInBackground });
+  const figures = openStats({ series, memoryBudget: start.memoryBudget, now: processNow, timer: runInBackground });
   const requests = new RequestKeeper(processNow);
   const optional = start.easegressMetrics === true ? [easegressCounter(series)] : [];
   if (start.hooks !== undefined) optional.push(start.hooks.observer);
@@ -172,8 +172,8 @@ export function startPlane(
       trustedPeers: new CidrSet(start.trustedPeers),
       requestIds: start.requestIds ?? true,
       relays: new CidrSet(start.proxyProtocolFrom ?? []),
-      places: new AddressPlaces(start.maxConnectionsPerAddress ?? 0, start.addresses, start.index),
-      clients: new ClientPlaces(start.maxClients, start.clients, start.index),
+      addressSlots: new AddressSlots(start.maxConnectionsPerAddress ?? 0, start.addresses, start.index),
+      clients: new ClientSlots(start.maxClients, start.clients, start.index),
       onShed: (what) => addOne(series.thread, shedCells[what]),
       graceMs: start.graceMs,
       ...(start.deadline === undefined ? {} : { drainMs: start.deadline }),

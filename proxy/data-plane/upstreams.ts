@@ -5,12 +5,12 @@ import { isIP } from 'node:net';
 import type { HasStates, UnitState } from '#proxy/contract/live-state.ts';
 import type { EndpointsContent, UpstreamContent, Unit } from '#proxy/contract/units.ts';
 import { ManyMap } from '#proxy/primitives/many-map.ts';
-import type { ConnectKit } from '#proxy/upstream/connect.ts';
+import type { ConnectDeps } from '#proxy/upstream/connect.ts';
 import { ForwardingUpstream } from '#proxy/upstream/forwarding-upstream.ts';
 import { PoolRate } from '#proxy/upstream/pool-rate.ts';
 import { UpstreamSlot } from '#proxy/upstream/slot.ts';
 import type { Forwarder, ForwarderSettings } from '#proxy/upstream/upstream.ts';
-import { createQueues, disposeQueues, type UpstreamKit, type UpstreamQueues } from '#proxy/upstream/kit.ts';
+import { createQueues, disposeQueues, type UpstreamDeps, type UpstreamQueues } from '#proxy/upstream/kit.ts';
 import { createUpstream, type UpstreamInstance } from '#proxy/upstream/upstream-instance.ts';
 import { References } from './references.ts';
 import type { Staged } from './staged.ts';
@@ -18,7 +18,7 @@ import type { ResolvedNames, ServerNews } from '#proxy/threads/thread-messages.t
 
 export class Upstreams {
   readonly slots = new References((name) => new UpstreamSlot(name));
-  private readonly kit: UpstreamKit;
+  private readonly deps: UpstreamDeps;
   private readonly queues: UpstreamQueues;
   private readonly endpoints = new Map<string, EndpointsContent>();
   private readonly contents = new Map<string, UpstreamContent>();
@@ -30,12 +30,12 @@ export class Upstreams {
   /** Addresses that the main thread sent while the current change was being prepared. */
   private news: Record<string, readonly string[]> = {};
 
-  constructor(kit: UpstreamKit) {
-    this.queues = createQueues(kit);
-    this.kit = { ...kit, shared: this.queues };
+  constructor(deps: UpstreamDeps) {
+    this.queues = createQueues(deps);
+    this.deps = { ...deps, shared: this.queues };
   }
 
-  get connectKit(): ConnectKit {
+  get connectDeps(): ConnectDeps {
     return this.queues.connect;
   }
 
@@ -50,13 +50,13 @@ export class Upstreams {
   forwarder(name: string, settings: ForwarderSettings, outside: boolean): Forwarder {
     // Clients choose these servers, so their failures say nothing about the gateway.
     const shared = { ...this.queues, failures: null };
-    return new ForwardingUpstream(name, { ...settings, outside }, { ...this.kit, shared });
+    return new ForwardingUpstream(name, { ...settings, outside }, { ...this.deps, shared });
   }
 
   /** Throws if the build fails. */
   prepare(unit: Unit<'upstream'>, resolved: ResolvedNames): Staged {
     const { name, content } = unit;
-    const instance = createUpstream(name, content, this.kit);
+    const instance = createUpstream(name, content, this.deps);
     instance.setResolved(resolved);
     return {
       commit: () => {
@@ -135,12 +135,12 @@ export class Upstreams {
     slot.rate?.dispose();
     slot.rate = null;
     if (rate === undefined) return;
-    const { kit } = this;
+    const { deps } = this;
     slot.rate = new PoolRate(slot.name, rate, {
-      now: () => (kit.common ?? kit).now(),
-      timer: (ms, run) => kit.timer(ms, run),
-      sharedByAll: (key, slots) => kit.common?.counters(key, slots) ?? new Int32Array(slots),
-      count: (event) => kit.common?.count?.(slot.name, `rate_limit_${event}`),
+      now: () => (deps.common ?? deps).now(),
+      timer: (ms, run) => deps.timer(ms, run),
+      sharedByAll: (key, slots) => deps.common?.counters(key, slots) ?? new Int32Array(slots),
+      count: (event) => deps.common?.count?.(slot.name, `rate_limit_${event}`),
     });
   }
 

@@ -11,7 +11,7 @@ export interface Range {
 /**
  * A request with more ranges gets the whole file. So does one whose overlapping ranges add up to more than the file.
  */
-const mostRanges = 32;
+const maxRanges = 32;
 
 /** `whole`: the header is ignored, so the client gets the whole file. `none`: no range lies within the file. */
 export function rangesOf(header: string, size: number): readonly Range[] | 'whole' | 'none' {
@@ -20,7 +20,7 @@ export function rangesOf(header: string, size: number): readonly Range[] | 'whol
     .split(',')
     .map((text) => text.trim())
     .filter((text) => text !== '');
-  if (texts.length === 0 || texts.length > mostRanges) return 'whole';
+  if (texts.length === 0 || texts.length > maxRanges) return 'whole';
   const ranges: Range[] = [];
   for (const text of texts) {
     const [, first = '', last = ''] = /^(\d*)-(\d*)$/.exec(text) ?? [];

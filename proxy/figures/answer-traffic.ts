@@ -5,10 +5,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { sumRows } from '#proxy/contract/traffic-merge.ts';
 import {
   columnCount,
-  figureId,
+  statsId,
   historySteps,
   scoreOf,
-  type FigureKind,
+  type StatsKind,
   type FullQuery,
   type RateWindow,
   type TrafficAnswer,
@@ -31,7 +31,7 @@ interface Candidate {
 /** A slice of this many rows delays requests by about a millisecond. */
 const rowsPerTurn = 20;
 
-const kindsOfUnits = new Map<string, FigureKind>([
+const kindsOfUnits = new Map<string, StatsKind>([
   ['listener', 'listener'],
   ['owner', 'owner'],
   ['pipeline', 'pipeline'],
@@ -67,7 +67,7 @@ async function select(table: MeterTable, query: FullQuery): Promise<{ names: str
       same.reduce((sum, one) => sum + one.rate(now, window, column), 0);
     list.offer(meter, scoreOf(sort, rate));
   });
-  const names = [...lists.values()].flatMap((list) => list.best().map(({ name }) => figureId(name.unit, name.part)));
+  const names = [...lists.values()].flatMap((list) => list.best().map(({ name }) => statsId(name.unit, name.part)));
   return { names, isCut: [...lists.values()].some((list) => list.offered > limit) };
 }
 

@@ -2,7 +2,7 @@
 // when a meter is created or grows.
 
 import { bucketOf } from '#proxy/contract/histogram.ts';
-import type { FigureKind } from '#proxy/contract/traffic.ts';
+import type { StatsKind } from '#proxy/contract/traffic.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
 import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
@@ -11,7 +11,7 @@ import type { MeterTable } from './meter-table.ts';
 import type { Sample } from './meter.ts';
 
 /** Custom filters can return any text as their result. */
-const longestResult = 64;
+const maxResultLength = 64;
 
 export class TrafficCounter implements RequestObserver {
   private readonly table: MeterTable;
@@ -66,14 +66,14 @@ export class TrafficCounter implements RequestObserver {
     this.sample.bucket = bucketOf(this.sample.durationMs);
   }
 
-  private addToUnit(kind: FigureKind, unit: string, from: string): void {
+  private addToUnit(kind: StatsKind, unit: string, from: string): void {
     const { table, sample } = this;
     const meter =
       table.find(unit, '') ?? table.create({ kind, unit, part: '', from, owner: '', pipeline: '' }, sample.step);
     meter?.add(sample);
   }
 
-  private addToPart(kind: FigureKind, unit: string, part: string): void {
+  private addToPart(kind: StatsKind, unit: string, part: string): void {
     const { table, sample } = this;
     const meter =
       table.find(unit, part) ?? table.create({ kind, unit, part, from: unit, owner: '', pipeline: '' }, sample.step);
@@ -105,7 +105,7 @@ export class TrafficCounter implements RequestObserver {
     for (let index = 0; index < steps.length; index++) {
       const { node, result, durationMs } = steps[index] as PipelineTrace['steps'][number];
       const isCause = result !== '' && index === steps.length - 1;
-      sample.code = result === '' ? 'ok' : result.length > longestResult ? 'other' : result;
+      sample.code = result === '' ? 'ok' : result.length > maxResultLength ? 'other' : result;
       sample.errors = isCause ? errors : 0;
       sample.failures = isCause ? failures : 0;
       this.setDuration(durationMs);

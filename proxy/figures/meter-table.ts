@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { column, historySteps, stepSeconds } from '#proxy/contract/traffic.ts';
 import { Meter, type MeterName } from './meter.ts';
 
-export interface MeterTableKit {
+export interface MeterTableDeps {
   /** Monotonic milliseconds. The wall clock is never used, so setting it does not affect the stats. */
   readonly now: () => number;
   readonly timer: (ms: number, run: () => void) => unknown;
@@ -26,7 +26,7 @@ const newMeterBytes = 900;
 const metersPerTurn = 1_000;
 
 export class MeterTable {
-  private readonly kit: MeterTableKit;
+  private readonly deps: MeterTableDeps;
   private readonly entries = new Map<string, Entry>();
   private readonly startedAt: number;
   private bytes = 0;
@@ -34,15 +34,15 @@ export class MeterTable {
   private lastLoss = Number.NEGATIVE_INFINITY;
   private isSweepDue = false;
 
-  constructor(kit: MeterTableKit) {
-    this.kit = kit;
-    this.startedAt = kit.now();
-    kit.counted(0, 0);
+  constructor(deps: MeterTableDeps) {
+    this.deps = deps;
+    this.startedAt = deps.now();
+    deps.counted(0, 0);
   }
 
   /** The current time in fractional steps. */
   now(): number {
-    return (this.kit.now() - this.startedAt) / (stepSeconds * 1000);
+    return (this.deps.now() - this.startedAt) / (stepSeconds * 1000);
   }
 
   /** Some requests of the last 15 minutes are missing for lack of memory. */
@@ -60,7 +60,7 @@ export class MeterTable {
   /** Null if there is no room. Listeners are always counted, because the totals of the proxy come from them. */
   create(name: MeterName, step: number): Meter | null {
     if (!this.isSweepDue) this.scheduleSweep();
-    if (this.bytes >= this.kit.budgetBytes && name.kind !== 'listener') {
+    if (this.bytes >= this.deps.budgetBytes && name.kind !== 'listener') {
       this.noteLoss(step);
       return null;
     }
@@ -107,8 +107,8 @@ export class MeterTable {
     });
     // Meters created during the sweep may count twice until the next sweep.
     this.bytes += bytes - before;
-    if (this.bytes > this.kit.budgetBytes * 0.95) await this.dropQuietest();
-    this.kit.counted(this.bytes, this.dropped);
+    if (this.bytes > this.deps.budgetBytes * 0.95) await this.dropQuietest();
+    this.deps.counted(this.bytes, this.dropped);
     this.dropped = 0;
   }
 
@@ -120,7 +120,7 @@ export class MeterTable {
       const rank = rankOf(meter, now);
       classes.set(rank, (classes.get(rank) ?? 0) + meter.bytes);
     });
-    const goal = this.kit.budgetBytes * 0.85;
+    const goal = this.deps.budgetBytes * 0.85;
     let excess = this.bytes - goal;
     const ranks = [...classes.keys()].toSorted((a, b) => a - b);
     const last = ranks.find((rank) => (excess -= classes.get(rank) ?? 0) <= 0) ?? Number.POSITIVE_INFINITY;
@@ -141,7 +141,7 @@ export class MeterTable {
 
   private scheduleSweep(): void {
     this.isSweepDue = true;
-    this.kit.timer(stepSeconds * 1000, () => {
+    this.deps.timer(stepSeconds * 1000, () => {
       void this.sweep().then(() => {
         if (this.entries.size > 0) return this.scheduleSweep();
         this.isSweepDue = false;

@@ -10,7 +10,7 @@ import {
   rateWindows,
   stepSeconds,
   windowNames,
-  type FigureKind,
+  type StatsKind,
   type RateWindow,
   type TrafficRow,
 } from '#proxy/contract/traffic.ts';
@@ -31,7 +31,7 @@ export interface Sample {
 }
 
 export interface MeterName {
-  readonly kind: FigureKind;
+  readonly kind: StatsKind;
   readonly unit: string;
   readonly part: string;
   /** The unit that its requests come from; '' for listeners and pipelines. */

@@ -5,35 +5,30 @@ import { threadCell, type SeriesPages } from '#proxy/process/series.ts';
 import type { RequestObserver } from '#proxy/records/record.ts';
 import { answerTraffic } from './answer-traffic.ts';
 import { TrafficCounter } from './count-traffic.ts';
-import { MeterTable, type MeterTableKit } from './meter-table.ts';
+import { MeterTable, type MeterTableDeps } from './meter-table.ts';
 
-export interface ThreadFigures {
+export interface ThreadStats {
   readonly counter: RequestObserver;
   readonly answer: (query: FullQuery) => Promise<TrafficAnswer>;
 }
 
-export interface FiguresKit extends Pick<MeterTableKit, 'now' | 'timer'> {
+export interface StatsDeps extends Pick<MeterTableDeps, 'now' | 'timer'> {
   readonly series: SeriesPages;
   /** The thread's memory budget for clients, in bytes. Stats may use an additional quarter of that. */
   readonly memoryBudget?: number | undefined;
 }
 
-export const mostFigureBytes = 64 * 1024 * 1024;
+export const maxStatsBytes = 64 * 1024 * 1024;
 
-export function openFigures({
-  series,
-  memoryBudget = Number.POSITIVE_INFINITY,
-  now,
-  timer,
-}: FiguresKit): ThreadFigures {
+export function openStats({ series, memoryBudget = Number.POSITIVE_INFINITY, now, timer }: StatsDeps): ThreadStats {
   const { cells, base } = series.thread;
   const table = new MeterTable({
     now,
     timer,
-    budgetBytes: Math.min(mostFigureBytes, memoryBudget / 4),
+    budgetBytes: Math.min(maxStatsBytes, memoryBudget / 4),
     counted(bytes, dropped) {
-      cells[base + threadCell.figureBytes] = bytes;
-      cells[base + threadCell.figuresDropped] = (cells[base + threadCell.figuresDropped] as number) + dropped;
+      cells[base + threadCell.statsBytes] = bytes;
+      cells[base + threadCell.statsDropped] = (cells[base + threadCell.statsDropped] as number) + dropped;
     },
   });
   return { counter: new TrafficCounter(table), answer: (query) => answerTraffic({ table, series }, query) };

@@ -6,9 +6,9 @@ import { bucketsPerOctave } from '#proxy/contract/histogram.ts';
 /** A status code, or the result of a filter. */
 export type Code = number | string;
 
-const mostListed = 32;
+const maxListed = 32;
 /** Upstreams and custom filters can produce any number of distinct codes. */
-export const mostCodes = 48;
+export const maxStatusCodes = 48;
 const noCounts = new Uint32Array(0);
 
 export class Period {
@@ -35,7 +35,7 @@ export class Period {
     if (at >= 0 && at < this.counts.length) this.counts[at] = (this.counts[at] as number) + 1;
     else if (this.counts !== noCounts) this.widen(bucket);
     else if (this.listed === null) this.listed = [bucket];
-    else if (this.listed.push(bucket) > mostListed) this.leaveList(this.listed);
+    else if (this.listed.push(bucket) > maxListed) this.leaveList(this.listed);
   }
 
   addCode(code: Code): void {
@@ -45,7 +45,7 @@ export class Period {
       codes[at + 1] = (codes[at + 1] as number) + 1;
       return;
     }
-    if (codes.length < 2 * mostCodes || code === 'other') codes.push(code, 1);
+    if (codes.length < 2 * maxStatusCodes || code === 'other') codes.push(code, 1);
     else this.addCode('other');
   }
 

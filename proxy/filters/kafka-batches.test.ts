@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { fc } from '#test/support/property.ts';
-import { Batches, mostHeld } from './kafka-batches.ts';
+import { Batches, maxHeldBytes } from './kafka-batches.ts';
 import type { Brokers, Failure, ProduceRequest, ProducerId, RecordBatch } from './kafka-brokers.ts';
 
 /** What happens to a request. `unanswered`: it is written, but the response is lost. `silent`: the call takes 30 s. */
@@ -162,7 +162,7 @@ describe('messages for Kafka', () => {
       while (cluster.add(`${key} ${count}`, key, { size: 1_000_000 })) count++;
       return count;
     };
-    expect(fill(1)).toBe(Math.floor(mostHeld / 1_000_000));
+    expect(fill(1)).toBe(Math.floor(maxHeldBytes / 1_000_000));
     await cluster.run(100);
     expect([fill(1), fill(0), fill(2)]).toEqual([0, 16, 0]);
     await cluster.run();

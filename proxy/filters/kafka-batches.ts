@@ -42,7 +42,7 @@ const maxLookups = 16;
  * Maximum bytes that are queued or in flight. Bytes of stalled partitions do not count against other partitions, up to
  * the same amount again.
  */
-export const mostHeld = 16 * 1024 * 1024;
+export const maxHeldBytes = 16 * 1024 * 1024;
 /** Memory overhead of a message in addition to its content. */
 const messageSize = 256;
 
@@ -73,8 +73,8 @@ export class Batches {
     const now = this.deps.now();
     if (now >= this.pruneAt) this.prune(now);
     const partition = this.partitionFor(this.topicOf(name), message, now);
-    const reserve = partition.isStalled(now) ? 0 : Math.min(this.stalled, mostHeld);
-    if (this.held + size > mostHeld + reserve) return false;
+    const reserve = partition.isStalled(now) ? 0 : Math.min(this.stalled, maxHeldBytes);
+    if (this.held + size > maxHeldBytes + reserve) return false;
     this.held += size;
     const release: Done = (error) => {
       this.held -= size;

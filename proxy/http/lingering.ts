@@ -2,8 +2,8 @@
 // client is sending, the kernel would reset it, and the client might lose the response (RFC 9112 9.6).
 
 /** As in nginx and Apache: 30 seconds in total, and five seconds without data. */
-const mostPeriods = 30;
-const mostSilent = 5;
+const maxPeriods = 30;
+const maxSilentPeriods = 5;
 
 export class Lingering {
   private periods = 0;
@@ -17,6 +17,6 @@ export class Lingering {
   goesOn(bytes: number, inRequest: boolean): boolean {
     this.silent = bytes > this.seen ? 0 : this.silent + 1;
     this.seen = bytes;
-    return ++this.periods < mostPeriods && this.silent < (inRequest ? mostSilent : 1);
+    return ++this.periods < maxPeriods && this.silent < (inRequest ? maxSilentPeriods : 1);
   }
 }

@@ -121,15 +121,15 @@ describe('a batch of writes', () => {
   it('keeps few objects for a turn with thousands of small parts', async () => {
     await using sockets = await pair();
     const batch = new WriteBatch(sockets.near, new Owner(), 1 << 20);
-    let [sent, most, back] = ['', 0, 0];
+    let [sent, peak, back] = ['', 0, 0];
     for (let i = 0; i < 5000; i++) {
       batch.add(`${i} `);
       batch.addLent(Buffer.from('\xe4', 'latin1'), { recycle: () => back++ });
       sent += `${i} \xe4`;
       const held = Object.values(batch).flat();
-      most = Math.max(most, held.length);
+      peak = Math.max(peak, held.length);
     }
-    expect(most).toBeLessThan(300);
+    expect(peak).toBeLessThan(300);
     expect((await read(sockets.far, sent.length)).toString('latin1')).toBe(sent);
     expect(back).toBe(5000);
   });

@@ -23,7 +23,7 @@ const smallPart = 1024;
  * Number of small parts after which they are copied without waiting for the end of the iteration. A read of 64 KiB can
  * contain ten thousand chunks, and an iteration one read for each connection.
  */
-const mostParts = 256;
+const maxParts = 256;
 
 export class WriteBatch {
   /** Bytes passed to the socket so far. */
@@ -52,7 +52,7 @@ export class WriteBatch {
     this.parts.push(part);
     this.queued += part.length;
     if (!this.scheduled) this.schedule();
-    if (this.parts.length >= mostParts && this.queued < this.parts.length * smallPart) this.gather();
+    if (this.parts.length >= maxParts && this.queued < this.parts.length * smallPart) this.gather();
   }
 
   /** Queues data in a buffer that is returned to `lender`, if it has recycle(). */

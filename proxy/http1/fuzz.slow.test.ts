@@ -30,19 +30,19 @@ describe('mutated messages', () => {
 
   it('end every connection on a socket, and reach the handler complete or not at all', async () => {
     const draw = new Draw(7);
-    await using kit = await startHttp1();
+    await using harness = await startHttp1();
     for (let round = 0; round < 300; round++) {
-      kit.bodies.length = 0;
-      kit.requests.length = 0;
+      harness.bodies.length = 0;
+      harness.requests.length = 0;
       const text = mutated('request', draw);
-      const client = kit.client();
+      const client = harness.client();
       const cut = draw.below(text.length);
       client.send(text.slice(0, cut)).send(text.slice(cut)).end();
       const answers = (await client.untilEnd()).match(/^HTTP\/1\.1 [2-5]\d\d/gm) ?? [];
-      expect(answers.length).toBeLessThanOrEqual(kit.requests.length + 1);
+      expect(answers.length).toBeLessThanOrEqual(harness.requests.length + 1);
       client.socket.destroy();
     }
-    while (kit.listener.counters.open > 0) await new Promise((resolve) => setTimeout(resolve, 10));
-    expect(kit.connections[0]).toBe(0);
+    while (harness.listener.counters.open > 0) await new Promise((resolve) => setTimeout(resolve, 10));
+    expect(harness.connections[0]).toBe(0);
   });
 });

@@ -8,12 +8,12 @@ import { startHttp1 } from '#test/support/http1-kit.ts';
 const request = 'GET /a HTTP/1.1\r\nHost: a.test\r\nX-A: 1\r\n\r\n';
 
 it('a client’s connection forgets the head of its last request', async () => {
-  await using kit = await startHttp1();
+  await using harness = await startHttp1();
   const seen: WeakRef<object>[] = [];
-  const clients = [kit.client(), kit.client()];
+  const clients = [harness.client(), harness.client()];
   for (const client of clients) {
     await client.send(request).untilReceived('\r\n\r\n');
-    for (const { head } of kit.exchanges.splice(0)) seen.push(new WeakRef(head.headers));
+    for (const { head } of harness.exchanges.splice(0)) seen.push(new WeakRef(head.headers));
   }
   // The very last head is still held by the code that reads heads.
   expect((await gone(seen))[0]).toBe(true);

@@ -2,7 +2,7 @@
 // is raw bytes on a socket. "Closed" means that a valid request that follows gets no response.
 
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { startHttp1, type Http1Kit } from '#test/support/http1-kit.ts';
+import { startHttp1, type Http1Harness } from '#test/support/http1-kit.ts';
 
 const follower = 'GET /follower HTTP/1.1\r\nHost: a.test\r\nConnection: close\r\n\r\n';
 const get = (lines: string): string => `GET / HTTP/1.1\r\nHost: a.test\r\n${lines}\r\n`;
@@ -12,16 +12,16 @@ const encoding = (value: string): string => post(`Transfer-Encoding: ${value}\r\
 const length = (value: string): string => post(`Content-Length: ${value}\r\n`, 'ok');
 
 describe('what a client sends', () => {
-  let kit: Http1Kit;
+  let harness: Http1Harness;
   beforeAll(async () => {
-    kit = await startHttp1();
+    harness = await startHttp1();
   });
   afterAll(async () => {
-    await kit[Symbol.asyncDispose]();
+    await harness[Symbol.asyncDispose]();
   });
   beforeEach(() => {
-    kit.requests.length = 0;
-    kit.bodies.length = 0;
+    harness.requests.length = 0;
+    harness.bodies.length = 0;
   });
 
   const refused: [id: string, rfc: string, statuses: number[], input: string][] = [
@@ -127,14 +127,14 @@ describe('what a client sends', () => {
     ['expect-unknown', '9110 10.1.1', [417], post('Expect: foo\r\nContent-Length: 2\r\n', 'ok')],
   ];
   it.each(refused)('%s (%s) is refused and the connection closed', async (_id, _rfc, statuses, input) => {
-    const client = kit.client().send(input + follower);
+    const client = harness.client().send(input + follower);
     const text = await client.untilEnd();
     expect(statuses).toContain(Number(text.slice(9, 12)));
     expect(text).toMatch(
       /^HTTP\/1\.1 \d{3} [A-Za-z- ]+\r\nDate: .* GMT\r\nContent-Length: 0\r\nConnection: close\r\n\r\n$/,
     );
-    expect(kit.requests.filter((request) => request.includes('follower'))).toEqual([]);
-    expect(kit.bodies.filter((body) => !body.startsWith('error'))).toEqual([]);
+    expect(harness.requests.filter((request) => request.includes('follower'))).toEqual([]);
+    expect(harness.bodies.filter((body) => !body.startsWith('error'))).toEqual([]);
   });
 
   const read: [id: string, rfc: string, input: string, request: string, body: string | null][] = [
@@ -210,41 +210,41 @@ describe('what a client sends', () => {
   ];
   it.each(read)('%s (%s) is read as intended', async (...row) => {
     const [, , input, request, body] = row;
-    const client = kit.client().send(input + (input.includes('HTTP/1.0') ? '' : follower));
+    const client = harness.client().send(input + (input.includes('HTTP/1.0') ? '' : follower));
     await client.untilEnd();
-    expect(kit.requests[0]).toBe(request);
-    expect(kit.bodies).toEqual(body === null ? [] : [body]);
-    if (!input.includes('HTTP/1.0')) expect(kit.requests.slice(1)).toEqual(['GET /follower @a.test']);
+    expect(harness.requests[0]).toBe(request);
+    expect(harness.bodies).toEqual(body === null ? [] : [body]);
+    if (!input.includes('HTTP/1.0')) expect(harness.requests.slice(1)).toEqual(['GET /follower @a.test']);
   });
 
   it('preface-on-h1 (9113 3.4) is answered in HTTP/2', async () => {
-    const client = kit.client().send('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+    const client = harness.client().send('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
     // The header of a SETTINGS frame on stream 0.
     await client.untilReceived('\x04\x00\x00\x00\x00\x00');
     expect(client.received).not.toContain('HTTP/');
-    expect(kit.requests).toEqual([]);
+    expect(harness.requests).toEqual([]);
     client.reset();
   });
 
   it('a request that only starts like a preface is read as HTTP/1.1', async () => {
-    const slow = kit.client().send('PR');
+    const slow = harness.client().send('PR');
     slow.send('OPFIND / HTTP/1.1\r\nHost: a.test\r\nConnection: close\r\n\r\n');
     expect(await slow.untilEnd()).toMatch(/^HTTP\/1.1 200/);
-    expect(kit.requests).toEqual(['PROPFIND / @a.test']);
+    expect(harness.requests).toEqual(['PROPFIND / @a.test']);
   });
 
   it('a TLS hello on a cleartext port is closed without a response', async () => {
-    expect(await kit.client().send('\x16\x03\x01\x02\x00\x01').untilEnd()).toBe('');
+    expect(await harness.client().send('\x16\x03\x01\x02\x00\x01').untilEnd()).toBe('');
   });
 
   it('a chunked request and its successor are also read if they arrive byte by byte', async () => {
-    const client = kit.client();
+    const client = harness.client();
     for (const byte of chunked('2;a=b\r\nok\r\n0\r\nX: 1\r\n\r\n') + follower) {
       client.send(byte);
       await new Promise((resolve) => setImmediate(resolve));
     }
     await client.untilEnd();
-    expect(kit.requests).toEqual(['POST / @a.test', 'GET /follower @a.test']);
-    expect(kit.bodies).toEqual(['ok']);
+    expect(harness.requests).toEqual(['POST / @a.test', 'GET /follower @a.test']);
+    expect(harness.bodies).toEqual(['ok']);
   });
 });

@@ -26,8 +26,8 @@ function streamed(trailers: HeaderList | null, ...parts: string[]): PushBody {
 
 /** What a client of `request` receives until the connection ends; `Connection: close` is added. */
 async function received(request: string, handler: (exchange: Exchange) => void): Promise<string> {
-  await using kit = await startHttp1({ handler });
-  return await kit.client().send(request).untilEnd();
+  await using harness = await startHttp1({ handler });
+  return await harness.client().send(request).untilEnd();
 }
 
 const closing = get('Connection: close\r\n');
@@ -169,7 +169,7 @@ describe('responses', () => {
     ['longer', 'abcdef'],
     ['shorter', 'ab'],
   ])('are aborted if their body is %s than declared', async (_name, text) => {
-    await using kit = await startHttp1({
+    await using harness = await startHttp1({
       handler(exchange) {
         const body = new PushBody(3);
         exchange.respond(ok(), body);
@@ -179,16 +179,16 @@ describe('responses', () => {
         }, 5);
       },
     });
-    const client = kit.client().send(get());
-    await kit.until(() => kit.outcomes.length === 1);
+    const client = harness.client().send(get());
+    await harness.until(() => harness.outcomes.length === 1);
     await client.untilEnd();
-    expect(kit.outcomes[0]?.error?.code).toBe('Internal');
+    expect(harness.outcomes[0]?.error?.code).toBe('Internal');
     expect(client.error).toBe('ECONNRESET');
     expect(client.received).not.toContain('abcd');
   });
 
   it('resp-truncated-chunked (9112 8): never end cleanly if the source failed', async () => {
-    await using kit = await startHttp1({
+    await using harness = await startHttp1({
       handler(exchange) {
         const body = new PushBody();
         exchange.respond(ok(), body);
@@ -196,20 +196,22 @@ describe('responses', () => {
         setTimeout(() => body.fail(new ProxyError('UpstreamReset', 'gone')), 5);
       },
     });
-    const client = kit.client().send(get());
+    const client = harness.client().send(get());
     await client.untilEnd();
     expect(client.received).not.toContain('\r\n0\r\n');
     expect(client.error).toBe('ECONNRESET');
   });
 
   it('report their size on the wire to the log and metrics', async () => {
-    await using kit = await startHttp1({ handler: (exchange) => exchange.respond(ok(), streamed(null, 'one', 'two')) });
+    await using harness = await startHttp1({
+      handler: (exchange) => exchange.respond(ok(), streamed(null, 'one', 'two')),
+    });
     const request =
       'POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n2;x\r\nok\r\n0\r\n\r\n';
-    const client = kit.client().send(request);
+    const client = harness.client().send(request);
     const text = await client.untilEnd();
-    await kit.until(() => kit.outcomes.length === 1);
-    expect(kit.outcomes[0]).toEqual({
+    await harness.until(() => harness.outcomes.length === 1);
+    expect(harness.outcomes[0]).toEqual({
       status: 200,
       bytesIn: request.indexOf('\r\n\r\n') + 4,
       bytesOut: text.length,
@@ -218,23 +220,23 @@ describe('responses', () => {
   });
 
   it('count a request body as it was received, including chunk lines', async () => {
-    await using kit = await startHttp1();
+    await using harness = await startHttp1();
     const request = 'POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2;x\r\nok\r\n0\r\n\r\n';
-    kit.client().send(request);
-    await kit.until(() => kit.outcomes.length === 1);
-    expect(kit.outcomes[0]?.bytesIn).toBe(request.length);
+    harness.client().send(request);
+    await harness.until(() => harness.outcomes.length === 1);
+    expect(harness.outcomes[0]?.bytesIn).toBe(request.length);
   });
 });
 
 describe('order and interim responses', () => {
   it('pipeline-order (9112 9.3.2): responses follow the order of requests, and the handler sees one at a time', async () => {
     const parked: Exchange[] = [];
-    await using kit = await startHttp1({ handler: (exchange) => void parked.push(exchange) });
-    const client = kit.client().send(get('', '/1') + get('', '/2') + get('Connection: close\r\n', '/3'));
+    await using harness = await startHttp1({ handler: (exchange) => void parked.push(exchange) });
+    const client = harness.client().send(get('', '/1') + get('', '/2') + get('Connection: close\r\n', '/3'));
     for (let i = 0; i < 3; i++) {
-      await kit.until(() => parked.length === i + 1);
+      await harness.until(() => parked.length === i + 1);
       await new Promise((resolve) => setImmediate(resolve));
-      expect(kit.requests).toHaveLength(i + 1);
+      expect(harness.requests).toHaveLength(i + 1);
       answer(parked[i] as Exchange, `<${(parked[i] as Exchange).head.target}>`);
     }
     expect((await client.untilEnd()).match(/<[^>]+>/g)).toEqual(['</1>', '</2>', '</3>']);
@@ -243,13 +245,13 @@ describe('order and interim responses', () => {
   it('the server yields to the event loop between pipelined requests', async () => {
     let handled = 0;
     let atNextTurn = -1;
-    await using kit = await startHttp1({
+    await using harness = await startHttp1({
       handler(exchange) {
         if (++handled === 1) setImmediate(() => (atNextTurn = handled));
         answer(exchange, '');
       },
     });
-    await kit
+    await harness
       .client()
       .send(get().repeat(999) + get('Connection: close\r\n'))
       .untilEnd();
@@ -258,9 +260,9 @@ describe('order and interim responses', () => {
   });
 
   it('the server answers thousands of pipelined requests in order, without recursion and within its buffers', async () => {
-    await using kit = await startHttp1({ handler: (exchange) => answer(exchange, `<${exchange.head.target}>`) });
+    await using harness = await startHttp1({ handler: (exchange) => answer(exchange, `<${exchange.head.target}>`) });
     const count = 5000;
-    const client = kit.client();
+    const client = harness.client();
     for (let i = 0; i < count; i++) client.send(get('', `/${i}`));
     client.send(closing);
     const order = (await client.untilEnd()).match(/<\/\d+>/g) ?? [];
@@ -269,11 +271,11 @@ describe('order and interim responses', () => {
 
   it('expect-100 (9110 10.1.1): 100 is sent when the handler asks for the body, followed by the response', async () => {
     const parked: Exchange[] = [];
-    await using kit = await startHttp1({ handler: (exchange) => void parked.push(exchange) });
-    const client = kit
+    await using harness = await startHttp1({ handler: (exchange) => void parked.push(exchange) });
+    const client = harness
       .client()
       .send('POST / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 2\r\nConnection: close\r\n\r\n');
-    await kit.until(() => parked.length === 1);
+    await harness.until(() => parked.length === 1);
     await new Promise((resolve) => setTimeout(resolve, 20));
     expect(client.received).toBe('');
     echo(parked[0] as Exchange);
@@ -324,9 +326,9 @@ describe('upgrades', () => {
 
   it('ws-upgrade-tunnel, ws-early-data (9110 7.8): bytes pass in both directions, including those sent before the 101', async () => {
     const parked: Exchange[] = [];
-    await using kit = await startHttp1({ handler: (exchange) => void parked.push(exchange) });
-    const client = kit.client().send(`${websocket}early `);
-    await kit.until(() => parked.length === 1);
+    await using harness = await startHttp1({ handler: (exchange) => void parked.push(exchange) });
+    const client = harness.client().send(`${websocket}early `);
+    await harness.until(() => parked.length === 1);
     client.send('bird ');
     await new Promise((resolve) => setTimeout(resolve, 20));
     const exchange = parked[0] as Exchange;
@@ -351,18 +353,18 @@ describe('upgrades', () => {
     expect(await client.untilEnd()).toMatch(
       /^HTTP\/1\.1 101 Switching Protocols\r\nSec-WebSocket-Accept: x\r\nUpgrade: websocket\r\nConnection: upgrade\r\n\r\nworm$/,
     );
-    await kit.until(() => kit.outcomes.length === 1);
-    expect(kit.outcomes[0]).toMatchObject({ status: 101, error: null, bytesIn: websocket.length + 11 });
-    expect(kit.requests).toHaveLength(1);
+    await harness.until(() => harness.outcomes.length === 1);
+    expect(harness.outcomes[0]).toMatchObject({ status: 101, error: null, bytesIn: websocket.length + 11 });
+    expect(harness.requests).toHaveLength(1);
   });
 
   it('ws-origin-refuses (6455 4.2): a refused upgrade leaves a usable connection', async () => {
-    await using kit = await startHttp1({ handler: (exchange) => answer(exchange, 'no') });
-    const client = kit.client().send(websocket);
+    await using harness = await startHttp1({ handler: (exchange) => answer(exchange, 'no') });
+    const client = harness.client().send(websocket);
     await client.untilReceived('no');
     client.send(closing);
     await client.untilEnd();
-    expect(kit.requests).toHaveLength(2);
+    expect(harness.requests).toHaveLength(2);
   });
 
   it('the connection closes if bytes follow a refused upgrade, because their protocol is unknown', async () => {
@@ -375,11 +377,11 @@ describe('upgrades', () => {
     ['h2c', get('Connection: upgrade\r\nUpgrade: websocket, h2c\r\n')],
     ['HTTP/1.0', 'GET / HTTP/1.0\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n'],
   ])('%s offers no tunnel and shows no Upgrade', async (_name, request) => {
-    await using kit = await startHttp1({ handler: (exchange) => answer(exchange, '') });
-    kit.client().send(request);
-    await kit.until(() => kit.exchanges.length === 1);
-    expect(kit.exchanges[0]?.tunnel).toBeNull();
-    expect(kit.exchanges[0]?.head.headers.has('upgrade')).toBe(false);
+    await using harness = await startHttp1({ handler: (exchange) => answer(exchange, '') });
+    harness.client().send(request);
+    await harness.until(() => harness.exchanges.length === 1);
+    expect(harness.exchanges[0]?.tunnel).toBeNull();
+    expect(harness.exchanges[0]?.head.headers.has('upgrade')).toBe(false);
   });
 
   it('the protocol is not switched in the middle of a request', async () => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, BodySink, Exchange } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { startHttp1, type Http1Kit, type Http1Options } from '#test/support/http1-kit.ts';
+import { startHttp1, type Http1Harness, type Http1Options } from '#test/support/http1-kit.ts';
 import type { RawClient } from '#test/support/raw-client.ts';
 import type { TunnelEnd } from '#proxy/http/server-context.ts';
 import { goingAway } from './tunnel.ts';
@@ -38,7 +38,7 @@ class Pushed implements Body {
 }
 
 interface Tunnel extends AsyncDisposable {
-  readonly kit: Http1Kit;
+  readonly harness: Http1Harness;
   readonly client: RawClient;
   readonly down: Pushed;
   readonly exchange: Exchange;
@@ -57,7 +57,7 @@ async function openTunnel(
   const down = new Pushed();
   const up: Tunnel['up'] = { text: '', ended: false, error: null };
   const reasons: TunnelEnd[] = [];
-  const kit = await startHttp1({
+  const harness = await startHttp1({
     ...options,
     listener: { onTunnelEnded: (reason) => reasons.push(reason) },
     handler(exchange) {
@@ -76,12 +76,21 @@ async function openTunnel(
       });
     },
   });
-  const client = kit.client().send(ask(protocol));
+  const client = harness.client().send(ask(protocol));
   await client.untilReceived('\r\n\r\n');
-  const exchange = kit.exchanges[0];
+  const exchange = harness.exchanges[0];
   if (exchange === undefined) throw new Error('no exchange');
   const got = (): string => client.received.slice(client.received.indexOf('\r\n\r\n') + 4);
-  return { kit, client, down, exchange, up, reasons, got, [Symbol.asyncDispose]: () => kit[Symbol.asyncDispose]() };
+  return {
+    harness,
+    client,
+    down,
+    exchange,
+    up,
+    reasons,
+    got,
+    [Symbol.asyncDispose]: () => harness[Symbol.asyncDispose](),
+  };
 }
 
 describe('a WebSocket that has to end', () => {
@@ -90,7 +99,7 @@ describe('a WebSocket that has to end', () => {
     async (extension) => {
       const fields = extension === '' ? [] : ([['Sec-WebSocket-Extensions', extension]] as const);
       await using tunnel = await openTunnel('WebSocket', fields);
-      const { client, down, exchange, up, reasons, got, kit } = tunnel;
+      const { client, down, exchange, up, reasons, got, harness } = tunnel;
       down.push(text('hello'));
       await client.untilReceived('hello');
       exchange.endTunnel?.();
@@ -104,8 +113,8 @@ describe('a WebSocket that has to end', () => {
       expect(got()).toBe(text('hello') + close);
       expect(down.recycled).toBe((text('hello') + text('late')).length);
       client.end();
-      await kit.until(() => kit.outcomes.length === 1);
-      expect(kit.outcomes[0]).toMatchObject({ status: 101, error: null });
+      await harness.until(() => harness.outcomes.length === 1);
+      expect(harness.outcomes[0]).toMatchObject({ status: 101, error: null });
       expect(reasons).toEqual(['route']);
     },
   );
@@ -146,10 +155,10 @@ describe('a WebSocket that has to end', () => {
 
   it('is cut off if it does not close in time', async () => {
     await using tunnel = await openTunnel('websocket', [], { limits: { farewellTimeout: 50 } });
-    const { client, exchange, up, kit, reasons } = tunnel;
+    const { client, exchange, up, harness, reasons } = tunnel;
     exchange.endTunnel?.();
     await client.until(() => client.closed);
-    await kit.until(() => kit.outcomes.length === 1);
+    await harness.until(() => harness.outcomes.length === 1);
     expect(up.error?.code).toBe('ShuttingDown');
     expect(reasons).toEqual(['route']);
   });
@@ -179,12 +188,12 @@ describe('an idle tunnel', () => {
 
   it('stays open while the other direction has traffic', async () => {
     await using tunnel = await openTunnel('other', [], { limits: { tunnelTimeout: 400 } });
-    const { client, up, reasons, kit } = tunnel;
+    const { client, up, reasons, harness } = tunnel;
     const pings = setInterval(() => client.send('.'), 50);
     while (up.text.length < 60) await new Promise((resolve) => setImmediate(resolve));
     clearInterval(pings);
     expect([client.closed, reasons]).toEqual([false, []]);
-    await kit.until(() => kit.outcomes.length === 1);
+    await harness.until(() => harness.outcomes.length === 1);
     expect(reasons).toEqual(['idle']);
   });
 });

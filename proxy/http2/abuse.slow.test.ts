@@ -5,25 +5,25 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { BufferBody } from '#proxy/exchange/body.ts';
 import type { Exchange } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { echo, startHttp1, type Http1Kit, type Http1Options } from '#test/support/http1-kit.ts';
+import { echo, startHttp1, type Http1Harness, type Http1Options } from '#test/support/http1-kit.ts';
 import { fieldBlock, frame, get, number, post, type Fields, type Http2Peer } from '#test/support/http2-peer.ts';
 import { errorCode, flag, frameType, setting } from './frames.ts';
 import { http2Limits } from './limits.ts';
 
-let kit: Http1Kit;
+let harness: Http1Harness;
 
 afterEach(async () => {
-  await kit[Symbol.asyncDispose]();
+  await harness[Symbol.asyncDispose]();
 });
 
 async function start(options: Http1Options = {}): Promise<Http2Peer> {
-  kit = await startHttp1(options);
-  return kit.http2();
+  harness = await startHttp1(options);
+  return harness.http2();
 }
 
 /** Checks that another client on the same thread is served during and after the attack. */
 async function othersAreServed(): Promise<void> {
-  const other = kit
+  const other = harness
     .http2()
     .hello()
     .headers(1, [...post, ['x-other', '1']], 0);
@@ -68,7 +68,7 @@ describe('abuse', () => {
       await flood(client, piece, 1);
     }
     await isTold(client, errorCode.enhanceYourCalm);
-    expect(kit.requests.length).toBeLessThanOrEqual(http2Limits.resetBurst + http2Limits.resetsPerSecond * 10);
+    expect(harness.requests.length).toBeLessThanOrEqual(http2Limits.resetBurst + http2Limits.resetsPerSecond * 10);
     await othersAreServed();
   });
 
@@ -90,7 +90,7 @@ describe('abuse', () => {
       await flood(client, piece, 1);
     }
     await isTold(client, errorCode.enhanceYourCalm);
-    expect(kit.requests.length).toBeLessThanOrEqual(http2Limits.resetBurst + http2Limits.resetsPerSecond * 10);
+    expect(harness.requests.length).toBeLessThanOrEqual(http2Limits.resetBurst + http2Limits.resetsPerSecond * 10);
     await othersAreServed();
   });
 
@@ -99,12 +99,12 @@ describe('abuse', () => {
     const fields: Fields = [...get, ['x-a', 'x'.repeat(15_000)]];
     for (let i = 0; i < 100; i++) client.headers(2 * i + 1, fields);
     await client.until(() => client.resetCode(199) >= 0);
-    const taken = kit.requests.length;
+    const taken = harness.requests.length;
     expect(taken * 15_000).toBeGreaterThan(0.9 * http2Limits.headsUnderWay);
     expect(taken * 15_000).toBeLessThan(http2Limits.headsUnderWay);
     expect(client.resetCode(199)).toBe(errorCode.refusedStream);
     client.reset(1).headers(201, fields);
-    await kit.until(() => kit.requests.length > taken);
+    await harness.until(() => harness.requests.length > taken);
     await othersAreServed();
   });
 
@@ -116,7 +116,7 @@ describe('abuse', () => {
       1,
     );
     await isTold(client, errorCode.enhanceYourCalm);
-    expect(kit.requests).toEqual([]);
+    expect(harness.requests).toEqual([]);
     await othersAreServed();
   });
 
@@ -133,7 +133,7 @@ describe('abuse', () => {
       1000,
     );
     await isTold(client, errorCode.enhanceYourCalm);
-    expect(kit.requests).toEqual([]);
+    expect(harness.requests).toEqual([]);
     await othersAreServed();
   });
 
@@ -142,7 +142,7 @@ describe('abuse', () => {
     client.frame(frameType.headers, flag.endStream, 1, fieldBlock(get)).frame(frameType.continuation, 0, 1, 'x');
     client.socket.resetAndDestroy();
     await othersAreServed();
-    expect(kit.requests).toHaveLength(1);
+    expect(harness.requests).toHaveLength(1);
   });
 
   const settingsOfOne = Buffer.from([0, setting.initialWindowSize, 0, 1, 0, 0]);
@@ -161,7 +161,7 @@ describe('abuse', () => {
   ];
   it.each(idle)('a flood of %s', async (_, each) => {
     const client = (await start({ handler: silent })).hello().headers(1, get);
-    await kit.until(() => kit.requests.length === 1);
+    await harness.until(() => harness.requests.length === 1);
     await flood(
       client,
       repeat(1000, () => each),
@@ -195,7 +195,7 @@ describe('abuse', () => {
     );
     client.socket.resume();
     await isTold(client, errorCode.enhanceYourCalm);
-    expect(kit.refused.map(({ message }) => message)).toEqual([
+    expect(harness.refused.map(({ message }) => message)).toEqual([
       'ENHANCE_YOUR_CALM: the peer does not read its replies',
     ]);
     await othersAreServed();
@@ -225,11 +225,11 @@ describe('abuse', () => {
     });
     client.hello([[setting.initialWindowSize, 1]]);
     for (let i = 0; i < 100; i++) client.headers(2 * i + 1, get);
-    await kit.until(() => kit.requests.length === 100);
+    await harness.until(() => harness.requests.length === 100);
     expect(made).toBeLessThanOrEqual(100 * 80 * 1024);
     await othersAreServed();
     await isTold(client, errorCode.enhanceYourCalm);
-    expect(kit.outcomes.filter((outcome) => outcome.error !== null)).toHaveLength(100);
+    expect(harness.outcomes.filter((outcome) => outcome.error !== null)).toHaveLength(100);
   });
 
   it('a window that opens byte by byte does not count as progress', async () => {
@@ -256,7 +256,7 @@ describe('abuse', () => {
     const bomb = Buffer.concat([fieldBlock(get), entry, Buffer.alloc(4000, 0x80 | 62)]);
     client.frame(frameType.headers, flag.endStream | flag.endHeaders, 1, bomb);
     await isTold(client, errorCode.enhanceYourCalm);
-    expect(kit.requests).toEqual([]);
+    expect(harness.requests).toEqual([]);
     await othersAreServed();
   });
 
@@ -273,19 +273,19 @@ describe('abuse', () => {
       client.frame(frameType.continuation, end, 3, more.subarray(at, at + 16_384));
     }
     await isTold(client, errorCode.enhanceYourCalm);
-    expect(kit.requests).toEqual([]);
+    expect(harness.requests).toEqual([]);
     await othersAreServed();
   });
 
   it('trailers over the limits are refused, never truncated', async () => {
     const client = (await start()).hello().headers(1, post, 0).data(1, 'x');
-    await kit.until(() => kit.exchanges.length === 1);
+    await harness.until(() => harness.exchanges.length === 1);
     client.headers(
       1,
       Array.from({ length: 101 }, (_, i) => [`x-${i}`, 'y'] as const),
     );
     await client.untilDone(1);
-    expect([client.status(1), kit.bodies]).toEqual([431, ['error HeadersTooLarge']]);
+    expect([client.status(1), harness.bodies]).toEqual([431, ['error HeadersTooLarge']]);
   });
 
   it('leaked window: the window of discarded bodies is returned', async () => {
@@ -335,7 +335,7 @@ describe('abuse', () => {
     client.acknowledge = false;
     client.frame(frameType.headers, flag.endStream, 1, fieldBlock(get));
     await client.untilOver();
-    const slow = kit
+    const slow = harness
       .http2()
       .hello()
       .raw(Buffer.of(0, 0, 99, frameType.headers));
@@ -348,7 +348,7 @@ describe('abuse', () => {
     await steady.until(() => steady.of(frameType.settings, 0).length === 2);
     const data = frame(frameType.data, 0, 1, 'x'.repeat(100));
     steady.raw(data.subarray(0, 5));
-    const slow = kit
+    const slow = harness
       .http2()
       .hello()
       .raw(Buffer.of(0, 0, 99, frameType.headers));
@@ -366,7 +366,7 @@ describe('abuse', () => {
     const steady = (await start({ limits })).hello().headers(1, [...post, ['content-length', '16000']], 0);
     await steady.until(() => steady.of(frameType.settings, 0).length === 2);
     const data = frame(frameType.data, flag.endStream, 1, 'x'.repeat(16_000));
-    const slow = kit
+    const slow = harness
       .http2()
       .hello()
       .headers(1, [...post, ['content-length', '16000']], 0);

@@ -36,7 +36,7 @@ const settingsTimeoutMs = 10_000;
  * Servers close connections with too many stream resets (Netty: 200 within 30 s), which aborts the requests of all clients.
  * Any client can cause resets by disconnecting, so the connection is replaced before that.
  */
-const mostResets = 100;
+const maxResets = 100;
 /** Maximum time with an exhausted connection window. The server is then not reading some body, which blocks all others. */
 const shutMs = 500;
 /**
@@ -160,7 +160,7 @@ export class Http2ClientConnection implements ConnectionRole {
 
   left(): void {
     this.served++;
-    if (this.silent || (this.connection?.resetsSent ?? 0) >= mostResets) this.retire();
+    if (this.silent || (this.connection?.resetsSent ?? 0) >= maxResets) this.retire();
     if (this.inUse === 0 && this.noMore) this.connection?.end();
     else if (!this.noMore) this.owner.free();
   }

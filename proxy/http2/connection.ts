@@ -12,7 +12,7 @@ import { ProxyError } from '#proxy/exchange/error.ts';
 import type { FieldBlock } from './field-block.ts';
 import { codeName, defaultWindow, drainPing, errorCode, frameType, lastStreamId } from './frames.ts';
 import type { StreamLimits } from './limits.ts';
-import { Patience } from './patience.ts';
+import { AbuseBudget } from './patience.ts';
 import { PeerSettings } from './peer-settings.ts';
 import { RecentResets } from './recent-resets.ts';
 import { Sender, type SenderOwner } from './sender.ts';
@@ -64,7 +64,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
   readonly sender: Sender;
   readonly streams = new Map<number, Stream>();
   readonly peer = new PeerSettings();
-  readonly patience: Patience;
+  readonly abuseBudget: AbuseBudget;
   /** Closed by either side; nothing is read any more. */
   over = false;
   /** Highest stream ID that the peer has opened. */
@@ -97,7 +97,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
     this.role = role;
     this.limits = limits;
     this.sender = new Sender(socket, this);
-    this.patience = new Patience(http2);
+    this.abuseBudget = new AbuseBudget(http2);
     this.receiver = role.receiver(this);
     this.window = http2.connectionWindow;
     ownSocket(socket, this);
@@ -208,7 +208,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
 
   /** Called for a frame without any effect on requests. */
   idle(): void {
-    if (!this.patience.idle()) this.calm('too many frames without effect');
+    if (!this.abuseBudget.idle()) this.calm('too many frames without effect');
   }
 
   countReply(): void {
@@ -246,7 +246,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
   fault(stream: Stream, code: number, text: string): void {
     this.reset(stream, code);
     stream.onGone(new ProxyError(this.role.server ? 'BadRequest' : 'UpstreamProtocol', text));
-    if (!this.patience.reset()) this.calm('too many invalid streams');
+    if (!this.abuseBudget.reset()) this.calm('too many invalid streams');
   }
 
   ended(stream: Stream): void {
@@ -276,7 +276,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
   }
 
   progress(stream: Stream, bytes: number): void {
-    if (bytes >= 256 || stream.queued === 0) this.patience.useful(4);
+    if (bytes >= 256 || stream.queued === 0) this.abuseBudget.useful(4);
     if (stream.stallDeadline === 0) return;
     stream.moved += bytes;
     // Tiny window updates do not count as progress (CVE-2019-9511).
@@ -308,7 +308,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
    * something for that reason.
    */
   sweep(now: number, hurried: number): boolean {
-    this.patience.tick();
+    this.abuseBudget.tick();
     if (this.deadline !== 0 && now > this.deadline) {
       this.lingering ??= new Lingering();
       if (this.lingering.goesOn(this.lingered, false)) this.deadline = deadlineIn(lingerMs);

@@ -1,23 +1,23 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { startHttp1, type Http1Kit, type Http1Options } from '#test/support/http1-kit.ts';
+import { startHttp1, type Http1Harness, type Http1Options } from '#test/support/http1-kit.ts';
 import { get, post } from '#test/support/http2-peer.ts';
 import { errorCode, frameType } from './frames.ts';
 
-let kit: Http1Kit;
+let harness: Http1Harness;
 const early =
   (status: number): NonNullable<Http1Options['handler']> =>
   (exchange) =>
     exchange.respond({ status, reason: '', headers: new HeaderList() }, null);
 
 afterEach(async () => {
-  await kit[Symbol.asyncDispose]();
+  await harness[Symbol.asyncDispose]();
 });
 
 describe('a response that is sent before its request has ended', () => {
   it('resets the stream with NO_ERROR if the body does not end', async () => {
-    kit = await startHttp1({ handler: early(413), limits: { lingerTimeout: 50 } });
-    const client = kit.http2().hello();
+    harness = await startHttp1({ handler: early(413), limits: { lingerTimeout: 50 } });
+    const client = harness.http2().hello();
     client.headers(1, [...post, ['content-length', '1000000']], 0).data(1, 'x');
     await client.until(() => client.resetCode(1) !== -1);
     expect([client.status(1), client.resetCode(1)]).toEqual([413, errorCode.noError]);
@@ -28,8 +28,8 @@ describe('a response that is sent before its request has ended', () => {
 
   // A reset right after the response makes curl 7.88 discard the response.
   it('leaves the client time to read it, whatever it is sending', async () => {
-    kit = await startHttp1({ handler: early(413), limits: { lingerTimeout: 600_000 } });
-    const client = kit.http2().hello();
+    harness = await startHttp1({ handler: early(413), limits: { lingerTimeout: 600_000 } });
+    const client = harness.http2().hello();
     const piece = 'x'.repeat(16_000);
     client.headers(1, [...post, ['content-length', '160000']], 0).data(1, piece);
     await client.untilDone(1);
@@ -41,8 +41,8 @@ describe('a response that is sent before its request has ended', () => {
   });
 
   it('drains a short remainder of the body', async () => {
-    kit = await startHttp1({ handler: early(200) });
-    const client = kit
+    harness = await startHttp1({ handler: early(200) });
+    const client = harness
       .http2()
       .hello()
       .headers(1, [...post, ['content-length', '10']], 0);

@@ -4,19 +4,19 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Draw } from '#test/conformance/http/draw.ts';
-import { startHttp1, type Http1Kit } from '#test/support/http1-kit.ts';
+import { startHttp1, type Http1Harness } from '#test/support/http1-kit.ts';
 import { fieldBlock, frame, get, Http2Peer, number, post } from '#test/support/http2-peer.ts';
 import { flag, frameType, preface } from './frames.ts';
 import { settingsFrame } from './peer-settings.ts';
 
-let kit: Http1Kit;
+let harness: Http1Harness;
 
 beforeAll(async () => {
-  kit = await startHttp1({ limits: { headerTimeout: 200, bodyTimeout: 200 }, content: { keepAliveTimeout: 500 } });
+  harness = await startHttp1({ limits: { headerTimeout: 200, bodyTimeout: 200 }, content: { keepAliveTimeout: 500 } });
 });
 
 afterAll(async () => {
-  await kit[Symbol.asyncDispose]();
+  await harness[Symbol.asyncDispose]();
 });
 
 const both = flag.endHeaders | flag.endStream;
@@ -46,7 +46,7 @@ function seen(client: Http2Peer): unknown {
 }
 
 async function stillServes(): Promise<void> {
-  await using client = Http2Peer.client(kit.listener.port).hello().headers(1, get);
+  await using client = Http2Peer.client(harness.listener.port).hello().headers(1, get);
   await client.untilDone(1);
   expect(client.status(1)).toBe(200);
 }
@@ -54,7 +54,7 @@ async function stillServes(): Promise<void> {
 describe('the bytes from a client', () => {
   it('mean the same wherever they are split', async () => {
     for (let at = 1; at < whole.length; at++) {
-      await using client = Http2Peer.client(kit.listener.port);
+      await using client = Http2Peer.client(harness.listener.port);
       client.acknowledge = false;
       client.raw(whole.subarray(0, at));
       await new Promise((resolve) => setImmediate(resolve));
@@ -72,7 +72,7 @@ describe('the bytes from a client', () => {
   });
 
   it('mean the same if they arrive byte by byte', async () => {
-    await using client = Http2Peer.client(kit.listener.port);
+    await using client = Http2Peer.client(harness.listener.port);
     client.acknowledge = false;
     for (let at = 0; at < whole.length; at++) {
       client.raw(whole.subarray(at, at + 1));
@@ -83,7 +83,7 @@ describe('the bytes from a client', () => {
   });
 
   async function throwAt(data: Buffer): Promise<void> {
-    await using client = Http2Peer.client(kit.listener.port);
+    await using client = Http2Peer.client(harness.listener.port);
     client.acknowledge = false;
     client.raw(preface).raw(data);
     // The test does not wait for a frame that never ends.
@@ -121,8 +121,8 @@ describe('the bytes from a client', () => {
 
   it('leave nothing behind', async () => {
     await stillServes();
-    while (kit.listener.counters.open > 0) await new Promise((resolve) => setTimeout(resolve, 10));
-    expect(kit.outcomes.length).toBe(kit.requests.length);
-    expect(kit.connections[0]).toBe(0);
+    while (harness.listener.counters.open > 0) await new Promise((resolve) => setTimeout(resolve, 10));
+    expect(harness.outcomes.length).toBe(harness.requests.length);
+    expect(harness.connections[0]).toBe(0);
   });
 });

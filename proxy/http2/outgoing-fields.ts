@@ -69,28 +69,28 @@ const names = new Map<string, OutgoingName>();
  * Recent names, at a position computed from their letters. This is faster than a Map, which would have to hash each name,
  * because the parser creates new strings for every message.
  */
-const recentPlaces = 256;
-const recentSpellings: string[] = Array.from({ length: recentPlaces }, () => '');
-const recentNames: OutgoingName[] = Array.from({ length: recentPlaces }, () => judge(''));
+const recentSlots = 256;
+const recentSpellings: string[] = Array.from({ length: recentSlots }, () => '');
+const recentNames: OutgoingName[] = Array.from({ length: recentSlots }, () => checkName(''));
 
 export function outgoingName(name: string): OutgoingName {
   const { length } = name;
-  if (length === 0 || length > 64) return judge(name);
+  if (length === 0 || length > 64) return checkName(name);
   const middle = name.charCodeAt(length >>> 1);
-  const place = (length * 5 + name.charCodeAt(0) * 31 + middle * 7 + name.charCodeAt(length - 1)) & (recentPlaces - 1);
-  if (recentSpellings[place] === name) return recentNames[place] as OutgoingName;
+  const slot = (length * 5 + name.charCodeAt(0) * 31 + middle * 7 + name.charCodeAt(length - 1)) & (recentSlots - 1);
+  if (recentSpellings[slot] === name) return recentNames[slot] as OutgoingName;
   let known = names.get(name);
   if (known === undefined) {
-    known = judge(name);
+    known = checkName(name);
     if (names.size >= maxNames) return known;
     names.set(name, known);
   }
-  recentSpellings[place] = name;
-  recentNames[place] = known;
+  recentSpellings[slot] = name;
+  recentNames[slot] = known;
   return known;
 }
 
-function judge(name: string): OutgoingName {
+function checkName(name: string): OutgoingName {
   const lower = name.toLowerCase();
   const use = validToken(name) ? (uses[lower] ?? outgoing.plain) : outgoing.invalid;
   const repeats = (use === outgoing.plain || use === outgoing.date) && !changing.has(lower);

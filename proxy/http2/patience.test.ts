@@ -15,13 +15,13 @@ afterEach(() => {
 
 /** Resets every second request, until the connection ends or the resets exceed the limit for one client. */
 async function resetsOf(trusted: readonly string[]): Promise<{ readonly resets: number; readonly goaway: number }> {
-  await using kit = await startHttp1({
+  await using harness = await startHttp1({
     listener: { trustedPeers: new CidrSet(trusted) },
     handler: (exchange) => {
       if (exchange.head.target === '/') echo(exchange);
     },
   });
-  const client = kit.http2().hello();
+  const client = harness.http2().hello();
   const slow = get.map(([name, value]) => [name, name === ':path' ? '/slow' : value] as const);
   let resets = 0;
   for (let stream = 1; resets < 2 * http2Limits.resetBurst && client.goaway === -1; stream += 4) {

@@ -5,7 +5,7 @@
 import { tickMs } from '#proxy/http/clock.ts';
 import type { Http2Limits } from './limits.ts';
 
-export class Patience {
+export class AbuseBudget {
   private readonly limits: Http2Limits;
   private resets = 0;
   private idleFrames = 0;

@@ -181,7 +181,7 @@ class Receiver {
     if (ended) stream.remoteDone = true;
     if (size > length) this.connection.consumed(stream, size - length);
     if (length > 0) {
-      this.connection.patience.useful(1);
+      this.connection.abuseBudget.useful(1);
       stream.onData(data.subarray(start, end));
     }
     if (!ended || stream.gone) return;
@@ -271,7 +271,7 @@ class Receiver {
     stream.count(size + frameHeaderBytes, 0);
     if (stream.expects === blockOf.trailers && !ended) block.malformed ||= 'trailers do not end the stream';
     if (block.malformed !== '') return this.connection.fault(stream, errorCode.protocolError, block.malformed);
-    this.connection.patience.useful(1);
+    this.connection.abuseBudget.useful(1);
     if (ended) stream.remoteDone = true;
     stream.onBlock(block, ended);
     if (ended && stream.localDone && !stream.gone) this.connection.ended(stream);
@@ -293,10 +293,10 @@ class Receiver {
     this.connection.lastPeer = id;
     this.opened++;
     if (this.connection.streams.size >= this.connection.limits.http2.maxStreams) {
-      if (!this.connection.patience.reset()) return this.connection.calm('too many streams');
+      if (!this.connection.abuseBudget.reset()) return this.connection.calm('too many streams');
       return this.connection.resetUnknown(id, errorCode.refusedStream);
     }
-    this.connection.patience.useful(4);
+    this.connection.abuseBudget.useful(4);
     this.connection.role.open(id, block, ended);
   }
 
@@ -336,7 +336,7 @@ class Receiver {
     const code = uint32(data, start);
     this.connection.remove(stream);
     // A server that has responded early resets the stream with NO_ERROR (RFC 9113 8.1).
-    if (this.connection.role.server && !this.connection.patience.reset())
+    if (this.connection.role.server && !this.connection.abuseBudget.reset())
       this.connection.calm('too many streams were reset');
     stream.onGone(this.resetCause(code));
   }

@@ -14,7 +14,7 @@ export interface Refusal {
 }
 
 /** Percent-encodes non-ASCII bytes in the path. */
-export function judgeRequest(block: FieldBlock, limits: ParserLimits): Refusal | null {
+export function validateRequest(block: FieldBlock, limits: ParserLimits): Refusal | null {
   if (!validPath(block.path, block.method)) block.path = percentEncoded(block.path);
   const { method, path, scheme, authority, host } = block;
   if (block.excess !== '') return refusal('HeadersTooLarge', block.excess);

@@ -3,24 +3,24 @@ import { BufferBody } from '#proxy/exchange/body.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { PushBody } from '#proxy/exchange/memory.ts';
-import { answer, startHttp1, type Http1Kit, type Http1Options } from '#test/support/http1-kit.ts';
+import { answer, startHttp1, type Http1Harness, type Http1Options } from '#test/support/http1-kit.ts';
 import { get, post, type Fields, type Http2Peer } from '#test/support/http2-peer.ts';
 import { errorCode, flag, frameType, setting } from './frames.ts';
 
-let kit: Http1Kit;
+let harness: Http1Harness;
 const ok = { status: 200, reason: '', headers: new HeaderList() };
 
 async function start(options: Http1Options = {}): Promise<void> {
-  await kit?.[Symbol.asyncDispose]();
-  kit = await startHttp1(options);
+  await harness?.[Symbol.asyncDispose]();
+  harness = await startHttp1(options);
 }
 
 beforeEach(async () => {
-  kit = await startHttp1();
+  harness = await startHttp1();
 });
 
 afterEach(async () => {
-  await kit[Symbol.asyncDispose]();
+  await harness[Symbol.asyncDispose]();
 });
 
 function but(name: string, value: string | null): Fields {
@@ -30,27 +30,27 @@ function but(name: string, value: string | null): Fields {
 
 describe('a request over HTTP/2', () => {
   it('reaches the handler with its fields in order; host comes from :authority', async () => {
-    const client = kit
+    const client = harness
       .http2()
       .hello()
       .headers(1, [...get, ['x-b', '1'], ['x-a', '2'], ['x-b', '3']]);
     await client.untilDone(1);
     expect(client.status(1)).toBe(200);
-    expect(kit.requests).toEqual(['GET / @a.test x-b=1 x-a=2 x-b=3']);
-    expect(kit.exchanges[0]).toMatchObject({ version: '2', tunnel: null, body: null });
+    expect(harness.requests).toEqual(['GET / @a.test x-b=1 x-a=2 x-b=3']);
+    expect(harness.exchanges[0]).toMatchObject({ version: '2', tunnel: null, body: null });
   });
 
   it('may have a non-ASCII path, because curl sends what was typed', async () => {
-    const client = kit
+    const client = harness
       .http2()
       .hello()
       .headers(1, [[':path', '/\xc3\xbc'], ...but(':path', null)]);
     await client.untilDone(1);
-    expect(kit.requests).toEqual(['GET /%C3%BC @a.test']);
+    expect(harness.requests).toEqual(['GET /%C3%BC @a.test']);
   });
 
   it('gets a response with date and content-length', async () => {
-    const client = kit.http2().hello().headers(1, get);
+    const client = harness.http2().hello().headers(1, get);
     await client.untilDone(1);
     const headers = client.heads.get(1)?.[0]?.headers;
     expect(headers?.get('content-length')).toBe('0');
@@ -58,11 +58,11 @@ describe('a request over HTTP/2', () => {
   });
 
   it('te-trailers-h2 (9113 8.2.2): te may only have the value trailers', async () => {
-    const client = kit.http2().hello();
+    const client = harness.http2().hello();
     client.headers(1, [...get, ['te', 'trailers']]).headers(3, [...get, ['te', 'gzip']]);
     await client.until(() => client.done(1) && client.resetCode(3) !== -1);
     expect([client.status(1), client.resetCode(3)]).toEqual([200, errorCode.protocolError]);
-    expect(kit.requests).toEqual(['GET / @a.test']);
+    expect(harness.requests).toEqual(['GET / @a.test']);
   });
 
   const malformed: [string, Fields][] = [
@@ -95,11 +95,11 @@ describe('a request over HTTP/2', () => {
   ];
 
   it.each(malformed)('%s: the stream is reset and nothing reaches the origin', async (_, fields) => {
-    const client = kit.http2().hello().headers(1, fields);
+    const client = harness.http2().hello().headers(1, fields);
     await client.until(() => client.resetCode(1) !== -1);
     expect(client.resetCode(1)).toBe(errorCode.protocolError);
-    expect(kit.requests).toEqual([]);
-    expect(kit.refused.map((cause) => cause.code)).toEqual(['BadRequest']);
+    expect(harness.requests).toEqual([]);
+    expect(harness.refused.map((cause) => cause.code)).toEqual(['BadRequest']);
     // The connection stays usable.
     await client.headers(3, get).untilDone(3);
     expect(client.status(3)).toBe(200);
@@ -132,28 +132,28 @@ describe('a request over HTTP/2', () => {
   ];
 
   it.each(refused)('%s: gets %i, and nothing reaches the origin', async (_, status, fields) => {
-    const client = await kit.http2().hello().headers(1, fields).untilDone(1);
+    const client = await harness.http2().hello().headers(1, fields).untilDone(1);
     expect(client.status(1)).toBe(status);
-    expect(kit.requests).toEqual([]);
-    expect(kit.refused).toHaveLength(1);
+    expect(harness.requests).toEqual([]);
+    expect(harness.refused).toHaveLength(1);
     await client.headers(3, get).untilDone(3);
   });
 
   it('takes its authority from host when there is no :authority, and may have both if they agree', async () => {
-    const client = kit.http2().hello();
+    const client = harness.http2().hello();
     client.headers(1, [...but(':authority', null), ['host', 'b.test']]).headers(3, [...get, ['host', 'A.test']]);
     await client.until(() => client.done(1) && client.done(3));
-    expect(kit.requests).toEqual(['GET / @b.test', 'GET / @a.test']);
+    expect(harness.requests).toEqual(['GET / @b.test', 'GET / @a.test']);
   });
 
   it('H2-cookie-crumbs (9113 8.2.3) become one field', async () => {
-    const client = kit.http2().hello();
+    const client = harness.http2().hello();
     await client.headers(1, [...get, ['cookie', 'a=1'], ['x', '1'], ['cookie', 'b=2'], ['cookie', 'c=3']]).untilDone(1);
-    expect(kit.requests).toEqual(['GET / @a.test cookie=a=1; b=2; c=3 x=1']);
+    expect(harness.requests).toEqual(['GET / @a.test cookie=a=1; b=2; c=3 x=1']);
   });
 
   it('gets 100 Continue before it sends its body if it expects that', async () => {
-    const client = kit.http2().hello();
+    const client = harness.http2().hello();
     client.headers(1, [...post, ['content-length', '2'], ['expect', '100-continue']], 0);
     await client.until(() => client.heads.get(1)?.[0]?.status === 100);
     await client.data(1, 'ok', true).untilDone(1);
@@ -167,27 +167,27 @@ describe('content-length against DATA (H2-cl-mismatch, 9113 8.1.1)', () => {
     ['too much', ['abcde', 'fg']],
     ['too much in one', ['abcdefg']],
   ])('%s: causes a stream error and fails the body', async (_, parts) => {
-    const client = kit
+    const client = harness
       .http2()
       .hello()
       .headers(1, [...post, ['content-length', '5']], 0);
     parts.forEach((part, i) => client.data(1, part, i === parts.length - 1));
     await client.until(() => client.resetCode(1) !== -1);
     expect(client.resetCode(1)).toBe(errorCode.protocolError);
-    await kit.until(() => kit.outcomes.length === 1);
-    expect(kit.bodies).toEqual(['error BadRequest']);
+    await harness.until(() => harness.outcomes.length === 1);
+    expect(harness.bodies).toEqual(['error BadRequest']);
   });
 
   it('is also checked when trailers end the stream', async () => {
-    const client = kit
+    const client = harness
       .http2()
       .hello()
       .headers(1, [...post, ['content-length', '5']], 0)
       .data(1, 'abc');
     client.headers(1, [['x-sum', '1']]);
     await client.until(() => client.resetCode(1) !== -1);
-    await kit.until(() => kit.bodies.length === 1);
-    expect(kit.bodies).toEqual(['error BadRequest']);
+    await harness.until(() => harness.bodies.length === 1);
+    expect(harness.bodies).toEqual(['error BadRequest']);
   });
 });
 
@@ -205,7 +205,7 @@ describe('trailers', () => {
           error() {},
         }),
     });
-    const client = kit.http2().hello().headers(1, post, 0).data(1, 'x');
+    const client = harness.http2().hello().headers(1, post, 0).data(1, 'x');
     await client
       .headers(1, [
         ['x-sum', '1'],
@@ -221,7 +221,7 @@ describe('trailers', () => {
     ['H2-trailers-pseudo', [[':path', '/']], flag.endStream],
     ['trailers that do not end the stream', [['x', '1']], 0],
   ] as [string, Fields, number][])('%s: causes a stream error', async (_, fields, flags) => {
-    const client = kit.http2().hello().headers(1, post, 0).data(1, 'x').headers(1, fields, flags);
+    const client = harness.http2().hello().headers(1, post, 0).data(1, 'x').headers(1, fields, flags);
     await client.until(() => client.resetCode(1) !== -1);
     expect(client.resetCode(1)).toBe(errorCode.protocolError);
   });
@@ -236,7 +236,7 @@ describe('trailers', () => {
         push.end(HeaderList.of(['grpc-status', '0'], ['Connection', 'x']));
       },
     });
-    const client = kit.http2().hello().headers(1, get).headers(3, but(':path', '/empty'));
+    const client = harness.http2().hello().headers(1, get).headers(3, but(':path', '/empty'));
     await client.until(() => client.done(1) && client.done(3));
     for (const stream of [1, 3]) {
       expect(client.heads.get(stream)?.[1]?.headers).toMatchObject({ names: ['grpc-status'], values: ['0'] });
@@ -253,7 +253,7 @@ describe('a response', () => {
         exchange.respond(ok, null);
       },
     });
-    const client = kit.http2().hello().headers(1, get);
+    const client = harness.http2().hello().headers(1, get);
     await client.untilDone(1);
     expect(client.heads.get(1)?.map((head) => head.status)).toEqual([103, 200]);
   });
@@ -266,7 +266,7 @@ describe('a response', () => {
         exchange.respond({ status: 200, reason: 'Fine', headers }, new BufferBody(Buffer.from('x')));
       },
     });
-    const client = kit.http2().hello().headers(1, get);
+    const client = harness.http2().hello().headers(1, get);
     await client.untilDone(1);
     expect(client.heads.get(1)?.[0]?.headers.names).toEqual(['x', 'date', 'content-length']);
   });
@@ -283,7 +283,7 @@ describe('a response', () => {
         exchange.respond({ status: 200, reason: '', headers: good }, null);
       },
     });
-    const client = kit.http2().hello();
+    const client = harness.http2().hello();
     let stream = 1;
     // Repeated fields enter the HPACK table along the way, and both sides must still agree on the table afterwards.
     for (const path of ['/', '/', '/', '/bad', '/', '/bad', '/', '/', '/']) {
@@ -303,7 +303,7 @@ describe('a response', () => {
           null,
         ),
     });
-    const client = kit.http2().hello().headers(1, get);
+    const client = harness.http2().hello().headers(1, get);
     await client.until(() => client.status(1) === 200);
     expect(client.heads.get(1)?.[0]?.headers.get('c')).toBe(value);
     expect(client.of(frameType.continuation, 1)).toHaveLength(2);
@@ -322,7 +322,7 @@ describe('a response', () => {
         body.end();
       },
     });
-    const client = kit.http2().hello().headers(1, get);
+    const client = harness.http2().hello().headers(1, get);
     await client.until(() => client.resetCode(1) !== -1);
     expect(client.resetCode(1)).toBe(errorCode.internalError);
     expect(client.done(1)).toBe(false);
@@ -335,10 +335,10 @@ describe('resets (H2-reset-map, 9113 7)', () => {
     await start({
       handler: (exchange) => (exchange.onAbort = (cause) => aborts.push(`${cause.code} ${cause.message}`)),
     });
-    const client = kit.http2().hello().headers(1, get);
-    await kit.until(() => kit.requests.length === 1);
+    const client = harness.http2().hello().headers(1, get);
+    await harness.until(() => harness.requests.length === 1);
     client.reset(1).window(1, 10);
-    await kit.until(() => kit.outcomes.length === 1);
+    await harness.until(() => harness.outcomes.length === 1);
     expect(aborts).toEqual(['ClientAbort the client reset the stream: CANCEL']);
     client.frame(frameType.ping, 0, 0, '12345678');
     await client.until(() => client.of(frameType.ping, 0).length === 1);
@@ -349,7 +349,7 @@ describe('resets (H2-reset-map, 9113 7)', () => {
       handler: (exchange) =>
         exchange.abort(new ProxyError(exchange.head.target === '/' ? 'UpstreamReset' : 'ClientAbort', '')),
     });
-    const client = kit.http2().hello().headers(1, get).headers(3, but(':path', '/c'));
+    const client = harness.http2().hello().headers(1, get).headers(3, but(':path', '/c'));
     await client.until(() => client.resetCode(3) !== -1);
     expect([client.resetCode(1), client.resetCode(3)]).toEqual([errorCode.internalError, errorCode.cancel]);
   });
@@ -358,27 +358,27 @@ describe('resets (H2-reset-map, 9113 7)', () => {
 describe('the end of a connection', () => {
   it('H2-goaway-drain (9113 6.8): sends GOAWAY and lets requests in flight finish', async () => {
     await start({ handler: () => {} });
-    const client = kit.http2().hello();
+    const client = harness.http2().hello();
     for (let i = 0; i < 10; i++) client.headers(1 + 2 * i, get);
-    await kit.until(() => kit.requests.length === 10);
-    const drained = kit.listener.drain(0, 10_000);
+    await harness.until(() => harness.requests.length === 10);
+    const drained = harness.listener.drain(0, 10_000);
     await client.until(() => client.goaway === errorCode.noError);
     expect(client.goawayStream).toBe(0x7fff_ffff);
     // The client sent this before it received the GOAWAY.
     client.headers(21, get);
-    await kit.until(() => kit.requests.length === 11);
+    await harness.until(() => harness.requests.length === 11);
     // nghttp2 sends its queued requests after its PING acknowledgement.
     client.frame(frameType.ping, flag.ack, 0, 'draining').headers(23, get);
     await client.until(() => client.goawayStream !== 0x7fff_ffff);
     expect(client.goawayStream).toBe(23);
     client.headers(25, get);
-    for (const exchange of kit.exchanges) answer(exchange, 'done');
+    for (const exchange of harness.exchanges) answer(exchange, 'done');
     for (let i = 0; i <= 11; i++) await client.untilDone(1 + 2 * i);
     await client.untilOver();
     client.socket.end();
     await drained;
-    expect(kit.requests).toHaveLength(12);
-    expect(kit.outcomes.every((outcome) => outcome.error === null)).toBe(true);
+    expect(harness.requests).toHaveLength(12);
+    expect(harness.outcomes.every((outcome) => outcome.error === null)).toBe(true);
   });
 
   it('resets requests in flight at the drain deadline, so that a partial response does not look complete', async () => {
@@ -387,22 +387,22 @@ describe('the end of a connection', () => {
         if (exchange.head.method === 'GET') answer(exchange, 'done');
       },
     });
-    const client = kit.http2().hello().headers(1, post).headers(3, get).headers(5, post);
+    const client = harness.http2().hello().headers(1, post).headers(3, get).headers(5, post);
     await client.untilDone(3);
-    await kit.until(() => kit.requests.length === 3);
-    const cut = kit.listener.drain(0, 100);
+    await harness.until(() => harness.requests.length === 3);
+    const cut = harness.listener.drain(0, 100);
     await client.untilOver();
     expect([1, 3, 5].map((id) => client.resetCode(id))).toEqual([errorCode.internalError, -1, errorCode.internalError]);
     expect([client.error, client.goaway, client.goawayStream]).toEqual(['', 0, 5]);
     client.socket.end();
     expect(await cut).toEqual({ connections: 1, requests: 2, tunnels: 0 });
-    expect(kit.outcomes.map(({ error }) => error?.code)).toEqual([undefined, 'ShuttingDown', 'ShuttingDown']);
+    expect(harness.outcomes.map(({ error }) => error?.code)).toEqual([undefined, 'ShuttingDown', 'ShuttingDown']);
   });
 
   it('comes at once in a drain when no request is in flight', async () => {
-    const client = kit.http2().hello().headers(1, get);
+    const client = harness.http2().hello().headers(1, get);
     await client.untilDone(1);
-    const drained = kit.listener.drain(0, 10_000);
+    const drained = harness.listener.drain(0, 10_000);
     await client.until(() => client.goaway === 0);
     client.frame(frameType.ping, flag.ack, 0, 'draining');
     await client.untilOver();
@@ -411,7 +411,7 @@ describe('the end of a connection', () => {
   });
 
   it('comes some time after a GOAWAY from the client, because queued requests may follow that frame', async () => {
-    const client = kit.http2().hello().headers(1, get);
+    const client = harness.http2().hello().headers(1, get);
     await client.untilDone(1);
     client.frame(frameType.goaway, 0, 0, Buffer.alloc(8)).headers(3, get);
     await client.untilDone(3);
@@ -421,7 +421,7 @@ describe('the end of a connection', () => {
 
   it('comes after one response on a port without keep-alive', async () => {
     await start({ content: { keepAlive: false } });
-    const client = kit.http2().hello().headers(1, get);
+    const client = harness.http2().hello().headers(1, get);
     await client.untilDone(1);
     await client.untilOver();
     expect([client.goaway, client.goawayStream]).toEqual([0, 1]);
@@ -429,32 +429,32 @@ describe('the end of a connection', () => {
 
   it('comes after the idle timeout', async () => {
     await start({ content: { keepAliveTimeout: 100 } });
-    const client = kit.http2().hello();
+    const client = harness.http2().hello();
     await client.untilOver();
     expect(client.goaway).toBe(0);
   });
 
   it('aborts requests in flight when the client disconnects', async () => {
     await start({ handler: () => {} });
-    const client = kit.http2().hello().headers(1, get).headers(3, post, 0);
-    await kit.until(() => kit.requests.length === 2);
+    const client = harness.http2().hello().headers(1, get).headers(3, post, 0);
+    await harness.until(() => harness.requests.length === 2);
     client.socket.end();
-    await kit.until(() => kit.outcomes.length === 2);
-    expect(kit.outcomes.map((outcome) => outcome.error?.code)).toEqual(['ClientAbort', 'ClientAbort']);
+    await harness.until(() => harness.outcomes.length === 2);
+    expect(harness.outcomes.map((outcome) => outcome.error?.code)).toEqual(['ClientAbort', 'ClientAbort']);
   });
 
   it('answers 408 when a body does not arrive', async () => {
     await start({ limits: { bodyTimeout: 50 } });
-    const client: Http2Peer = kit.http2().hello().headers(1, post, 0);
+    const client: Http2Peer = harness.http2().hello().headers(1, post, 0);
     await client.until(() => client.resetCode(1) !== -1);
     expect([client.status(1), client.resetCode(1)]).toEqual([408, errorCode.noError]);
-    expect(kit.outcomes).toMatchObject([{ status: 408, error: { code: 'RequestTimeout' } }]);
+    expect(harness.outcomes).toMatchObject([{ status: 408, error: { code: 'RequestTimeout' } }]);
   });
 });
 
 describe('settings', () => {
   it('announce the limits of the listener', async () => {
-    const client = kit.http2().hello();
+    const client = harness.http2().hello();
     await client.until(() => client.of(frameType.settings, 0).length > 0);
     const { payload } = client.of(frameType.settings, 0)[0] as { payload: Buffer };
     const said: [number, number][] = [];
@@ -469,12 +469,12 @@ describe('settings', () => {
 
   it('refuse streams over the limit, which the client may retry', async () => {
     await start({ handler: () => {}, http2: { maxStreams: 2 } });
-    const client = kit.http2().hello().headers(1, get).headers(3, get).headers(5, get);
+    const client = harness.http2().hello().headers(1, get).headers(3, get).headers(5, get);
     await client.until(() => client.resetCode(5) !== -1);
     expect(client.resetCode(5)).toBe(errorCode.refusedStream);
-    for (const exchange of kit.exchanges) answer(exchange, '');
+    for (const exchange of harness.exchanges) answer(exchange, '');
     await client.untilDone(3);
     client.headers(7, get);
-    await kit.until(() => kit.requests.length === 3);
+    await harness.until(() => harness.requests.length === 3);
   });
 });

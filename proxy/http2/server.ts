@@ -16,7 +16,7 @@ import { errorCode, setting } from './frames.ts';
 import { http2Limits, type Http2Limits } from './limits.ts';
 import { settingsFrame } from './peer-settings.ts';
 import { receiverOf } from './receiver.ts';
-import { judgeRequest } from './request-rules.ts';
+import { validateRequest } from './request-rules.ts';
 import { sendError, sendOwn } from './response-block.ts';
 import { ServerStream, type Settler } from './server-stream.ts';
 import type { Stream } from './stream.ts';
@@ -132,7 +132,7 @@ export class Http2ServerConnection implements ConnectionRole, Settler, Keeper {
     if (!this.draining) this.deadline = 0;
     if (block.malformed === '' && ended && block.contentLength > 0) block.malformed = 'content-length without DATA';
     if (block.malformed !== '') return this.resetMalformed(id, block.malformed);
-    const refusal = judgeRequest(block, context.limits);
+    const refusal = validateRequest(block, context.limits);
     if (refusal !== null) return this.refuse(id, ended, new ProxyError(refusal.code, refusal.text), block);
     if (!this.hasRoomFor(block)) return this.refuseForNow(id);
     if (context.closing) this.close();
@@ -161,7 +161,7 @@ export class Http2ServerConnection implements ConnectionRole, Settler, Keeper {
   left(stream: Stream): void {
     this.heads -= stream.headBytes;
     this.memory.add(-stream.held);
-    if (this.memory.shared && stream.localDone && stream.remoteDone) this.connection.patience.served();
+    if (this.memory.shared && stream.localDone && stream.remoteDone) this.connection.abuseBudget.served();
     this.restIfIdle();
   }
 
@@ -240,14 +240,14 @@ export class Http2ServerConnection implements ConnectionRole, Settler, Keeper {
   private refuseForNow(id: number): void {
     const { connection } = this;
     connection.resetUnknown(id, errorCode.refusedStream);
-    if (!connection.patience.reset()) connection.calm('the heads of concurrent requests are too large');
+    if (!connection.abuseBudget.reset()) connection.calm('the heads of concurrent requests are too large');
     this.context.onRefused(new ProxyError('Overloaded', 'the heads of concurrent requests are too large'), this.peer);
   }
 
   private resetMalformed(id: number, text: string): void {
     const { connection } = this;
     connection.resetUnknown(id, errorCode.protocolError);
-    if (!connection.patience.reset()) connection.fail(errorCode.enhanceYourCalm, 'too many malformed requests');
+    if (!connection.abuseBudget.reset()) connection.fail(errorCode.enhanceYourCalm, 'too many malformed requests');
     this.context.onRefused(new ProxyError('BadRequest', text), this.peer);
     this.restIfIdle();
   }

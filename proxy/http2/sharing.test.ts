@@ -5,22 +5,22 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { BufferBody } from '#proxy/exchange/body.ts';
 import type { Exchange } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { echo, startHttp1, type Http1Kit, type Http1Options } from '#test/support/http1-kit.ts';
+import { echo, startHttp1, type Http1Harness, type Http1Options } from '#test/support/http1-kit.ts';
 import { PushBody } from '#test/support/upstream-call.ts';
 import { get, post, type Fields, type Http2Peer } from '#test/support/http2-peer.ts';
 import { flag, frameType, setting } from './frames.ts';
 
-let kit: Http1Kit;
+let harness: Http1Harness;
 const mega = 1024 * 1024;
 const wide: [number, number][] = [[setting.initialWindowSize, 8 * mega]];
 
 afterEach(async () => {
-  await kit[Symbol.asyncDispose]();
+  await harness[Symbol.asyncDispose]();
 });
 
 async function start(options: Http1Options = {}): Promise<Http2Peer> {
-  kit = await startHttp1({ handler: bySize, ...options });
-  return kit.http2();
+  harness = await startHttp1({ handler: bySize, ...options });
+  return harness.http2();
 }
 
 /** Responds to `/<bytes>` with that many bytes. */
@@ -160,7 +160,7 @@ describe('streams of one connection', () => {
     await client.until(() => client.of(frameType.ping, 0).length === 1);
     let chunks = 0;
     let size = 0;
-    kit.exchanges[0]?.body?.start({
+    harness.exchanges[0]?.body?.start({
       chunk(data) {
         chunks++;
         size += data.length;
@@ -171,7 +171,7 @@ describe('streams of one connection', () => {
     expect([size, chunks]).toEqual([10_000, 3]);
     expect(client.goaway).toBe(-1);
     client.headers(3, get, flag.endStream);
-    await kit.until(() => kit.requests.length === 2);
+    await harness.until(() => harness.requests.length === 2);
   });
 
   it('yield to other connections after a few requests, and are still answered', async () => {

@@ -26,11 +26,11 @@ describe('urgency (RFC 9218 4.1)', () => {
 
   it('decides what is sent first, as set in the head or by a later PRIORITY_UPDATE', async () => {
     const size = 200_000;
-    await using kit = await startHttp1({
+    await using harness = await startHttp1({
       handler: (exchange) =>
         exchange.respond({ status: 200, reason: '', headers: new HeaderList() }, new BufferBody(Buffer.alloc(size))),
     });
-    const client = kit.http2().hello([[setting.initialWindowSize, size]]);
+    const client = harness.http2().hello([[setting.initialWindowSize, size]]);
     client
       .headers(1, [...get, ['priority', 'u=5']])
       .headers(3, [...get, ['priority', 'u=1']])
@@ -43,12 +43,12 @@ describe('urgency (RFC 9218 4.1)', () => {
     for (const stream of [1, 3, 5, 7]) await client.untilDone(stream);
     const ends = client.frames.filter((each) => each.type === frameType.data && (each.flags & 1) === 1);
     expect(ends.map((each) => each.stream)).toEqual([7, 3, 5, 1]);
-    expect(kit.requests[0]).toBe('GET / @a.test priority=u=5');
+    expect(harness.requests[0]).toBe('GET / @a.test priority=u=5');
   });
 
   it('is ignored for a stream that is not open', async () => {
-    await using kit = await startHttp1();
-    const client = kit.http2().hello();
+    await using harness = await startHttp1();
+    const client = harness.http2().hello();
     client.frame(frameType.priorityUpdate, 0, 0, Buffer.concat([number(9), Buffer.from('u=0')]));
     await client.headers(1, get).untilDone(1);
     expect(client.goaway).toBe(-1);

@@ -30,13 +30,13 @@ export interface KeeperOptions {
   readonly use: (credentials: MeshCredentials) => void;
 }
 
-const retryTimes = { firstWait: 100, longestWait: 30_000 };
+const retryTimes = { firstWait: 100, maxWait: 30_000 };
 /** Shorter waits while there is no certificate, because requests fail without one. */
-const urgentTimes = { firstWait: 100, longestWait: 2_000 };
+const urgentTimes = { firstWait: 100, maxWait: 2_000 };
 /** Timers do not advance while a machine sleeps, so the wall clock is checked at this interval. */
-const longestSleepMs = 60_000;
+const maxSleepMs = 60_000;
 /** How long a gateway proxy delays its readiness. Its other routes do not depend on the mesh. */
-const gatewayPatienceMs = 5_000;
+const gatewayTimeoutMs = 5_000;
 
 export class IdentityKeeper implements AsyncDisposable {
   private readonly options: KeeperOptions;
@@ -83,7 +83,7 @@ export class IdentityKeeper implements AsyncDisposable {
   start(serving = false): void {
     if (this.running !== null || this.stopped.signal.aborted) return;
     this.delaysReadiness = !serving && !this.isValid;
-    if (this.options.member === null) setTimeout(() => (this.delaysReadiness = false), gatewayPatienceMs).unref();
+    if (this.options.member === null) setTimeout(() => (this.delaysReadiness = false), gatewayTimeoutMs).unref();
     this.running = this.run();
   }
 
@@ -143,7 +143,7 @@ export class IdentityKeeper implements AsyncDisposable {
         wasExpired = this.hasExpired;
       }
       // It only rejects when the keeper stops.
-      await delay(Math.min(waitMs, longestSleepMs), undefined, { signal, ref: false }).catch(() => {});
+      await delay(Math.min(waitMs, maxSleepMs), undefined, { signal, ref: false }).catch(() => {});
     }
   }
 

@@ -4,7 +4,7 @@ import { createPublicKey, createSecretKey, type JsonWebKeyInput, type KeyObject 
 import { isSymmetric, type JwtAlgorithm, jwtAlgorithms, type SignatureCheck, signatureCheck } from './algorithms.ts';
 
 /** Issuers only have a handful of keys. */
-const mostKeys = 100;
+const maxKeys = 100;
 
 interface Entry {
   /** `kid`; undefined matches any token. */
@@ -114,7 +114,7 @@ function membersOf(json: string): readonly unknown[] {
     throw new JwtKeyError('is an OpenID discovery document; set `jwksUrl` to the URL in its `jwks_uri`');
   }
   if (!Array.isArray(members)) throw new JwtKeyError('is not a key set: `{"keys": […]}`');
-  if (members.length > mostKeys) throw new JwtKeyError(`has ${members.length} keys; at most ${mostKeys} are read`);
+  if (members.length > maxKeys) throw new JwtKeyError(`has ${members.length} keys; at most ${maxKeys} are read`);
   return members;
 }
 

@@ -65,15 +65,15 @@ interface JwtHeader {
 
 /** All tokens of an issuer have the same few headers. */
 const headers = new Map<string, JwtHeader | null>();
-const mostHeaders = 256;
-const longestKeptHeader = 512;
+const maxHeaders = 256;
+const maxCachedHeaderLength = 512;
 
 function headerOf(text: string): JwtHeader | null {
   const known = headers.get(text);
   if (known !== undefined) return known;
   const header = readHeader(text);
-  if (header === null || text.length > longestKeptHeader) return header;
-  if (headers.size >= mostHeaders) headers.clear();
+  if (header === null || text.length > maxCachedHeaderLength) return header;
+  if (headers.size >= maxHeaders) headers.clear();
   // A slice would keep the whole head of the request alive.
   headers.set(Buffer.from(text, 'latin1').toString('latin1'), header);
   return header;

@@ -45,18 +45,18 @@ const staleMinimum = 0.1;
 
 export function allowanceOf(budget: Readonly<Budget>, situation: Situation): number {
   const { limit, period, end, claimed } = budget;
-  const most = limit - budget.usedElsewhere;
-  if (situation.proxies <= 1) return most;
+  const maximum = limit - budget.usedElsewhere;
+  if (situation.proxies <= 1) return maximum;
   const rest = Math.max(0, limit - claimed - budget.claimedElsewhere);
   const byClaims = claimed + wholeShareOf(rest, budget, situation);
-  if (situation.time - (end - period) >= settleMs) return Math.min(most, byClaims);
+  if (situation.time - (end - period) >= settleMs) return Math.min(maximum, byClaims);
   // Early in a period, some claims are still missing, so they only stop a growing share from including what other
   // proxies have taken.
   const share = Math.min(wholeShareOf(limit, budget, situation), claimed > 0 ? byClaims : rest);
-  if (period > settleMs || situation.stale || isOverloaded(budget)) return Math.min(most, share);
+  if (period > settleMs || situation.stale || isOverloaded(budget)) return Math.min(maximum, share);
   // A few requests say little about where the next one will arrive, so their demand must not cause a rejection below
   // the limit.
-  return situation.optimistic ? most : Math.min(most, Math.max(share, Math.ceil(limit / situation.proxies)));
+  return situation.optimistic ? maximum : Math.min(maximum, Math.max(share, Math.ceil(limit / situation.proxies)));
 }
 
 function isOverloaded({ limit, period, demand, demandElsewhere }: Readonly<Budget>): boolean {

@@ -12,15 +12,15 @@ import { advance, allowanceOf, type Budget } from './allowance.ts';
 
 const sets = 6144;
 const routeSets = 512;
-const places = 16;
-const placeWords = 14;
+const slots = 16;
+const slotWords = 14;
 const header = { epoch: 0, heardAt: 1 } as const;
-const word = { limits: 4, proxies: 5, truncated: 6, seed: 7, locks: 8, marks: 8 + sets, places: 8 + 2 * sets } as const;
+const word = { limits: 4, proxies: 5, truncated: 6, seed: 7, locks: 8, marks: 8 + sets, slots: 8 + 2 * sets } as const;
 
-export const maxBudgets = sets * places;
+export const maxBudgets = sets * slots;
 export const budgetTableKey = 'fleet budgets';
 /** One more word, to align the table at eight bytes. */
-export const budgetTableWords = word.places + sets * places * placeWords + 1;
+export const budgetTableWords = word.slots + sets * slots * slotWords + 1;
 
 /** After this long without a result, a proxy considers itself cut off. */
 const staleMs = 3000;
@@ -109,7 +109,7 @@ export class BudgetTable {
     const time = this.timeAt(now);
     this.lock(set);
     this.id = id;
-    this.at = this.placeOf(id, set, time);
+    this.at = this.slotOf(id, set, time);
     if (this.at === -1) {
       Atomics.store(this.words, word.locks + set, 0);
       return null;
@@ -155,7 +155,7 @@ export class BudgetTable {
       if (words[word.marks + set] === 0) continue;
       this.lock(set);
       words[word.marks + set] = 0;
-      for (let at = firstOf(set); at < firstOf(set + 1); at += placeWords) {
+      for (let at = firstOf(set); at < firstOf(set + 1); at += slotWords) {
         if (words[at + 6] !== 0) ids.push(doubles[at / 2] ?? 0);
       }
       Atomics.store(words, word.locks + set, 0);
@@ -178,11 +178,11 @@ export class BudgetTable {
   }
 
   /** A new budget takes the slot that has been unused the longest, so that shares outlast a pause in traffic. */
-  private placeOf(id: number, set: number, time: number): number {
+  private slotOf(id: number, set: number, time: number): number {
     const { doubles } = this;
     let free = -1;
     let oldest = Math.max(1, time - keepMs);
-    for (let at = firstOf(set); at < firstOf(set + 1); at += placeWords) {
+    for (let at = firstOf(set); at < firstOf(set + 1); at += slotWords) {
       if (doubles[at / 2] === id) return at;
       const end = doubles[at / 2 + 1] ?? 0;
       if (end >= oldest) continue;
@@ -190,7 +190,7 @@ export class BudgetTable {
       free = at;
     }
     if (free === -1) return -1;
-    this.words.fill(0, free, free + placeWords);
+    this.words.fill(0, free, free + slotWords);
     doubles[free / 2] = id;
     return free;
   }
@@ -211,5 +211,5 @@ function setOf(id: number): number {
 }
 
 function firstOf(set: number): number {
-  return word.places + set * places * placeWords;
+  return word.slots + set * slots * slotWords;
 }

@@ -13,10 +13,10 @@ import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import type { Meter } from './meter.ts';
 
 const sets = 2 ** 17;
-const places = 8;
-const placeWords = 4;
+const slots = 8;
+const slotWords = 4;
 const headWords = 16;
-export const clientTableWords = headWords + sets * places * placeWords;
+export const clientTableWords = headWords + sets * slots * slotWords;
 
 /** Bounds how many clients of one entry can have their own limiter at the same time. */
 const setsOfEntry = sets / 4;
@@ -27,7 +27,7 @@ const locked = 2;
 const absent = -1;
 const changing = -2;
 /** Maximum attempts to read a set that another thread is changing. */
-const patience = 1000;
+const maxSpins = 1000;
 /** The unit of stored times, in milliseconds: 2^31 units are six years. */
 const unit = 100;
 const maxHoldMs = 2 ** 30 * unit;
@@ -42,14 +42,14 @@ export interface ClientMemory {
 }
 
 /** The location of a client's words. */
-export interface Place {
+export interface Slot {
   readonly state: Int32Array;
   readonly at: number;
 }
 
 type Lifetime = Pick<Meter, 'holdMs' | 'reset'>;
 
-export class ClientTable implements Place {
+export class ClientTable implements Slot {
   /** The result of find(). */
   state: Int32Array;
   at = 0;
@@ -75,36 +75,36 @@ export class ClientTable implements Place {
   }
 
   /** Keeps the slot for another `holdMs`. */
-  hold({ state, at }: Place, now: number): void {
+  hold({ state, at }: Slot, now: number): void {
     if (state === this.table) Atomics.store(state, at + 2, this.freeFrom(now));
   }
 
   find(client: string, now: number): void {
     // As a string, because allocating a Buffer takes longer than the hash.
     const digest = hash('sha256', this.prefix + client, 'binary');
-    const place = this.placeOf(wordAt(digest, 0) | 1, this.setAt(digest, 4), this.setAt(digest, 8), now);
-    if (place === -1) {
+    const slot = this.slotOf(wordAt(digest, 0) | 1, this.setAt(digest, 4), this.setAt(digest, 8), now);
+    if (slot === -1) {
       this.onCrowd();
       this.state = this.crowd;
       this.at = 0;
     } else {
       this.state = this.table;
-      this.at = place + 1;
+      this.at = slot + 1;
     }
   }
 
   /** First word of a set. */
   private setAt(digest: string, offset: number): number {
     const set = (this.firstSet + ((wordAt(digest, offset) >>> 0) % setsOfEntry)) % sets;
-    return headWords + set * places * placeWords;
+    return headWords + set * slots * slotWords;
   }
 
   /**
    * First word of the client's slot, which may be newly allocated; -1 if there is none. It may be in either set: new
    * clients go into the emptier set, so that sets fill evenly.
    */
-  private placeOf(tag: number, one: number, other: number, now: number): number {
-    for (let look = 0; look < patience; look++) {
+  private slotOf(tag: number, one: number, other: number, now: number): number {
+    for (let look = 0; look < maxSpins; look++) {
       const inOne = this.look(tag, one, now);
       if (inOne >= 0) return inOne;
       const { free: freeInOne, count: countInOne } = this;
@@ -126,7 +126,7 @@ export class ClientTable implements Place {
     let outcome = absent;
     this.free = -1;
     this.count = 0;
-    for (let at = first; at < first + places * placeWords; at += placeWords) {
+    for (let at = first; at < first + slots * slotWords; at += slotWords) {
       const known = Atomics.load(table, at);
       const over = (time - Atomics.load(table, at + 3)) | 0;
       if (known === tag && over < 0) return at;
@@ -134,9 +134,9 @@ export class ClientTable implements Place {
       else if (known === 0 || over > margin || known === tag) {
         this.free = at;
         // The client's own expired slot is preferred, so that no other client takes it meanwhile.
-        this.count = known === tag ? places + 1 : this.count + 1;
+        this.count = known === tag ? slots + 1 : this.count + 1;
       }
-      if (this.count > places) break;
+      if (this.count > slots) break;
     }
     return outcome;
   }

@@ -8,7 +8,7 @@ import type { FleetState, FleetValues } from '#proxy/contract/fleet-topics.ts';
 import { shareLimits } from '#proxy/runtime/fleet-limits.ts';
 import { Fleet } from '#proxy/runtime/fleet.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import { BudgetTable, budgetTableKey, budgetTableWords } from './budget-table.ts';
 import { type LimitSettings, RateLimit } from './rate-limit.ts';
 
@@ -56,7 +56,7 @@ class Simulation {
 
   start(index: number): void {
     const { now, timer } = this.clock;
-    const { shared } = new TestKit();
+    const { shared } = new TestDeps();
     const table = new BudgetTable(shared(budgetTableKey, budgetTableWords));
     // The clocks of the machines differ by up to 20 ms.
     table.initialize(1_800_000_000_000 + this.random() * 20, this.seed);

@@ -2,7 +2,7 @@
 // they run. The requests of a crashed thread are therefore forgotten once the client has had no other requests for
 // `holdMs`.
 
-import { type ClientMemory, ClientTable, type Place } from './client-table.ts';
+import { type ClientMemory, ClientTable, type Slot } from './client-table.ts';
 
 export interface Timers {
   now(): number;
@@ -19,13 +19,13 @@ export class InFlight {
   private readonly max: number;
   private readonly clients: ClientTable;
   private readonly clock: Timers;
-  private readonly held = new Set<Place>();
+  private readonly held = new Set<Slot>();
   private cancel: (() => void) | null = null;
 
-  constructor(max: number, owner: string, kit: ClientMemory & { readonly clock: Timers }) {
+  constructor(max: number, owner: string, deps: ClientMemory & { readonly clock: Timers }) {
     this.max = max;
-    this.clients = new ClientTable(counter, owner, kit);
-    this.clock = kit.clock;
+    this.clients = new ClientTable(counter, owner, deps);
+    this.clock = deps.clock;
   }
 
   /** Returns the function that ends the request, or null if the client has too many. */
@@ -36,17 +36,17 @@ export class InFlight {
       Atomics.sub(state, at, 1);
       return null;
     }
-    const place = { state, at };
-    this.clients.hold(place, now);
-    this.held.add(place);
+    const slot = { state, at };
+    this.clients.hold(slot, now);
+    this.held.add(slot);
     this.cancel ??= this.clock.timer(renewMs, () => this.renew());
-    return () => this.leave(place);
+    return () => this.leave(slot);
   }
 
-  private leave(place: Place): void {
-    if (!this.held.delete(place)) return;
+  private leave(slot: Slot): void {
+    if (!this.held.delete(slot)) return;
     // The counter was reset if the whole process was suspended for longer than a slot is held.
-    if (Atomics.sub(place.state, place.at, 1) <= 0) Atomics.add(place.state, place.at, 1);
+    if (Atomics.sub(slot.state, slot.at, 1) <= 0) Atomics.add(slot.state, slot.at, 1);
     if (this.held.size > 0) return;
     this.cancel?.();
     this.cancel = null;
@@ -54,7 +54,7 @@ export class InFlight {
 
   private renew(): void {
     const now = this.clock.now();
-    for (const place of this.held) this.clients.hold(place, now);
+    for (const slot of this.held) this.clients.hold(slot, now);
     this.cancel = this.clock.timer(renewMs, () => this.renew());
   }
 }

@@ -123,9 +123,9 @@ describe('the state of a limiter', () => {
       2 ** 40,
     ]) {
       const at = 5000 + idle;
-      const most = Math.min(perCycle, 60);
-      expect(new Set(take(it, at, most))).toEqual(new Set([0]));
-      if (most === perCycle) expect(it.take('', at)).toBe(refused);
+      const max = Math.min(perCycle, 60);
+      expect(new Set(take(it, at, max))).toEqual(new Set([0]));
+      if (max === perCycle) expect(it.take('', at)).toBe(refused);
     }
   });
 

@@ -40,7 +40,7 @@ export class Permissions implements Meter {
   private readonly period: number;
   private readonly perCycle: number;
   /** Maximum permits of the current and future cycles that may be reserved at once. */
-  private readonly most: number;
+  private readonly limit: number;
   /** After this many idle cycles, the first word is meaningless. */
   private readonly staleAfter: number;
   private readonly createdAt: number;
@@ -50,7 +50,7 @@ export class Permissions implements Meter {
     this.perCycle = policy.perCycle;
     // No real queue has 2^30 requests, so capping it there is harmless and keeps all distances comparable.
     this.cycles = Math.min(Math.floor(policy.timeout / policy.period) + 1, Math.floor(low30 / policy.perCycle) + 1);
-    this.most = this.perCycle * this.cycles;
+    this.limit = this.perCycle * this.cycles;
     this.staleAfter = Math.max(this.cycles, Math.floor(low30 / this.perCycle));
     this.createdAt = createdAt;
   }
@@ -70,7 +70,7 @@ export class Permissions implements Meter {
     for (;;) {
       const next = Atomics.load(state, at);
       const ahead = this.reserved(next, Atomics.load(state, at + 1), cycle);
-      if (ahead >= this.most) return refused;
+      if (ahead >= this.limit) return refused;
       // Stored before the permit is taken, so that no thread compares a fresh number with an old cycle.
       if (Atomics.load(state, at + 1) !== (cycle | 0)) Atomics.store(state, at + 1, cycle | 0);
       const taken = (Math.imul(cycle, perCycle) + ahead + 1) | 0;
@@ -81,7 +81,7 @@ export class Permissions implements Meter {
 
   retryAfter(state: Int32Array, at: number, now: number): number {
     const cycle = this.cycleAt(state, at, now);
-    const over = this.reserved(Atomics.load(state, at), Atomics.load(state, at + 1), cycle) - this.most;
+    const over = this.reserved(Atomics.load(state, at), Atomics.load(state, at + 1), cycle) - this.limit;
     return over < 0 ? 0 : this.untilCycle(cycle + Math.floor(over / this.perCycle) + 1, now);
   }
 

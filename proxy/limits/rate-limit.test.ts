@@ -1,14 +1,14 @@
 // Properties of all rate-limiting algorithms, and the specifics of the leaky bucket and the concurrency limit.
 
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import { fc } from '#test/support/property.ts';
 import { refused } from './meter.ts';
 import { type LimitSettings, RateLimit } from './rate-limit.ts';
 
 function limitOf(
   settings: Partial<LimitSettings>,
-  { now, timer, shared }: Pick<TestKit, 'now' | 'timer' | 'shared'> = new TestKit(),
+  { now, timer, shared }: Pick<TestDeps, 'now' | 'timer' | 'shared'> = new TestDeps(),
 ): RateLimit {
   const all = { name: 'p', timeout: 0, period: 1000, perCycle: 7, ...settings };
   return new RateLimit(all, 'it', { now, timer, sharedByAll: shared, count() {} });
@@ -106,18 +106,18 @@ describe('a concurrency limit', () => {
   const settings = { maxConcurrent: 1, per: 'client' };
 
   it('applies across all threads for as long as a request lasts', () => {
-    const kit = new TestKit();
-    const [one, other] = [limitOf(settings, kit), limitOf(settings, kit)];
-    const leave = one.enter('a', kit.now());
-    kit.clock.advance(3_600_000);
-    expect(other.enter('a', kit.now())).toBeNull();
+    const deps = new TestDeps();
+    const [one, other] = [limitOf(settings, deps), limitOf(settings, deps)];
+    const leave = one.enter('a', deps.now());
+    deps.clock.advance(3_600_000);
+    expect(other.enter('a', deps.now())).toBeNull();
     leave?.();
-    expect(kit.clock.pending).toBe(0);
-    expect(['a', 'b', 'a'].map((client) => other.enter(client, kit.now()) !== null)).toEqual([true, true, false]);
+    expect(deps.clock.pending).toBe(0);
+    expect(['a', 'b', 'a'].map((client) => other.enter(client, deps.now()) !== null)).toEqual([true, true, false]);
   });
 
   it('forgets the requests of a thread that has crashed', () => {
-    const { now, shared } = new TestKit();
+    const { now, shared } = new TestDeps();
     const limit = limitOf(settings, { now, shared, timer: () => () => {} });
     expect([1000, 30_000, 32_000].map((time) => limit.enter('a', time) !== null)).toEqual([true, false, true]);
   });

@@ -21,7 +21,7 @@ export interface LimitSettings extends LimiterPolicy {
   readonly maxConcurrent?: number | undefined;
 }
 
-export interface LimitKit extends Timers {
+export interface LimitDeps extends Timers {
   sharedByAll(key: string, slots: number): Int32Array;
   /** Called when a table has no room for a client. */
   count(event: 'crowded'): void;
@@ -44,22 +44,22 @@ export class RateLimit {
   private budgets: BudgetTable | null = null;
 
   /** Limits with the same `owner` share their counters, so it must include the settings. */
-  constructor(settings: LimitSettings, owner: string, kit: LimitKit) {
+  constructor(settings: LimitSettings, owner: string, deps: LimitDeps) {
     this.settings = settings;
-    this.state = kit.sharedByAll(owner, slots);
-    this.counters = this.localCounters(owner, kit);
+    this.state = deps.sharedByAll(owner, slots);
+    this.counters = this.localCounters(owner, deps);
     if (settings.maxConcurrent !== undefined) {
-      const memory = clientMemory(this.state.subarray(word.inFlight), kit);
-      this.inFlight = new InFlight(settings.maxConcurrent, `in flight ${owner}`, { ...memory, clock: kit });
+      const memory = clientMemory(this.state.subarray(word.inFlight), deps);
+      this.inFlight = new InFlight(settings.maxConcurrent, `in flight ${owner}`, { ...memory, clock: deps });
     }
     if (settings.fleet !== true) return;
-    const table = new BudgetTable(kit.sharedByAll(budgetTableKey, budgetTableWords));
+    const table = new BudgetTable(deps.sharedByAll(budgetTableKey, budgetTableWords));
     table.countLimit(1);
     this.budgets = table;
     this.counters = new FleetLimiter(settings, owner, {
       table,
       fallback: this.counters,
-      onCrowd: () => kit.count('crowded'),
+      onCrowd: () => deps.count('crowded'),
     });
   }
 
@@ -119,14 +119,14 @@ export class RateLimit {
     this.budgets = null;
   }
 
-  private localCounters(owner: string, kit: LimitKit): Counters {
+  private localCounters(owner: string, deps: LimitDeps): Counters {
     const { settings, state } = this;
     const bucket = settings.burst === undefined ? null : new LeakyBucket(settings, settings.burst);
     if (settings.per !== undefined) {
       // All threads have one clock, so periods may be counted from its start.
-      return new ClientLimiters(bucket ?? new Permissions(settings, 0), owner, clientMemory(state, kit));
+      return new ClientLimiters(bucket ?? new Permissions(settings, 0), owner, clientMemory(state, deps));
     }
-    return new Limiter(bucket ?? Permissions.since(settings, state, kit.now()), state);
+    return new Limiter(bucket ?? Permissions.since(settings, state, deps.now()), state);
   }
 
   private noteRefusal(at: number, now: number): void {
@@ -150,6 +150,6 @@ function periodText(ms: number): string {
   return ms < 1000 ? `${ms} ms` : `${ms / 1000} s`;
 }
 
-function clientMemory(crowd: Int32Array, kit: LimitKit): ClientMemory {
-  return { table: kit.sharedByAll('clients', clientTableWords), crowd, onCrowd: () => kit.count('crowded') };
+function clientMemory(crowd: Int32Array, deps: LimitDeps): ClientMemory {
+  return { table: deps.sharedByAll('clients', clientTableWords), crowd, onCrowd: () => deps.count('crowded') };
 }

@@ -4,15 +4,15 @@
 
 import type { Socket } from 'node:net';
 import { addressOf } from '#proxy/http/server-context.ts';
-import type { AddressPlaces } from './address-places.ts';
+import type { AddressSlots } from './address-places.ts';
 import type { Arrival } from './arrival.ts';
 
 /** Longer than any pause of a thread. */
-const patienceMs = 1_000;
+const timeoutMs = 1_000;
 /** Limited, because each waiting connection uses a file descriptor. */
 const maxWaiting = 64;
 
-export interface AddressDoorOwner {
+export interface AddressLimiterOwner {
   /** `rest`: data that was already read, or null. */
   begin(arrival: Arrival, rest: Buffer | null): void;
   turnAway(arrival: Arrival): void;
@@ -23,19 +23,19 @@ interface Wait {
   readonly until: number;
 }
 
-export class AddressDoor {
-  private readonly shared: AddressPlaces;
+export class AddressLimiter {
+  private readonly shared: AddressSlots;
   private readonly scope: string;
-  private readonly owner: AddressDoorOwner;
-  private places: AddressPlaces;
+  private readonly owner: AddressLimiterOwner;
+  private slots: AddressSlots;
   /** Counters of the port, if it has its own limit. */
-  private own: AddressPlaces | null = null;
+  private own: AddressSlots | null = null;
   private readonly waiting = new Map<Arrival, Wait>();
 
   /** `scope` identifies the port in `shared`, which has the counters of all ports. */
-  constructor(shared: AddressPlaces, scope: string, owner: AddressDoorOwner) {
+  constructor(shared: AddressSlots, scope: string, owner: AddressLimiterOwner) {
     this.shared = shared;
-    this.places = shared;
+    this.slots = shared;
     this.scope = scope;
     this.owner = owner;
   }
@@ -43,12 +43,12 @@ export class AddressDoor {
   /** Limit of the port, for new connections. Undefined if only the limit for all ports applies. */
   setMax(max: number | undefined): void {
     if (max === undefined) {
-      this.places = this.shared;
+      this.slots = this.shared;
       return;
     }
     this.own ??= this.shared.of(this.scope);
     this.own.setMax(max);
-    this.places = this.own;
+    this.slots = this.own;
   }
 
   enter(arrival: Arrival, rest: Buffer | null): void {
@@ -56,7 +56,7 @@ export class AddressDoor {
       this.owner.begin(arrival, rest);
     } else if (this.waiting.size < maxWaiting) {
       arrival.socket.pause();
-      this.waiting.set(arrival, { rest, until: performance.now() + patienceMs });
+      this.waiting.set(arrival, { rest, until: performance.now() + timeoutMs });
     } else {
       this.owner.turnAway(arrival);
     }
@@ -81,12 +81,12 @@ export class AddressDoor {
   }
 
   private take(socket: Socket): boolean {
-    const { places } = this;
-    if (!places.limited) return true;
+    const { slots } = this;
+    if (!slots.limited) return true;
     const address = addressOf(socket);
-    if (!places.take(address)) return false;
+    if (!slots.take(address)) return false;
     socket.once('close', () => {
-      places.leave(address);
+      slots.leave(address);
       if (this.waiting.size > 0) this.sweep(0);
     });
     return true;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { AddressPlaces, createAddressTable, forgetAddresses } from './address-places.ts';
+import { AddressSlots, createAddressTable, forgetAddresses } from './address-places.ts';
 
 describe('connections of a client', () => {
   it('are limited across all threads, and released when their thread has ended', () => {
     const table = createAddressTable(2);
-    const [first, second] = [new AddressPlaces(2, table, 0), new AddressPlaces(2, table, 1)];
+    const [first, second] = [new AddressSlots(2, table, 0), new AddressSlots(2, table, 1)];
     expect([first.take('192.0.2.1'), second.take('192.0.2.1'), first.take('192.0.2.1')]).toEqual([true, true, false]);
     expect(second.take('192.0.2.2')).toBe(true);
     second.leave('192.0.2.1');
@@ -16,7 +16,7 @@ describe('connections of a client', () => {
   });
 
   it('are counted separately for each scope', () => {
-    const all = new AddressPlaces(1);
+    const all = new AddressSlots(1);
     const port = all.of('a port');
     port.setMax(1);
     expect([all.take('192.0.2.1'), port.take('192.0.2.1'), port.take('192.0.2.1')]).toEqual([true, true, false]);
@@ -25,15 +25,15 @@ describe('connections of a client', () => {
   it('are never undercounted and rarely overcounted, however many clients there are', () => {
     // The limit exceeds 999 plus what collisions in the table can add. Otherwise one of the 999 connections is
     // occasionally refused.
-    const places = new AddressPlaces(2000);
+    const slots = new AddressSlots(2000);
     const clients = Array.from({ length: 20_000 }, (_, n) => `10.${n >> 16}.${(n >> 8) & 255}.${n & 255}`);
-    for (const client of clients) places.take(client);
-    for (let i = 0; i < 999; i++) places.take('192.0.2.1');
-    const counts = clients.map((client) => places.count(client));
+    for (const client of clients) slots.take(client);
+    for (let i = 0; i < 999; i++) slots.take('192.0.2.1');
+    const counts = clients.map((client) => slots.count(client));
     expect(Math.min(...counts)).toBe(1);
     expect(Math.max(...counts)).toBeLessThan(20);
-    expect(places.count('192.0.2.1')).toBeLessThan(1010);
-    for (const client of clients) places.leave(client);
-    expect(places.count('192.0.2.1')).toBe(999);
+    expect(slots.count('192.0.2.1')).toBeLessThan(1010);
+    for (const client of clients) slots.leave(client);
+    expect(slots.count('192.0.2.1')).toBe(999);
   });
 });

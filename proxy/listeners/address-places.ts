@@ -25,7 +25,7 @@ export function forgetAddresses(buffer: SharedArrayBuffer, thread: number): void
   partOf(buffer, thread).fill(0);
 }
 
-export class AddressPlaces {
+export class AddressSlots {
   private max: number;
   private readonly buffer: SharedArrayBuffer;
   private readonly thread: number;
@@ -43,8 +43,8 @@ export class AddressPlaces {
   }
 
   /** Returns separate counters in the same table. */
-  of(scope: string): AddressPlaces {
-    return new AddressPlaces(0, this.buffer, this.thread, scope);
+  of(scope: string): AddressSlots {
+    return new AddressSlots(0, this.buffer, this.thread, scope);
   }
 
   /** Applies to new connections. */

@@ -2,7 +2,7 @@ import { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import { fc } from '#test/support/property.ts';
-import { longestHello, serverNameIn } from './client-hello.ts';
+import { maxClientHelloBytes, serverNameIn } from './client-hello.ts';
 
 async function helloFor(servername: string): Promise<Buffer> {
   const { promise, resolve } = Promise.withResolvers<Buffer>();
@@ -37,7 +37,7 @@ describe('the server name of a ClientHello', () => {
 
   it('is decided within the size limit, however the message is corrupted', () => {
     const property = fc.property(fc.array(fc.tuple(fc.nat(250), fc.nat(255))), (changes) => {
-      const data = Buffer.concat([hello, Buffer.alloc(longestHello, 22)]);
+      const data = Buffer.concat([hello, Buffer.alloc(maxClientHelloBytes, 22)]);
       for (const [at, value] of changes) data[at] = value;
       expect(serverNameIn(data)).toMatch(/^[\w.-]*$/);
     });

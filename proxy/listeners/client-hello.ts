@@ -9,20 +9,20 @@ const recordHead = 5;
 const messageHead = 4;
 
 /** Bytes. A ClientHello with post-quantum key shares has about 2,000. */
-export const longestHello = 32_768;
-const mostRecords = 64;
+export const maxClientHelloBytes = 32_768;
+const maxRecords = 64;
 
 /** Returns null if more data is needed, and `` if there is no name or `data` is not a ClientHello within the limits. */
 export function serverNameIn(data: Buffer): string | null {
   const fragments: Buffer[] = [];
   let received = 0;
   let needed = 0;
-  for (let at = 0; fragments.length < mostRecords;) {
+  for (let at = 0; fragments.length < maxRecords;) {
     if (at < data.length && data[at] !== handshakeRecord) return '';
     if (at + recordHead > data.length) return null;
     const size = data.readUInt16BE(at + 3);
     at += recordHead + size;
-    if (at > longestHello) return '';
+    if (at > maxClientHelloBytes) return '';
     if (at > data.length) return null;
     fragments.push(data.subarray(at - size, at));
     received += size;
@@ -30,7 +30,7 @@ export function serverNameIn(data: Buffer): string | null {
     if (needed === 0) {
       const head = Buffer.concat(fragments, messageHead);
       needed = messageHead + head.readUIntBE(1, 3);
-      if (head[0] !== clientHello || needed > longestHello) return '';
+      if (head[0] !== clientHello || needed > maxClientHelloBytes) return '';
     }
     if (received >= needed) return nameOf(Buffer.concat(fragments, needed));
   }

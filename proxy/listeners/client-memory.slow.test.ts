@@ -30,76 +30,78 @@ afterEach(async () => {
 describe('the memory share of an address', () => {
   it('is exceeded as soon as a request crosses it, for all connections of that address and no others', async () => {
     memoryBudget.share = 100_000;
-    await using kit = await startHttp1({ handler: silent });
-    const [first, second] = [kit.http2(hostile).hello(), kit.http2(hostile).hello()];
+    await using harness = await startHttp1({ handler: silent });
+    const [first, second] = [harness.http2(hostile).hello(), harness.http2(hostile).hello()];
     for (const stream of [1, 3, 5]) first.headers(stream, largeHead);
-    await kit.until(() => kit.exchanges.length === 3);
+    await harness.until(() => harness.exchanges.length === 3);
     for (const stream of [1, 3, 5]) second.headers(stream, largeHead);
-    await kit.until(() => kit.exchanges.length === 6);
-    expect(kit.exchanges.map(isOver)).toEqual(Array.from({ length: 6 }, () => true));
-    kit.client().send(get);
-    await kit.until(() => kit.exchanges.length === 7);
-    expect(kit.exchanges.map(isOver).at(-1)).toBe(false);
+    await harness.until(() => harness.exchanges.length === 6);
+    expect(harness.exchanges.map(isOver)).toEqual(Array.from({ length: 6 }, () => true));
+    harness.client().send(get);
+    await harness.until(() => harness.exchanges.length === 7);
+    expect(harness.exchanges.map(isOver).at(-1)).toBe(false);
     first.reset(1);
-    await kit.until(() => kit.outcomes.length === 1);
-    expect(kit.exchanges.map(isOver)).toEqual(Array.from({ length: 7 }, () => false));
+    await harness.until(() => harness.outcomes.length === 1);
+    expect(harness.exchanges.map(isOver)).toEqual(Array.from({ length: 7 }, () => false));
   });
 
   it('applies to the client that a load balancer names, not to a peer that represents many clients', async () => {
     memoryBudget.share = 10_000;
-    await using kit = await startHttp1({
+    await using harness = await startHttp1({
       handler: silent,
       content: { proxyProtocolFrom: [hostile], trustedPeers: ['127.0.0.3'] },
     });
     const named = `PROXY TCP6 2001:db8:0:7::1 2001:db8::1 8080 80\r\n`;
     const request = `GET / HTTP/1.1\r\nHost: a.test\r\nX-A: ${'x'.repeat(15_000)}\r\n\r\n`;
-    kit.client(hostile).send(named + request);
-    kit.client(hostile).send(`PROXY UNKNOWN\r\n${request}`);
-    kit.client('127.0.0.3').send(request);
-    await until(() => kit.exchanges.length === 3 && memoryBudget.connections > 45_000);
-    const byAddress = Object.fromEntries(kit.exchanges.map((exchange) => [exchange.peer.address, isOver(exchange)]));
+    harness.client(hostile).send(named + request);
+    harness.client(hostile).send(`PROXY UNKNOWN\r\n${request}`);
+    harness.client('127.0.0.3').send(request);
+    await until(() => harness.exchanges.length === 3 && memoryBudget.connections > 45_000);
+    const byAddress = Object.fromEntries(
+      harness.exchanges.map((exchange) => [exchange.peer.address, isOver(exchange)]),
+    );
     expect(byAddress).toEqual({ '2001:db8:0:7::1': true, [hostile]: false, '127.0.0.3': false });
-    kit.client(hostile).send(named.replace('7::1', '7:1::2') + get);
-    await kit.until(() => kit.exchanges.length === 4);
-    expect(kit.exchanges.map(isOver).at(-1)).toBe(true);
+    harness.client(hostile).send(named.replace('7::1', '7:1::2') + get);
+    await harness.until(() => harness.exchanges.length === 4);
+    expect(harness.exchanges.map(isOver).at(-1)).toBe(true);
   });
 
   it('is not filled by unread bodies: a stream that would exceed it is reset', async () => {
     memoryBudget.share = 100_000;
-    await using kit = await startHttp1({ handler: silent });
-    const client = kit.http2(hostile).hello().headers(1, postFields, 0);
+    await using harness = await startHttp1({ handler: silent });
+    const client = harness.http2(hostile).hello().headers(1, postFields, 0);
     for (let i = 0; i < 20; i++) client.data(1, 'x'.repeat(10_000));
     await client.until(() => client.of(frameType.rstStream, 1).length > 0);
     expect(client.of(frameType.rstStream, 1)[0]?.payload).toEqual(number(errorCode.enhanceYourCalm));
-    await kit.until(() => kit.outcomes.length === 1);
-    expect(kit.outcomes[0]?.error?.code).toBe('Overloaded');
+    await harness.until(() => harness.outcomes.length === 1);
+    expect(harness.outcomes[0]?.error?.code).toBe('Overloaded');
     client.headers(3, getFields);
-    await kit.until(() => kit.exchanges.length === 2);
-    expect(kit.exchanges.map(isOver)).toEqual([false, false]);
+    await harness.until(() => harness.exchanges.length === 2);
+    expect(harness.exchanges.map(isOver)).toEqual([false, false]);
   });
 
   it.each(['1.1', '2'])('is not filled by bodies that are read whole, over HTTP/%s', async (version) => {
     memoryBudget.share = 100_000;
-    await using kit = await startHttp1();
+    await using harness = await startHttp1();
     if (version === '2') {
-      const client = kit.http2(hostile).hello().headers(1, postFields, 0);
+      const client = harness.http2(hostile).hello().headers(1, postFields, 0);
       for (let i = 0; i < 20; i++) client.data(1, 'x'.repeat(10_000));
     } else {
-      kit
+      harness
         .client(hostile)
         .send(`POST / HTTP/1.1\r\nHost: a.test\r\nContent-Length: 999999\r\n\r\n${'x'.repeat(200_000)}`);
     }
-    await until(() => kit.bodies.length > 0);
-    expect(kit.bodies).toEqual(['error Overloaded']);
+    await until(() => harness.bodies.length > 0);
+    expect(harness.bodies).toEqual(['error Overloaded']);
     expect(memoryBudget.bodies).toBe(0);
   });
 
   it('also limits incomplete heads, and drops the oldest first', async () => {
     let dropped = 0;
-    await using kit = await startHttp1({ listener: { onHeadDropped: () => dropped++ } });
+    await using harness = await startHttp1({ listener: { onHeadDropped: () => dropped++ } });
     const partial = `GET / HTTP/1.1\r\nHost: a.test\r\nX-A: ${'x'.repeat(40_000)}`;
-    const other = kit.client().send(partial);
-    const clients = Array.from({ length: 10 }, () => kit.client(hostile).send(partial));
+    const other = harness.client().send(partial);
+    const clients = Array.from({ length: 10 }, () => harness.client(hostile).send(partial));
     await until(() => memoryBudget.connections === 11 * 65_536);
     memoryBudget.share = 300_000;
     await until(() => dropped > 0);
@@ -113,12 +115,12 @@ describe('the memory share of an address', () => {
 describe('when the memory budget is exceeded', () => {
   it('the largest connections of the address that holds the most memory are closed until the rest fits', async () => {
     let ended = 0;
-    await using kit = await startHttp1({
+    await using harness = await startHttp1({
       listener: { onGreedyEnded: () => ended++ },
       handler: (exchange) => answer(exchange, 'x'.repeat(Number(exchange.head.target.slice(1)) * mebibyte)),
     });
-    const asks = (size: number, from?: string): ReturnType<typeof kit.client> => {
-      const client = kit.client(from).send(get.replace('/', `/${size}`));
+    const asks = (size: number, from?: string): ReturnType<typeof harness.client> => {
+      const client = harness.client(from).send(get.replace('/', `/${size}`));
       client.socket.pause();
       return client;
     };
@@ -130,7 +132,7 @@ describe('when the memory budget is exceeded', () => {
     await until(() => ended > 0);
     await until(() => memoryBudget.connections <= memoryBudget.limit);
     expect(ended).toBe(1);
-    expect(kit.outcomes.map(({ error }) => error?.code)).toEqual(['Overloaded']);
+    expect(harness.outcomes.map(({ error }) => error?.code)).toEqual(['Overloaded']);
     for (const client of [fair, ...greedy]) client.socket.resume();
     await greedy[1]?.until(({ closed }) => closed);
     expect(greedy[1]?.error).toBe('ECONNRESET');
@@ -138,9 +140,9 @@ describe('when the memory budget is exceeded', () => {
   });
 
   it('the HTTP/2 client that holds the most memory gets ENHANCE_YOUR_CALM, and others continue', async () => {
-    await using kit = await startHttp1({ handler: silent });
-    const client = kit.http2(hostile).hello().headers(1, postFields, 0);
-    const [kept, other] = [kit.http2().hello().headers(1, postFields, 0), kit.client().send(get)];
+    await using harness = await startHttp1({ handler: silent });
+    const client = harness.http2(hostile).hello().headers(1, postFields, 0);
+    const [kept, other] = [harness.http2().hello().headers(1, postFields, 0), harness.client().send(get)];
     for (let i = 0; i < 25; i++) client.data(1, 'x'.repeat(10_000));
     for (let i = 0; i < 15; i++) kept.data(1, 'x'.repeat(10_000));
     for (const stream of [3, 5]) client.headers(stream, largeHead);
@@ -148,27 +150,27 @@ describe('when the memory budget is exceeded', () => {
     memoryBudget.limit = 400_000;
     await client.untilOver();
     expect(client.goaway).toBe(errorCode.enhanceYourCalm);
-    expect(kit.outcomes.map(({ error }) => error?.code)).toEqual(['Overloaded', 'Overloaded', 'Overloaded']);
+    expect(harness.outcomes.map(({ error }) => error?.code)).toEqual(['Overloaded', 'Overloaded', 'Overloaded']);
     expect(kept.goaway).toBe(-1);
     expect(other.closed).toBe(false);
   });
 
   it('waiting HTTP/1.1 requests get 503, but no more of them than necessary', async () => {
-    await using kit = await startHttp1({ handler: silent });
+    await using harness = await startHttp1({ handler: silent });
     const request = `GET / HTTP/1.1\r\nHost: a.test\r\nX-A: ${'x'.repeat(48_000)}\r\n\r\n`;
-    const clients = Array.from({ length: 10 }, () => kit.client(hostile).send(request));
+    const clients = Array.from({ length: 10 }, () => harness.client(hostile).send(request));
     await until(() => memoryBudget.connections > 500_000);
     memoryBudget.limit = 420_000;
-    await until(() => kit.outcomes.length > 0);
+    await until(() => harness.outcomes.length > 0);
     await until(() => clients.filter(({ received }) => received.startsWith('HTTP/1.1 503')).length === 2);
     await until(() => clients.filter(({ ended }) => ended).length === 2);
-    expect(kit.outcomes.map(({ error }) => error?.code)).toEqual(['Overloaded', 'Overloaded']);
+    expect(harness.outcomes.map(({ error }) => error?.code)).toEqual(['Overloaded', 'Overloaded']);
   });
 
   it('no connection is closed that stays within the allowance of every connection', async () => {
     let ended = 0;
-    await using kit = await startHttp1({ listener: { onGreedyEnded: () => ended++ }, handler: silent });
-    const client = kit.http2().hello().headers(1, postFields, 0);
+    await using harness = await startHttp1({ listener: { onGreedyEnded: () => ended++ }, handler: silent });
+    const client = harness.http2().hello().headers(1, postFields, 0);
     for (let i = 0; i < 20; i++) client.data(1, 'x'.repeat(10_000));
     await until(() => memoryBudget.connections > 200_000);
     memoryBudget.limit = 1;
@@ -178,13 +180,13 @@ describe('when the memory budget is exceeded', () => {
 });
 
 it('stops reading from an HTTP/2 client that does not read its responses', async () => {
-  await using kit = await startHttp1({
+  await using harness = await startHttp1({
     handler: (exchange) => {
-      const headers = HeaderList.of(['x-a', String(kit.exchanges.length).padEnd(4000, 'x')]);
+      const headers = HeaderList.of(['x-a', String(harness.exchanges.length).padEnd(4000, 'x')]);
       exchange.respond({ status: 200, reason: '', headers }, null);
     },
   });
-  const client = kit.http2().hello();
+  const client = harness.http2().hello();
   let sent = 0;
   const asks = (count: number): void => {
     for (let i = 0; i < count; i++) client.headers(1 + 2 * sent++, getFields);
@@ -196,10 +198,10 @@ it('stops reading from an HTTP/2 client that does not read its responses', async
   }
   // Requests that were already in transit are served; later ones are not.
   await new Promise((resolve) => setTimeout(resolve, 300));
-  const served = kit.exchanges.length;
+  const served = harness.exchanges.length;
   asks(100);
   await new Promise((resolve) => setTimeout(resolve, 300));
-  expect(kit.exchanges.length).toBe(served);
+  expect(harness.exchanges.length).toBe(served);
   client.socket.resume();
-  await kit.until(() => kit.exchanges.length === sent);
+  await harness.until(() => harness.exchanges.length === sent);
 });

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { ClientPlaces, createClientCounters, forgetClients } from './client-places.ts';
+import { ClientSlots, createClientCounters, forgetClients } from './client-places.ts';
 
 describe('client slots', () => {
   it('are shared by all threads, and released when their thread dies', () => {
     const counters = createClientCounters(2);
-    const [first, second] = [new ClientPlaces(3, counters, 0), new ClientPlaces(3, counters, 1)];
+    const [first, second] = [new ClientSlots(3, counters, 0), new ClientSlots(3, counters, 1)];
     expect([first.take(), second.take(), second.take(), first.take(), second.take()]).toEqual([
       true,
       true,
@@ -19,8 +19,8 @@ describe('client slots', () => {
   });
 
   it('are unlimited when no limit is known', () => {
-    const places = new ClientPlaces(0);
-    for (let n = 0; n < 100; n++) expect(places.take()).toBe(true);
-    expect(places.open).toBe(100);
+    const slots = new ClientSlots(0);
+    for (let n = 0; n < 100; n++) expect(slots.take()).toBe(true);
+    expect(slots.open).toBe(100);
   });
 });

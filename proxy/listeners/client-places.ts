@@ -14,7 +14,7 @@ export function forgetClients(buffer: SharedArrayBuffer, thread: number): void {
   Atomics.sub(counts, 0, Atomics.exchange(counts, 1 + thread, 0));
 }
 
-export class ClientPlaces {
+export class ClientSlots {
   /** 0 means unlimited. */
   readonly max: number;
   private readonly counts: Int32Array;

@@ -8,7 +8,7 @@ import type { HostVerification } from '#proxy/http/server-context.ts';
 import { pemBlocks } from '#proxy/primitives/pem-blocks.ts';
 
 /** Further certificates that a client sends do not count as intermediates. */
-const mostSent = 16;
+const maxIntermediates = 16;
 
 export class ClientVerifier {
   private readonly policy: ClientPolicy;
@@ -50,7 +50,11 @@ export class ClientVerifier {
 
 function sentWith(leaf: X509Certificate): X509Certificate[] {
   const sent: X509Certificate[] = [];
-  for (let next = leaf.issuerCertificate; next !== undefined && sent.length < mostSent; next = next.issuerCertificate) {
+  for (
+    let next = leaf.issuerCertificate;
+    next !== undefined && sent.length < maxIntermediates;
+    next = next.issuerCertificate
+  ) {
     sent.push(next);
   }
   return sent.filter(({ ca }) => ca);

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { figure, figuresOf, RequestCount, sumOf, threadsOf, wordsFor } from './figures.ts';
+import { statIndex, statsOf, RequestCount, sumOf, threadsOf, wordsFor } from './figures.ts';
 
 describe('the stats of a port', () => {
   it('are kept per thread and summed over all threads', () => {
     const words = new Int32Array(wordsFor(3));
     expect(threadsOf(words)).toBe(3);
-    for (const thread of [0, 1, 2]) figuresOf(words, thread)[figure.waiting] = 10 ** thread;
-    expect(sumOf(words, figure.waiting)).toBe(111);
-    expect(sumOf(words, figure.inFlight)).toBe(0);
+    for (const thread of [0, 1, 2]) statsOf(words, thread)[statIndex.waiting] = 10 ** thread;
+    expect(sumOf(words, statIndex.waiting)).toBe(111);
+    expect(sumOf(words, statIndex.inFlight)).toBe(0);
   });
 });
 
@@ -22,7 +22,7 @@ describe('requests in flight', () => {
     second.remove();
     expect(first.total).toBe(2);
     // The main thread does the same for a thread that has ended.
-    figuresOf(words, 1)[figure.inFlight] = 0;
+    statsOf(words, 1)[statIndex.inFlight] = 0;
     expect(first.total).toBe(1);
   });
 });

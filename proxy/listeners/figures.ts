@@ -2,7 +2,7 @@
 // requests, and refused connections by reason. Each thread only writes its own words, except for the first one, which limits
 // the connections of the port in all threads together.
 //
-//   word 0: connections of the port · 1 … n: of each thread · then for each thread the words of `figure`
+//   word 0: connections of the port · 1 … n: of each thread · then for each thread the words of `statIndex`
 
 /** Why a connection was closed before a request was read. */
 export const turnedAway = ['port', 'address', 'header', 'descriptors'] as const;
@@ -13,22 +13,22 @@ export const turnedAway = ['port', 'address', 'header', 'descriptors'] as const;
 export type TurnedAway = (typeof turnedAway)[number];
 
 /** Each thread has its own CPU cache line, because some words change with every request. */
-export const figure = { waiting: 0, inFlight: 1, turnedAway: 2, perThread: 16 } as const;
+export const statIndex = { waiting: 0, inFlight: 1, turnedAway: 2, perThread: 16 } as const;
 
 export function wordsFor(threads: number): number {
-  return 1 + threads * (1 + figure.perThread);
+  return 1 + threads * (1 + statIndex.perThread);
 }
 
 /** The words of one thread. Writes are ignored if `words` only has the connection limit, as in some tests. */
-export function figuresOf(words: Int32Array, thread: number): Int32Array {
+export function statsOf(words: Int32Array, thread: number): Int32Array {
   const threads = threadsOf(words);
-  if (thread >= threads) return new Int32Array(figure.perThread);
-  const from = 1 + threads + thread * figure.perThread;
-  return words.subarray(from, from + figure.perThread);
+  if (thread >= threads) return new Int32Array(statIndex.perThread);
+  const from = 1 + threads + thread * statIndex.perThread;
+  return words.subarray(from, from + statIndex.perThread);
 }
 
 export function threadsOf(words: Int32Array): number {
-  return Math.floor((words.length - 1) / (1 + figure.perThread));
+  return Math.floor((words.length - 1) / (1 + statIndex.perThread));
 }
 
 /** The sum of a metric over all threads. */
@@ -36,7 +36,7 @@ export function sumOf(words: Int32Array, index: number): number {
   const threads = threadsOf(words);
   let sum = 0;
   for (let thread = 0; thread < threads; thread++) {
-    sum += Atomics.load(words, 1 + threads + thread * figure.perThread + index);
+    sum += Atomics.load(words, 1 + threads + thread * statIndex.perThread + index);
   }
   return sum;
 }
@@ -51,19 +51,19 @@ export class RequestCount {
 
   constructor(words: Int32Array, thread: number) {
     this.words = words;
-    this.own = figuresOf(words, thread);
+    this.own = statsOf(words, thread);
   }
 
   add(): void {
-    Atomics.add(this.own, figure.inFlight, 1);
+    Atomics.add(this.own, statIndex.inFlight, 1);
   }
 
   remove(): void {
-    Atomics.sub(this.own, figure.inFlight, 1);
+    Atomics.sub(this.own, statIndex.inFlight, 1);
   }
 
   /** Sum over all threads. */
   get total(): number {
-    return sumOf(this.words, figure.inFlight);
+    return sumOf(this.words, statIndex.inFlight);
   }
 }

@@ -23,13 +23,13 @@ describe('an unknown server name', () => {
     ['an address', '[2001:db8::1]', 'handshake'],
     ['one of spaces', '   ', 'handshake'],
   ])('gets an alert or the default certificate if the name in the ClientHello is %s', async (_, name, record) => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a' }, { limits: { headerTimeout: 1000 } });
-    const client = new RawClient(kit.listener.port).send(clientHello(name));
+    await using harness = await startTls(both, { defaultCertificate: 'c/a' }, { limits: { headerTimeout: 1000 } });
+    const client = new RawClient(harness.listener.port).send(clientHello(name));
     await client.until(({ received }) => received.length >= 7);
     expect(firstRecord(client.received)).toBe(record);
     await client[Symbol.asyncDispose]();
-    await kit.until(() => kit.connections[0] === 0);
-    expect(kit.exchanges).toEqual([]);
+    await harness.until(() => harness.connections[0] === 0);
+    expect(harness.exchanges).toEqual([]);
   });
 });
 
@@ -39,12 +39,12 @@ describe('failed handshakes', () => {
     ['not-tls', 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n', {}],
     ['not-tls', 'SSH-2.0-OpenSSH_9.9\r\n', {}],
   ] as const)('are counted as %s after %j', async (reason, text, limits) => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a' }, { limits });
-    const client = new RawClient(kit.listener.port).send(text);
+    await using harness = await startTls(both, { defaultCertificate: 'c/a' }, { limits });
+    const client = new RawClient(harness.listener.port).send(text);
     await client.untilEnd();
     await client[Symbol.asyncDispose]();
-    await kit.until(() => kit.failures.length > 0);
-    expect(kit.failures.map(([each]) => each)).toEqual([reason]);
+    await harness.until(() => harness.failures.length > 0);
+    expect(harness.failures.map(([each]) => each)).toEqual([reason]);
   });
 
   it.each([
@@ -53,31 +53,31 @@ describe('failed handshakes', () => {
     ['alpn', { ALPNProtocols: ['ftp'] }, {}],
     ['distrusted', { ca: clientsA.ca }, {}],
   ] as const)('are counted as %s for a client with %j', async (reason, client, content) => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a', ...content });
+    await using harness = await startTls(both, { defaultCertificate: 'c/a', ...content });
     const offers = 'ALPNProtocols' in client ? { ...client, ALPNProtocols: [...client.ALPNProtocols] } : client;
-    expect((await askTls({ port: kit.listener.port, servername: 'a.test', ...offers })).error).not.toBe('');
+    expect((await askTls({ port: harness.listener.port, servername: 'a.test', ...offers })).error).not.toBe('');
     // A client that distrusts our certificate only signals that after the handshake has finished on our side.
-    if (reason !== 'distrusted') expect(kit.failures.map(([each]) => each)).toEqual([reason]);
-    expect(kit.exchanges).toEqual([]);
+    if (reason !== 'distrusted') expect(harness.failures.map(([each]) => each)).toEqual([reason]);
+    expect(harness.exchanges).toEqual([]);
   });
 
   it('are counted as policy for every client while OpenSSL rejects the policy', async () => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a', curves: ['none'] });
-    await askTls({ port: kit.listener.port });
-    expect(kit.failures).toEqual([['policy', '']]);
+    await using harness = await startTls(both, { defaultCertificate: 'c/a', curves: ['none'] });
+    await askTls({ port: harness.listener.port });
+    expect(harness.failures).toEqual([['policy', '']]);
   });
 
   it('are limited in number: a new handshake evicts the oldest', async () => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a' }, { maxHandshakes: 2 });
+    await using harness = await startTls(both, { defaultCertificate: 'c/a' }, { maxHandshakes: 2 });
     const idle: RawClient[] = [];
     for (let i = 0; i < 3; i++) {
-      idle.push(new RawClient(kit.listener.port));
-      await kit.until(() => kit.listener.counters.accepted === idle.length);
+      idle.push(new RawClient(harness.listener.port));
+      await harness.until(() => harness.listener.counters.accepted === idle.length);
     }
-    await kit.until(() => kit.failures.length === 1);
-    expect(kit.failures).toEqual([['crowded', '']]);
+    await harness.until(() => harness.failures.length === 1);
+    expect(harness.failures).toEqual([['crowded', '']]);
     expect(await idle[0]?.untilEnd()).toBe('');
-    expect((await askTls({ port: kit.listener.port })).text).toContain('HTTP/1.1 200');
+    expect((await askTls({ port: harness.listener.port })).text).toContain('HTTP/1.1 200');
     for (const client of idle) await client[Symbol.asyncDispose]();
   });
 });
@@ -87,17 +87,17 @@ describe('ten thousand certificates', () => {
     const names = Array.from({ length: 10_000 }, (_, i) => `h${i}.test`);
     const many: Record<string, [KeyedCertificate, ...string[]]> = { 'c/b': [b, 'x.b.test'] };
     for (const name of names) many[`c/${name}`] = [a, name];
-    await using kit = await startTls(many, { defaultCertificate: 'c/h0.test' });
-    const { port } = kit.listener;
-    expect(kit.kept.contexts).toBe(0);
+    await using harness = await startTls(many, { defaultCertificate: 'c/h0.test' });
+    const { port } = harness.listener;
+    expect(harness.kept.contexts).toBe(0);
     for (const servername of ['h1.test', 'h9999.test', 'h1.test', 'x.b.test']) await askTls({ port, servername });
     // The three requested certificates and the default certificate.
-    expect(kit.kept.contexts).toBe(4);
-    kit.put('c/h9999.test', b, 'h9999.test');
+    expect(harness.kept.contexts).toBe(4);
+    harness.put('c/h9999.test', b, 'h9999.test');
     expect((await askTls({ port, servername: 'h9999.test' })).names).toBe('*.b.test');
     expect((await askTls({ port, servername: 'h1.test' })).names).toBe('a.test');
-    expect(kit.kept.contexts).toBe(4);
-    await kit.listener.close();
+    expect(harness.kept.contexts).toBe(4);
+    await harness.listener.close();
   });
 });
 
@@ -115,24 +115,24 @@ describe('a client whose certificate is refused', () => {
   ])('gets an alert: %s', async (...[, own, content, alert, reason]) => {
     for (const servername of ['a.test', 'x.b.test']) {
       for (const suite of suites) {
-        await using kit = await startTls(both, { ...content, ciphers: suites });
-        const got = await askTls({ port: kit.listener.port, servername, ciphers: suite, ...own });
+        await using harness = await startTls(both, { ...content, ciphers: suites });
+        const got = await askTls({ port: harness.listener.port, servername, ciphers: suite, ...own });
         expect(got).toMatchObject({ error: expect.stringContaining(`ALERT_${alert}`), text: '' });
-        expect(kit.failures.map(([each]) => each)).toEqual([reason]);
-        expect(kit.exchanges).toEqual([]);
-        await kit.until(() => kit.connections[0] === 0);
+        expect(harness.failures.map(([each]) => each)).toEqual([reason]);
+        expect(harness.exchanges).toEqual([]);
+        await harness.until(() => harness.connections[0] === 0);
       }
     }
   });
 
   it('gets a clean close under TLS 1.2, and its data is never processed', async () => {
-    await using kit = await startTls(both, { ...required, maxVersion: 'TLSv1.2' });
-    const { port } = kit.listener;
+    await using harness = await startTls(both, { ...required, maxVersion: 'TLSv1.2' });
+    const { port } = harness.listener;
     for (const own of [{}, pair(clientsB.client('alice'))]) {
       expect(await askTls({ port, ...own })).toMatchObject({ text: '' });
     }
-    expect(kit.failures.map(([each]) => each)).toEqual(['no-certificate', 'refused']);
-    expect(kit.exchanges).toEqual([]);
-    await kit.until(() => kit.connections[0] === 0);
+    expect(harness.failures.map(([each]) => each)).toEqual(['no-certificate', 'refused']);
+    expect(harness.exchanges).toEqual([]);
+    await harness.until(() => harness.connections[0] === 0);
   });
 });

@@ -7,10 +7,10 @@ import type { ConnectionLimits } from '#proxy/http/limits.ts';
 import type { TunnelEnd } from '#proxy/http/server-context.ts';
 import type { Http2Limits } from '#proxy/http2/limits.ts';
 import type { CidrSet } from '#proxy/primitives/ip.ts';
-import type { AddressPlaces } from './address-places.ts';
-import type { ClientPlaces } from './client-places.ts';
+import type { AddressSlots } from './address-places.ts';
+import type { ClientSlots } from './client-places.ts';
 import type { RawService } from './raw-connection.ts';
-import type { TlsKit } from './tls-acceptor.ts';
+import type { TlsDeps } from './tls-acceptor.ts';
 import type { HostTlsSource } from './tls-dispatcher.ts';
 
 export interface ListenerOptions {
@@ -24,7 +24,7 @@ export interface ListenerOptions {
   /** Index in `connections` for this thread, so that its connections can be subtracted if it crashes. */
   readonly share?: number;
   /** Required if the port can use https. Handshakes start with the first update(). */
-  readonly tls?: TlsKit;
+  readonly tls?: TlsDeps;
   /** The service that takes the connections instead of HTTP, if there is one. */
   readonly serviceOf?: (content: ListenerContent) => RawService | undefined;
   readonly hostTls?: HostTlsSource;
@@ -35,11 +35,11 @@ export interface ListenerOptions {
   /** Peers that forward requests of many clients. */
   readonly trustedPeers?: CidrSet;
   /** Connections per client address on all ports. */
-  readonly places?: AddressPlaces;
+  readonly addressSlots?: AddressSlots;
   /** Connections of all clients on all ports. */
-  readonly clients?: ClientPlaces;
+  readonly clients?: ClientSlots;
   /** Metrics of this thread (figures.ts). */
-  readonly figures?: Int32Array;
+  readonly stats?: Int32Array;
   /** The thread was out of memory for clients and closed a connection with a slow request head. */
   readonly onHeadDropped?: () => void;
   /** The thread was out of memory for clients and disconnected a client that had stopped reading its response. */

@@ -21,10 +21,10 @@ import {
 } from '#proxy/http/server-context.ts';
 import { readCheaply } from '#proxy/http/socket-events.ts';
 import { CidrSet, clientNetwork } from '#proxy/primitives/ip.ts';
-import { AddressDoor, type AddressDoorOwner } from './address-door.ts';
-import { AddressPlaces } from './address-places.ts';
-import { ClientPlaces } from './client-places.ts';
-import { figure, turnedAway, type TurnedAway } from './figures.ts';
+import { AddressLimiter, type AddressLimiterOwner } from './address-door.ts';
+import { AddressSlots } from './address-places.ts';
+import { ClientSlots } from './client-places.ts';
+import { statIndex, turnedAway, type TurnedAway } from './figures.ts';
 import { Arrival, type ArrivalOwner } from './arrival.ts';
 import { ListenSockets } from './listen-sockets.ts';
 import type { ListenerOptions } from './listener-options.ts';
@@ -65,16 +65,16 @@ export interface ListenerCounters {
 }
 
 const noLimits: PortLimits = {};
-const anyPlaces = new AddressPlaces(0);
-const anyClients = new ClientPlaces(0);
+const unlimitedSlots = new AddressSlots(0);
+const anyClients = new ClientSlots(0);
 /** Write timeout while the thread is over its memory budget. */
 const hurriedWriteMs = 5_000;
 /**
  * Tunnels are asked to close when a quarter of the drain time is left, and at most this many milliseconds before its end.
  */
-const longestFarewellMs = 5_000;
+const maxDisconnectMs = 5_000;
 /** Shorter than the timeout for request heads, which may be typed by hand. */
-export const longestHandshakeMs = 10_000;
+export const maxHandshakeMs = 10_000;
 
 /** Rejects with the system error if the address cannot be bound. */
 export async function openListener(options: ListenerOptions): Promise<Listener> {
@@ -83,7 +83,7 @@ export async function openListener(options: ListenerOptions): Promise<Listener> 
   return listener;
 }
 
-class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, AddressDoorOwner {
+class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, AddressLimiterOwner {
   port = 0;
   readonly handshakeTimeout: number;
   readonly counters: ListenerCounters = { accepted: 0, open: 0, waiting: 0, turnedAway: 0 };
@@ -104,9 +104,9 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   private maxConnections: number;
   private relays: CidrSet = CidrSet.empty;
   private trustedPeers: CidrSet = CidrSet.empty;
-  private readonly addresses: AddressDoor;
-  private readonly clients: ClientPlaces;
-  private readonly figures: Int32Array;
+  private readonly addresses: AddressLimiter;
+  private readonly clients: ClientSlots;
+  private readonly stats: Int32Array;
   /** Memory of connections that do not have their own account yet, in bytes. */
   private kept = 0;
   private onEmpty: (() => void) | null = null;
@@ -114,14 +114,18 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   constructor(options: ListenerOptions) {
     this.options = options;
     const { content, limits } = options;
-    this.handshakeTimeout = Math.min(longestHandshakeMs, limits.headerTimeout);
+    this.handshakeTimeout = Math.min(maxHandshakeMs, limits.headerTimeout);
     this.mesh = new MeshAcceptor(options.tls, this);
     this.mesh.mode = content.meshTls;
     this.maxConnections = content.maxConnections;
     this.policy = policyOf(content);
     this.ready = content.tls === undefined && this.options.serviceOf?.(content) === undefined;
-    this.figures = options.figures ?? new Int32Array(figure.perThread);
-    this.addresses = new AddressDoor(options.places ?? anyPlaces, `${content.address}:${content.port}`, this);
+    this.stats = options.stats ?? new Int32Array(statIndex.perThread);
+    this.addresses = new AddressLimiter(
+      options.addressSlots ?? unlimitedSlots,
+      `${content.address}:${content.port}`,
+      this,
+    );
     this.clients = options.clients ?? anyClients;
     this.context = this.contextFor(content);
     this.follow(content);
@@ -217,7 +221,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   async drain(graceMs: number, deadlineMs: number): Promise<Cut> {
     let cut = nothingCut();
     await delay(graceMs);
-    const farewellMs = Math.min(longestFarewellMs, deadlineMs / 4);
+    const farewellMs = Math.min(maxDisconnectMs, deadlineMs / 4);
     const farewell = setTimeout(() => this.leaveTunnels(), deadlineMs - farewellMs);
     const deadline = setTimeout(() => (cut = this.destroyAll()), deadlineMs);
     this.context.closing = true;
@@ -260,7 +264,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.addresses.sweep(now);
     // Other threads may have closed connections.
     if (this.ready && this.waiting.size > 0) this.admitWaiting();
-    this.figures[figure.waiting] = this.counters.waiting;
+    this.stats[statIndex.waiting] = this.counters.waiting;
   }
 
   onStarted(arrival: Arrival, protocol: ProtocolName, first: Buffer): void {
@@ -319,7 +323,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
         this.handshakes.delete(connection.socket);
         this.addresses.forget(connection);
       }
-      this.leavePlace();
+      this.releaseSlot();
       if (this.waiting.size > 0) this.admitWaiting();
     }
     if (this.counters.open === 0) this.onEmpty?.();
@@ -330,14 +334,14 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.counters.accepted++;
     // A waiting connection would also use a file descriptor.
     if (!this.clients.take()) return this.refuse(socket, 'descriptors');
-    if (this.ready && this.takePlace()) {
+    if (this.ready && this.takeSlot()) {
       this.counters.open++;
       this.admit(new Arrival(socket, this));
     } else if (this.waiting.size < this.options.limits.maxWaiting) {
       this.counters.open++;
       this.counters.waiting++;
       this.waiting.add(new Arrival(socket, this));
-      this.figures[figure.waiting] = this.counters.waiting;
+      this.stats[statIndex.waiting] = this.counters.waiting;
     } else {
       this.clients.leave();
       this.refuse(socket, 'port');
@@ -351,8 +355,8 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
 
   private countRefused(reason: TurnedAway): void {
     this.counters.turnedAway++;
-    const word = figure.turnedAway + turnedAway.indexOf(reason);
-    this.figures[word] = (this.figures[word] as number) + 1;
+    const word = statIndex.turnedAway + turnedAway.indexOf(reason);
+    this.stats[word] = (this.stats[word] as number) + 1;
   }
 
   private admit(arrival: Arrival): void {
@@ -400,14 +404,14 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
 
   private admitWaiting(): void {
     for (const arrival of this.waiting) {
-      if (!this.takePlace()) return;
+      if (!this.takeSlot()) return;
       this.waiting.delete(arrival);
       this.counters.waiting--;
       this.admit(arrival);
     }
   }
 
-  private takePlace(): boolean {
+  private takeSlot(): boolean {
     const { connections, share } = this.options;
     if (Atomics.add(connections, 0, 1) >= this.maxConnections) {
       Atomics.sub(connections, 0, 1);
@@ -417,7 +421,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     return true;
   }
 
-  private leavePlace(): void {
+  private releaseSlot(): void {
     const { connections, share } = this.options;
     Atomics.sub(connections, 0, 1);
     if (share !== undefined) Atomics.sub(connections, share, 1);

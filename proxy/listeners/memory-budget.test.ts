@@ -19,8 +19,8 @@ afterEach(() => {
 describe('the memory budget of a thread', () => {
   it('counts incomplete heads, and when exceeded refuses the oldest until the rest fits', async () => {
     let dropped = 0;
-    await using kit = await startHttp1({ listener: { onHeadDropped: () => dropped++ } });
-    const clients = Array.from({ length: 40 }, () => kit.client().send(partial));
+    await using harness = await startHttp1({ listener: { onHeadDropped: () => dropped++ } });
+    const clients = Array.from({ length: 40 }, () => harness.client().send(partial));
     await until(() => memoryBudget.connections === 40 * 65_536);
     memoryBudget.limit = mebibyte;
     await until(() => dropped > 0);
@@ -30,27 +30,27 @@ describe('the memory budget of a thread', () => {
     expect(clients.at(-1)?.received).toBe('');
     // Each head holds 64 KiB.
     expect(dropped).toBe(24);
-    expect(kit.refused.map(({ code }) => code)).toEqual(Array.from({ length: 24 }, () => 'Overloaded'));
+    expect(harness.refused.map(({ code }) => code)).toEqual(Array.from({ length: 24 }, () => 'Overloaded'));
     await clients.at(-1)?.send('\r\n\r\n').untilReceived('200 OK');
     for (const client of clients) client.reset();
-    await until(() => kit.listener.counters.open === 0 && memoryBudget.connections === 0);
+    await until(() => harness.listener.counters.open === 0 && memoryBudget.connections === 0);
   });
 
   it.each(['1.1', '2'])('counts the heads of requests that wait for a response, over HTTP/%s', async (version) => {
     const exchanges: Exchange[] = [];
-    await using kit = await startHttp1({ handler: (exchange) => exchanges.push(exchange) });
+    await using harness = await startHttp1({ handler: (exchange) => exchanges.push(exchange) });
     const value = 'x'.repeat(15_000);
     if (version === '2')
-      kit
+      harness
         .http2()
         .hello()
         .headers(1, [...getFields, ['x-a', value]]);
-    else kit.client().send(`GET / HTTP/1.1\r\nHost: a.test\r\nX-A: ${value}\r\n\r\n`);
+    else harness.client().send(`GET / HTTP/1.1\r\nHost: a.test\r\nX-A: ${value}\r\n\r\n`);
     await until(() => memoryBudget.connections > value.length);
     // Complete heads are counted on arrival. An incomplete head is only counted by a sweep, which must find the
     // complete heads too.
     const heads = memoryBudget.connections;
-    const other = kit.client().send('GET / HTTP/1.1\r\nX-A: y');
+    const other = harness.client().send('GET / HTTP/1.1\r\nX-A: y');
     await until(() => memoryBudget.connections > heads);
     other.reset();
     for (const exchange of exchanges) answer(exchange, 'done');
@@ -59,9 +59,9 @@ describe('the memory budget of a thread', () => {
 
   it('counts data that a client has not read, until the client reads it or disconnects', async () => {
     const size = 32 * mebibyte;
-    await using kit = await startHttp1({ handler: (exchange) => answer(exchange, 'x'.repeat(size)) });
-    const taking = kit.client();
-    const leaving = kit.client();
+    await using harness = await startHttp1({ handler: (exchange) => answer(exchange, 'x'.repeat(size)) });
+    const taking = harness.client();
+    const leaving = harness.client();
     for (const client of [taking, leaving]) client.send(get).socket.pause();
     await until(() => memoryBudget.connections > 1.5 * size);
     leaving.reset();

@@ -11,19 +11,19 @@ import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
 import type { ListenerContent } from '#proxy/contract/units.ts';
 import { tellMeshCaller, type ServedConnection } from '#proxy/http/server-context.ts';
 import type { Arrival } from './arrival.ts';
-import { TlsAcceptor, type TlsKit, type TlsOwner } from './tls-acceptor.ts';
+import { TlsAcceptor, type TlsDeps, type TlsOwner } from './tls-acceptor.ts';
 
-const longestTimerMs = 2 ** 31 - 1;
+const maxTimerMs = 2 ** 31 - 1;
 
 export class MeshAcceptor {
   mode: ListenerContent['meshTls'] = undefined;
-  private readonly kit: TlsKit | undefined;
+  private readonly deps: TlsDeps | undefined;
   private readonly owner: TlsOwner;
   private acceptor: TlsAcceptor | null = null;
   private credentials: MeshCredentials | null = null;
 
-  constructor(kit: TlsKit | undefined, owner: TlsOwner) {
-    this.kit = kit;
+  constructor(deps: TlsDeps | undefined, owner: TlsOwner) {
+    this.deps = deps;
     this.owner = {
       handshakeTimeout: owner.handshakeTimeout,
       onSecure(raw, socket) {
@@ -47,7 +47,7 @@ export class MeshAcceptor {
   refusesCleartext(arrival: Arrival): boolean {
     if (this.mode !== 'strict') return false;
     const detail = 'the mesh is strict, and the caller has not used TLS';
-    this.kit?.onFailed?.({ reason: 'no-certificate', detail, host: '', raw: arrival.socket });
+    this.deps?.onFailed?.({ reason: 'no-certificate', detail, host: '', raw: arrival.socket });
     arrival.destroy();
     return true;
   }
@@ -62,9 +62,9 @@ export class MeshAcceptor {
   }
 
   private current(): TlsAcceptor | null {
-    const { kit } = this;
-    const credentials = kit?.mesh?.() ?? null;
-    if (kit === undefined || credentials === null) return null;
+    const { deps } = this;
+    const credentials = deps?.mesh?.() ?? null;
+    if (deps === undefined || credentials === null) return null;
     if (credentials === this.credentials) return this.acceptor;
     const { certificate, key, roots } = credentials;
     const own = { name: 'mesh', content: { certificate, key, names: [], notBefore: 0, notAfter: 0 } };
@@ -82,7 +82,7 @@ export class MeshAcceptor {
         crl: '',
         defaultCertificate: own.name,
       },
-      { ...kit, certificates },
+      { ...deps, certificates },
       this.owner,
     );
     return this.acceptor;
@@ -94,6 +94,6 @@ export function closeAtExpiry(connection: ServedConnection, socket: TLSSocket): 
   const tls = connection.peer?.tls;
   if (tls?.meshId === undefined || tls.certificate === null) return;
   const leftMs = tls.certificate.x509.validToDate.getTime() - Date.now();
-  const timer = setTimeout(() => connection.close(), Math.min(Math.max(0, leftMs), longestTimerMs)).unref();
+  const timer = setTimeout(() => connection.close(), Math.min(Math.max(0, leftMs), maxTimerMs)).unref();
   socket.once('close', () => clearTimeout(timer));
 }

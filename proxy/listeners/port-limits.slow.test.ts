@@ -7,7 +7,7 @@ import { flag, frameType } from '#proxy/http2/frames.ts';
 import { answer, type Http1Options, startHttp1 } from '#test/support/http1-kit.ts';
 import { get as getFields, post as postFields } from '#test/support/http2-peer.ts';
 import { listenerContent } from '#test/support/listener-content.ts';
-import { AddressPlaces } from './address-places.ts';
+import { AddressSlots } from './address-places.ts';
 
 const get = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';
 const post = (length: number): string => `POST / HTTP/1.1\r\nHost: a.test\r\nContent-Length: ${length}\r\n\r\n`;
@@ -27,62 +27,62 @@ async function drip(send: () => void, over: () => boolean): Promise<void> {
 
 describe('a port', () => {
   it('limits the connections of an address whatever the process allows, and applies a change in place', async () => {
-    const places = new AddressPlaces(100);
+    const addressSlots = new AddressSlots(100);
     const content = { limits: { connectionsPerAddress: 1 } };
-    await using kit = await startHttp1({ content, listener: { places } });
-    await kit.client().send(get).untilReceived('200 OK');
-    expect(await kit.client().send(get).untilEnd()).toBe('');
-    expect(kit.turnedAway()).toEqual(['address']);
-    kit.listener.update(listenerContent({ limits: { connectionsPerAddress: 2 } }));
-    await kit.client().send(get).untilReceived('200 OK');
-    expect(await kit.client().send(get).untilEnd()).toBe('');
-    expect(places.count('127.0.0.1')).toBe(0);
-    kit.listener.update(listenerContent());
-    await kit.client().send(get).untilReceived('200 OK');
-    expect(places.count('127.0.0.1')).toBe(1);
+    await using harness = await startHttp1({ content, listener: { addressSlots } });
+    await harness.client().send(get).untilReceived('200 OK');
+    expect(await harness.client().send(get).untilEnd()).toBe('');
+    expect(harness.turnedAway()).toEqual(['address']);
+    harness.listener.update(listenerContent({ limits: { connectionsPerAddress: 2 } }));
+    await harness.client().send(get).untilReceived('200 OK');
+    expect(await harness.client().send(get).untilEnd()).toBe('');
+    expect(addressSlots.count('127.0.0.1')).toBe(0);
+    harness.listener.update(listenerContent());
+    await harness.client().send(get).untilReceived('200 OK');
+    expect(addressSlots.count('127.0.0.1')).toBe(1);
   });
 
   it('waits for an earlier connection of the address to close before it refuses the next one', async () => {
-    await using kit = await startHttp1({ content: { limits: { connectionsPerAddress: 1 } } });
-    const first = await kit.client().send(get).untilReceived('200 OK');
-    const next = kit.client().send(get);
-    await until(() => kit.listener.counters.open === 2);
+    await using harness = await startHttp1({ content: { limits: { connectionsPerAddress: 1 } } });
+    const first = await harness.client().send(get).untilReceived('200 OK');
+    const next = harness.client().send(get);
+    await until(() => harness.listener.counters.open === 2);
     first.reset();
     await next.untilReceived('200 OK');
-    expect(kit.turnedAway()).toEqual([]);
+    expect(harness.turnedAway()).toEqual([]);
   });
 
   it('treats a whole IPv6 network as one client, which can freely change its address within it', async () => {
     const content = { limits: { connectionsPerAddress: 1 }, proxyProtocolFrom: ['127.0.0.1'] };
-    await using kit = await startHttp1({ content });
+    await using harness = await startHttp1({ content });
     const from = (address: string): string => `PROXY TCP6 ${address} 2001:db8::1 8080 80\r\n${get}`;
-    await kit.client().send(from('2001:db8:0:7::1')).untilReceived('200 OK');
-    expect(await kit.client().send(from('2001:db8:0:7:ffff::2')).untilEnd()).toBe('');
-    expect(kit.turnedAway()).toEqual(['address']);
-    await kit.client().send(from('2001:db8:0:8::1')).untilReceived('200 OK');
+    await harness.client().send(from('2001:db8:0:7::1')).untilReceived('200 OK');
+    expect(await harness.client().send(from('2001:db8:0:7:ffff::2')).untilEnd()).toBe('');
+    expect(harness.turnedAway()).toEqual(['address']);
+    await harness.client().send(from('2001:db8:0:8::1')).untilReceived('200 OK');
   });
 
   it('defines which peers start with a PROXY header', async () => {
-    await using kit = await startHttp1({ content: { proxyProtocolFrom: ['127.0.0.0/8'] } });
-    await kit.client().send(`PROXY TCP4 192.0.2.7 10.0.0.1 8080 80\r\n${get}`).untilReceived('200 OK');
-    expect(kit.exchanges[0]?.peer).toMatchObject({ address: '192.0.2.7', port: 8080 });
-    expect(await kit.client().send(get).untilEnd()).toBe('');
-    kit.listener.update(listenerContent({ proxyProtocolFrom: [] }));
-    await kit.client().send(get).untilReceived('200 OK');
+    await using harness = await startHttp1({ content: { proxyProtocolFrom: ['127.0.0.0/8'] } });
+    await harness.client().send(`PROXY TCP4 192.0.2.7 10.0.0.1 8080 80\r\n${get}`).untilReceived('200 OK');
+    expect(harness.exchanges[0]?.peer).toMatchObject({ address: '192.0.2.7', port: 8080 });
+    expect(await harness.client().send(get).untilEnd()).toBe('');
+    harness.listener.update(listenerContent({ proxyProtocolFrom: [] }));
+    await harness.client().send(get).untilReceived('200 OK');
   });
 
   it('has its own header timeout', async () => {
-    await using kit = await startHttp1({ content: { limits: { headerTimeout: 100 } } });
-    expect(await kit.client().send('GET / HTTP/1.1\r\nX').untilEnd()).toContain(' 408 ');
+    await using harness = await startHttp1({ content: { limits: { headerTimeout: 100 } } });
+    expect(await harness.client().send('GET / HTTP/1.1\r\nX').untilEnd()).toContain(' 408 ');
   });
 
   it('counts waiting connections where the main thread can see them', async () => {
-    await using kit = await startHttp1({ content: { maxConnections: 1 } });
-    const first = await kit.client().send(get).untilReceived('200 OK');
-    kit.client().send(get);
-    await until(() => kit.figures[0] === 1);
+    await using harness = await startHttp1({ content: { maxConnections: 1 } });
+    const first = await harness.client().send(get).untilReceived('200 OK');
+    harness.client().send(get);
+    await until(() => harness.stats[0] === 1);
     first.reset();
-    await until(() => kit.figures[0] === 0);
+    await until(() => harness.stats[0] === 0);
   });
 });
 
@@ -90,26 +90,26 @@ describe('a connection past its maximum age', () => {
   const content = { limits: { connectionLifetime: 300 } };
 
   it('ends with its next response in HTTP/1.1', async () => {
-    await using kit = await startHttp1({ content, handler: () => {} });
-    const client = kit.client().send(get);
-    await kit.until(() => kit.exchanges.length === 1);
-    const [exchange] = kit.exchanges;
+    await using harness = await startHttp1({ content, handler: () => {} });
+    const client = harness.client().send(get);
+    await harness.until(() => harness.exchanges.length === 1);
+    const [exchange] = harness.exchanges;
     await new Promise((resolve) => setTimeout(resolve, 900));
     if (exchange !== undefined) answer(exchange, 'late');
     expect(await client.untilEnd()).toMatch(/Connection: close\r\n[^]*late$/);
   });
 
   it('ends when it is idle', async () => {
-    await using kit = await startHttp1({ content });
-    const client = await kit.client().send(get).untilReceived('200 OK');
+    await using harness = await startHttp1({ content });
+    const client = await harness.client().send(get).untilReceived('200 OK');
     expect(await client.untilEnd()).not.toContain('Connection: close');
   });
 
   it('ends with GOAWAY in HTTP/2, and requests in flight are served', async () => {
-    await using kit = await startHttp1({ content, handler: () => {} });
-    const client = kit.http2().hello().headers(1, getFields);
+    await using harness = await startHttp1({ content, handler: () => {} });
+    const client = harness.http2().hello().headers(1, getFields);
     await client.until(() => client.goaway === 0);
-    const [exchange] = kit.exchanges;
+    const [exchange] = harness.exchanges;
     if (exchange !== undefined) answer(exchange, 'late');
     await client.untilDone(1);
     expect(client.text(1)).toBe('late');
@@ -119,22 +119,22 @@ describe('a connection past its maximum age', () => {
 
 describe('a request body', () => {
   it('gets 408 if it arrives byte by byte', async () => {
-    await using kit = await startHttp1(quick);
-    const client = kit.client().send(post(1000));
+    await using harness = await startHttp1(quick);
+    const client = harness.client().send(post(1000));
     await drip(
       () => client.send('x'),
       () => client.received !== '',
     );
     expect(await client.untilEnd()).toContain(' 408 ');
-    expect(kit.outcomes[0]?.error).toMatchObject({
+    expect(harness.outcomes[0]?.error).toMatchObject({
       code: 'RequestTimeout',
       message: 'the request body arrives too slowly',
     });
   });
 
   it('gets 408 if it arrives byte by byte over HTTP/2, and other requests on its connection are served', async () => {
-    await using kit = await startHttp1(quick);
-    const client = kit.http2().hello();
+    await using harness = await startHttp1(quick);
+    const client = harness.http2().hello();
     client.headers(1, [...postFields, ['content-length', '1000']], 0);
     await drip(
       () => client.data(1, 'x'),
@@ -151,20 +151,20 @@ describe('a request body', () => {
     ['comes quickly enough', quick, 40],
     ['comes slowly where any pace will do', { content: { limits: { minBodyRate: 0 } }, ...quick }, 1],
   ])('is accepted if it %s', async (_, options, bytes) => {
-    await using kit = await startHttp1(options);
-    const client = kit.client().send(post(20 * bytes));
+    await using harness = await startHttp1(options);
+    const client = harness.client().send(post(20 * bytes));
     let sent = 0;
     await drip(
       () => client.send('x'.repeat(bytes)),
       () => ++sent > 20,
     );
     await client.untilReceived('200 OK');
-    expect(kit.bodies[0]).toHaveLength(20 * bytes);
+    expect(harness.bodies[0]).toHaveLength(20 * bytes);
   });
 
   it('has its own rate measured, not from the end of the previous body', async () => {
-    await using kit = await startHttp1(quick);
-    const client = kit.client();
+    await using harness = await startHttp1(quick);
+    const client = harness.client();
     for (const answers of [1, 2]) {
       client.send(post(6000));
       let sent = 0;
@@ -180,15 +180,15 @@ describe('a request body', () => {
   });
 
   it('is exempt from the minimum rate until it is read', async () => {
-    await using kit = await startHttp1({ ...quick, handler: () => {} });
-    const client = kit.client().send(post(1000)).send('x');
-    const streaming = kit.http2().hello();
+    await using harness = await startHttp1({ ...quick, handler: () => {} });
+    const client = harness.client().send(post(1000)).send('x');
+    const streaming = harness.http2().hello();
     streaming.headers(1, [...postFields, ['content-length', '1000']], 0).data(1, 'x');
-    await kit.until(() => kit.exchanges.length === 2);
+    await harness.until(() => harness.exchanges.length === 2);
     await new Promise((resolve) => setTimeout(resolve, 1200));
     expect([client.received, streaming.status(1)]).toEqual(['', 0]);
     // The time before reading began does not count later either.
-    for (const exchange of kit.exchanges) {
+    for (const exchange of harness.exchanges) {
       exchange.body?.start({ chunk: () => {}, end: () => answer(exchange, 'whole'), error: () => {} });
     }
     let sent = 1;
@@ -205,7 +205,7 @@ describe('a request body', () => {
 
   it('is not too slow while its reader pauses it', async () => {
     const held: Body[] = [];
-    await using kit = await startHttp1({
+    await using harness = await startHttp1({
       limits: { bodyTimeout: 300 },
       handler(exchange) {
         const { body } = exchange;
@@ -220,11 +220,11 @@ describe('a request body', () => {
         });
       },
     });
-    const client = kit.client().send(post(6)).send('abc');
-    const streaming = kit.http2().hello().headers(1, postFields, 0).data(1, 'abc');
+    const client = harness.client().send(post(6)).send('abc');
+    const streaming = harness.http2().hello().headers(1, postFields, 0).data(1, 'abc');
     await until(() => held.length === 2);
     // This request has the same timeout, so its 408 shows that the timeout has passed for the paused bodies too.
-    await kit.client().send(post(6)).untilReceived(' 408 ');
+    await harness.client().send(post(6)).untilReceived(' 408 ');
     for (const body of held) body.resume();
     await client.send('def').untilReceived('whole');
     await streaming.data(1, 'def', true).untilDone(1);
@@ -232,8 +232,8 @@ describe('a request body', () => {
   });
 
   it('is a stream without a minimum rate if it has no declared length on HTTP/2', async () => {
-    await using kit = await startHttp1(quick);
-    const client = kit.http2().hello().headers(1, postFields, 0);
+    await using harness = await startHttp1(quick);
+    const client = harness.http2().hello().headers(1, postFields, 0);
     let sent = 0;
     await drip(
       () => client.data(1, 'x'),
@@ -247,13 +247,13 @@ describe('a request body', () => {
 
 describe('the memory budget of a thread, with HTTP/2', () => {
   it('counts unread bodies', async () => {
-    await using kit = await startHttp1({ handler: () => {} });
-    const client = kit.http2().hello().headers(1, postFields, 0);
+    await using harness = await startHttp1({ handler: () => {} });
+    const client = harness.http2().hello().headers(1, postFields, 0);
     for (let i = 0; i < 10; i++) client.data(1, 'x'.repeat(10_000));
     await until(() => memoryBudget.connections >= 100_000);
     // Bodies are counted on arrival. An incomplete head is only counted by a sweep, which must find the bodies too.
     const bodies = memoryBudget.connections;
-    const other = kit.client();
+    const other = harness.client();
     other.send(`GET / HTTP/1.1\r\nHost: ${'x'.repeat(1_000)}`);
     await until(() => memoryBudget.connections >= bodies + 1_000);
     other.reset();
@@ -262,8 +262,8 @@ describe('the memory budget of a thread, with HTTP/2', () => {
   });
 
   it('counts responses that wait for a window', async () => {
-    await using kit = await startHttp1({ handler: (exchange) => answer(exchange, 'x'.repeat(300_000)) });
-    const client = kit.http2().hello().headers(1, getFields);
+    await using harness = await startHttp1({ handler: (exchange) => answer(exchange, 'x'.repeat(300_000)) });
+    const client = harness.http2().hello().headers(1, getFields);
     await until(() => memoryBudget.connections >= 200_000);
     await client[Symbol.asyncDispose]();
     await until(() => memoryBudget.connections === 0);
@@ -271,8 +271,8 @@ describe('the memory budget of a thread, with HTTP/2', () => {
 
   it('counts incomplete heads, and drops them when it is exceeded', async () => {
     let dropped = 0;
-    await using kit = await startHttp1({ listener: { onHeadDropped: () => dropped++ } });
-    const client = kit.http2().hello();
+    await using harness = await startHttp1({ listener: { onHeadDropped: () => dropped++ } });
+    const client = harness.http2().hello();
     // Nothing may come between the frames of a head, not even the client's acknowledgement of our SETTINGS.
     await client.until(() => client.of(frameType.settings, 0).length === 2);
     client.frame(frameType.headers, flag.endStream, 1, 'x'.repeat(10_000));
@@ -284,19 +284,19 @@ describe('the memory budget of a thread, with HTTP/2', () => {
       memoryBudget.limit = Number.POSITIVE_INFINITY;
     }
     expect([client.goaway, dropped]).toEqual([11, 1]);
-    expect(kit.refused.map(({ code }) => code)).toEqual(['Overloaded']);
+    expect(harness.refused.map(({ code }) => code)).toEqual(['Overloaded']);
   });
 });
 
 describe('over the memory share of its address', () => {
   it('a client that does not read is dropped after seconds, not after a minute', async () => {
     let dropped = 0;
-    await using kit = await startHttp1({
+    await using harness = await startHttp1({
       limits: { writeTimeout: 3_600_000 },
       listener: { onReaderDropped: () => dropped++ },
       handler: (exchange) => answer(exchange, 'x'.repeat(32 * 1024 * 1024)),
     });
-    const reader = kit.client().send(get);
+    const reader = harness.client().send(get);
     reader.socket.pause();
     await until(() => memoryBudget.connections > 16 * 1024 * 1024);
     memoryBudget.share = 1;
@@ -307,6 +307,6 @@ describe('over the memory share of its address', () => {
       memoryBudget.share = Number.POSITIVE_INFINITY;
     }
     expect(dropped).toBe(1);
-    expect(kit.outcomes[0]?.error?.message).toBe('the client stopped reading its response');
+    expect(harness.outcomes[0]?.error?.message).toBe('the client stopped reading its response');
   });
 });

@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { CidrSet } from '#proxy/primitives/ip.ts';
 import { newTicketSecret, TicketSecrets } from '#proxy/primitives/crypto/ticket-keys.ts';
 import { connectionLimits } from '#proxy/http/limits.ts';
-import { answer, startHttp1, type Http1Kit } from '#test/support/http1-kit.ts';
+import { answer, startHttp1, type Http1Harness } from '#test/support/http1-kit.ts';
 import { listenerContent } from '#test/support/listener-content.ts';
 import { certificateContent, testAuthority, tlsContent } from '#test/support/tls.ts';
 import { connect } from 'node:net';
-import { AddressPlaces } from './address-places.ts';
+import { AddressSlots } from './address-places.ts';
 import { openListener } from './listener.ts';
 
 const get = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';
@@ -26,7 +26,7 @@ const values = '\x02\x00\x06a.test\x04\x00\x00';
 
 const local = new CidrSet(['127.0.0.0/8', '::1']);
 
-function start(limits = {}): Promise<Http1Kit> {
+function start(limits = {}): Promise<Http1Harness> {
   return startHttp1({ limits, listener: { relays: local } });
 }
 
@@ -46,9 +46,9 @@ describe('a PROXY header from a relaying peer', () => {
     ['version 2, LOCAL', block(0x20, 0x00, ''), '127.0.0.1', null],
     ['version 2, LOCAL with addresses', block(0x20, 0x11, v4), '127.0.0.1', null],
   ])('identifies the client: %s', async (_, header, address, port) => {
-    await using kit = await start();
-    const whole = kit.client().send(header + get);
-    const split = kit.client();
+    await using harness = await start();
+    const whole = harness.client().send(header + get);
+    const split = harness.client();
     for (const byte of header) {
       split.send(byte);
       await new Promise((resolve) => setImmediate(resolve));
@@ -57,11 +57,11 @@ describe('a PROXY header from a relaying peer', () => {
     await whole.untilReceived('200 OK');
     await split.untilReceived('200 OK');
     for (const client of [whole, split]) client.send(get);
-    await kit.until(() => kit.exchanges.length === 4);
-    for (const { peer } of kit.exchanges) {
+    await harness.until(() => harness.exchanges.length === 4);
+    for (const { peer } of harness.exchanges) {
       expect(peer.address).toBe(address);
       if (port !== null) expect(peer.port).toBe(port);
-      expect(peer.localPort).toBe(kit.listener.port);
+      expect(peer.localPort).toBe(harness.listener.port);
     }
   });
 
@@ -91,35 +91,35 @@ describe('a PROXY header from a relaying peer', () => {
     ['more than 4 KiB', block(0x21, 0x11, `${v4}\x04\x0f\xe2${'x'.repeat(4066)}`)],
     ['a signature gone wrong', `\r\n\r\n\0\r\nQUIX\n`],
   ])('closes the connection: %s', async (_, header) => {
-    await using kit = await start();
-    const client = kit.client().send(header);
+    await using harness = await start();
+    const client = harness.client().send(header);
     await client.untilEnd();
     expect(client.received).toBe('');
-    expect(kit.requests).toEqual([]);
-    expect(kit.turnedAway()).toEqual(['header']);
-    expect(kit.listener.counters).toMatchObject({ open: 0, turnedAway: 1 });
+    expect(harness.requests).toEqual([]);
+    expect(harness.turnedAway()).toEqual(['header']);
+    expect(harness.listener.counters).toMatchObject({ open: 0, turnedAway: 1 });
   });
 
   it.each(['', 'PROXY TCP4 192.0', block(0x21, 0x11, v4).slice(0, 20)])(
     'must arrive within the header timeout: %j',
     async (start) => {
-      await using kit = await startHttp1({ limits: { headerTimeout: 100 }, listener: { relays: local } });
-      const client = kit.client();
+      await using harness = await startHttp1({ limits: { headerTimeout: 100 }, listener: { relays: local } });
+      const client = harness.client();
       if (start !== '') client.send(start);
       await client.untilEnd();
       expect(client.received).toBe('');
-      while (kit.connections[0] !== 0) await new Promise((resolve) => setImmediate(resolve));
-      expect(kit.listener.counters.open).toBe(0);
+      while (harness.connections[0] !== 0) await new Promise((resolve) => setImmediate(resolve));
+      expect(harness.listener.counters.open).toBe(0);
     },
   );
 
   it('is a bad request if any other peer sends it', async () => {
-    await using kit = await startHttp1({ listener: { relays: new CidrSet(['10.0.0.0/8']) } });
+    await using harness = await startHttp1({ listener: { relays: new CidrSet(['10.0.0.0/8']) } });
     for (const header of ['PROXY TCP4 192.0.2.7 10.0.0.1 8080 80\r\n', block(0x21, 0x11, v4)]) {
-      const client = kit.client().send(header + get);
+      const client = harness.client().send(header + get);
       expect(await client.untilEnd()).not.toContain('200');
     }
-    expect(kit.requests).toEqual([]);
+    expect(harness.requests).toEqual([]);
   });
 
   it('comes before TLS', async () => {
@@ -167,45 +167,45 @@ describe('a PROXY header from a relaying peer', () => {
 
 describe('connections of one address', () => {
   it('are closed beyond its limit, while other addresses are served', async () => {
-    const places = new AddressPlaces(2);
-    await using kit = await startHttp1({ listener: { relays: new CidrSet([]), places } });
-    const first = kit.client().send(get);
-    const second = kit.client().send(get);
+    const addressSlots = new AddressSlots(2);
+    await using harness = await startHttp1({ listener: { relays: new CidrSet([]), addressSlots } });
+    const first = harness.client().send(get);
+    const second = harness.client().send(get);
     await first.untilReceived('200 OK');
     await second.untilReceived('200 OK');
-    const third = kit.client().send(get);
+    const third = harness.client().send(get);
     await third.untilEnd();
     expect(third.received).toBe('');
-    expect(kit.turnedAway()).toEqual(['address']);
+    expect(harness.turnedAway()).toEqual(['address']);
     first.reset();
-    while (kit.connections[0] === 2) await new Promise((resolve) => setImmediate(resolve));
-    await kit.client().send(get).untilReceived('200 OK');
-    expect(places.count('127.0.0.1')).toBe(2);
+    while (harness.connections[0] === 2) await new Promise((resolve) => setImmediate(resolve));
+    await harness.client().send(get).untilReceived('200 OK');
+    expect(addressSlots.count('127.0.0.1')).toBe(2);
   });
 
   it('are counted for the client named in a PROXY header, and never for a load balancer that connects on its own behalf', async () => {
-    const places = new AddressPlaces(1);
-    await using kit = await startHttp1({ listener: { relays: local, places } });
+    const addressSlots = new AddressSlots(1);
+    await using harness = await startHttp1({ listener: { relays: local, addressSlots } });
     const one = 'PROXY TCP4 192.0.2.7 10.0.0.1 8080 80\r\n';
-    await kit
+    await harness
       .client()
       .send(one + get)
       .untilReceived('200 OK');
     expect(
-      await kit
+      await harness
         .client()
         .send(one + get)
         .untilEnd(),
     ).toBe('');
-    await kit
+    await harness
       .client()
       .send(one.replace('.7', '.8') + get)
       .untilReceived('200 OK');
     for (let i = 0; i < 2; i++)
-      await kit
+      await harness
         .client()
         .send(block(0x20, 0, '') + get)
         .untilReceived('200 OK');
-    expect(['192.0.2.7', '192.0.2.8', '127.0.0.1'].map((client) => places.count(client))).toEqual([1, 1, 0]);
+    expect(['192.0.2.7', '192.0.2.8', '127.0.0.1'].map((client) => addressSlots.count(client))).toEqual([1, 1, 0]);
   });
 });

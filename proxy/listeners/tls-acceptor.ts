@@ -55,7 +55,7 @@ export interface FailedHandshake {
   readonly raw: Socket;
 }
 
-export interface TlsKit {
+export interface TlsDeps {
   /** Name of the listener unit. */
   readonly listener: string;
   readonly certificates: CertificateSource;
@@ -104,7 +104,7 @@ const answerInClear = `HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nC
 const lingerMs = 1000;
 
 export class TlsAcceptor {
-  private readonly kit: TlsKit;
+  private readonly deps: TlsDeps;
   private readonly owner: TlsOwner;
   private readonly content: TlsContent;
   private readonly contexts: TlsContexts;
@@ -126,18 +126,18 @@ export class TlsAcceptor {
   /** The ticket secret that `server` uses. */
   private secret: TicketSecret | null = null;
 
-  constructor(content: TlsContent, kit: TlsKit, owner: TlsOwner) {
+  constructor(content: TlsContent, deps: TlsDeps, owner: TlsOwner) {
     this.content = content;
-    this.kit = kit;
+    this.deps = deps;
     this.owner = owner;
     this.defaultCertificate = content.defaultCertificate;
-    this.servedByDefault = kit.selfMade;
-    this.contexts = new TlsContexts((served) => this.createContext(served), kit.onContext ?? ignore);
+    this.servedByDefault = deps.selfMade;
+    this.contexts = new TlsContexts((served) => this.createContext(served), deps.onContext ?? ignore);
   }
 
   /** An acceptor for hosts with their own settings. Its sessions cannot be resumed with another `key`. */
   variant({ clients, ciphers = [], clientOrder }: HostTls, key: string): TlsAcceptor {
-    const { content, kit, defaultCertificate } = this;
+    const { content, deps, defaultCertificate } = this;
     const tls13 = content.ciphers.filter((name) => name.startsWith('TLS_'));
     const tls12 = ciphers.filter((name) => content.ciphers.includes(name) && !tls13.includes(name));
     const changed: TlsContent = {
@@ -146,7 +146,7 @@ export class TlsAcceptor {
       ...(tls12.length === 0 ? {} : { ciphers: [...tls13, ...tls12] }),
       ...(clients === undefined ? {} : { clientAuth: 'optional', ca: clients.ca, crl: clients.crl }),
     };
-    const variant = new TlsAcceptor(changed, { ...kit, listener: `${kit.listener} ${key}` }, this.owner);
+    const variant = new TlsAcceptor(changed, { ...deps, listener: `${deps.listener} ${key}` }, this.owner);
     variant.pending = this.pending;
     variant.verifier = clients === undefined ? null : new ClientVerifier(clients);
     variant.serverOrder = clientOrder !== true;
@@ -159,7 +159,7 @@ export class TlsAcceptor {
 
   /** Removes the ticket keys of a previous secret at once, not with the next connection. */
   forgetOldKeys(): void {
-    if (this.server !== null && this.kit.tickets.at(this.kit.wallClock()) !== this.secret) this.server = null;
+    if (this.server !== null && this.deps.tickets.at(this.deps.wallClock()) !== this.secret) this.server = null;
   }
 
   /** Called if the acceptor is replaced or the listener removed. Running handshakes continue. */
@@ -179,7 +179,7 @@ export class TlsAcceptor {
       server = this.current();
     } catch (error) {
       // OpenSSL does not support the policy: this port refuses all clients, but others are not affected.
-      this.kit.onUnusable('', error instanceof Error ? error.message : String(error));
+      this.deps.onUnusable('', error instanceof Error ? error.message : String(error));
       this.failed('policy', '', { raw });
       raw.destroy();
       return;
@@ -215,7 +215,7 @@ export class TlsAcceptor {
   }
 
   private addPending(key: string, raw: Socket): void {
-    if (this.pending.size >= (this.kit.maxHandshakes ?? maxHandshakes)) this.dropOldest();
+    if (this.pending.size >= (this.deps.maxHandshakes ?? maxHandshakes)) this.dropOldest();
     this.pending.set(key, raw);
   }
 
@@ -264,7 +264,7 @@ export class TlsAcceptor {
   ): void {
     // `false` if the client has not requested a name.
     const host: unknown = socket === undefined ? '' : Reflect.get(socket, 'servername');
-    this.kit.onFailed?.({ reason, detail, host: typeof host === 'string' ? host : '', raw });
+    this.deps.onFailed?.({ reason, detail, host: typeof host === 'string' ? host : '', raw });
   }
 
   /** If client certificates are optional, one that is presented must still be valid. */
@@ -300,12 +300,12 @@ export class TlsAcceptor {
   }
 
   private current(): Server {
-    const found = this.defaultCertificate === null ? null : this.kit.certificates.find(this.defaultCertificate);
-    const secret = this.kit.tickets.at(this.kit.wallClock());
+    const found = this.defaultCertificate === null ? null : this.deps.certificates.find(this.defaultCertificate);
+    const secret = this.deps.tickets.at(this.deps.wallClock());
     if (this.server !== null && found === this.foundDefault && secret === this.secret) return this.server;
     this.foundDefault = found;
     // Created separately first, because a certificate that OpenSSL rejects must not make the port unusable.
-    this.servedByDefault = found !== null && this.contexts.of(found) !== null ? found : this.kit.selfMade;
+    this.servedByDefault = found !== null && this.contexts.of(found) !== null ? found : this.deps.selfMade;
     this.secret = secret;
     this.server = this.createServer(this.servedByDefault, secret);
     return this.server;
@@ -313,15 +313,15 @@ export class TlsAcceptor {
 
   private createServer(served: ServedCertificate, secret: TicketSecret): Server {
     const { clientAuth, ca, crl } = this.content;
-    const { kit } = this;
+    const { deps } = this;
     const server = createServer({
       ...this.contextOptions(served),
-      ticketKeys: ticketKeys(secret, { listener: kit.listener, clientAuth, ca, crl }),
+      ticketKeys: ticketKeys(secret, { listener: deps.listener, clientAuth, ca, crl }),
       sessionIdContext: clientPolicyHash({ clientAuth, ca, crl }),
       requestCert: clientAuth !== 'none',
       // admits() refuses clients, because Node would close the connection without an alert.
       rejectUnauthorized: false,
-      ALPNProtocols: [...(kit.alpn ?? alpnNames)],
+      ALPNProtocols: [...(deps.alpn ?? alpnNames)],
       handshakeTimeout: this.owner.handshakeTimeout,
       SNICallback: contextByName((name) => this.contextFor(name)),
     });
@@ -339,11 +339,11 @@ export class TlsAcceptor {
   /** Undefined for the default certificate. */
   private contextFor(servername: string): SecureContext | undefined {
     const host = servername.toLowerCase().replace(/\.$/, '');
-    const served = this.kit.certificates.select(host);
+    const served = this.deps.certificates.select(host);
     const context = served === null ? null : this.contexts.of(served);
     if (context !== null) return context;
     // `onUnusable` has already reported it.
-    if (served === null) this.kit.onDefault?.(host, this.servedByDefault);
+    if (served === null) this.deps.onDefault?.(host, this.servedByDefault);
     return undefined;
   }
 
@@ -351,7 +351,7 @@ export class TlsAcceptor {
     try {
       return createSecureContext(this.contextOptions(served));
     } catch (error) {
-      this.kit.onUnusable(served.name, error instanceof Error ? error.message : String(error));
+      this.deps.onUnusable(served.name, error instanceof Error ? error.message : String(error));
       return null;
     }
   }

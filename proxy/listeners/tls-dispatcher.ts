@@ -14,7 +14,7 @@ import type { PeerTls } from '#proxy/exchange/exchange.ts';
 import type { Arrival } from './arrival.ts';
 import { serverNameIn } from './client-hello.ts';
 import type { PassthroughRoute } from './passthrough.ts';
-import { TlsAcceptor, type TlsKit, type TlsOwner } from './tls-acceptor.ts';
+import { TlsAcceptor, type TlsDeps, type TlsOwner } from './tls-acceptor.ts';
 
 export interface HostTlsSource {
   /** Whether any host of the port has settings. */
@@ -28,7 +28,7 @@ export interface DispatcherOwner extends TlsOwner {
 }
 
 /** Per port and thread. The least recently used acceptor is dropped, and created again when it is needed. */
-const mostAcceptors = 256;
+const maxAcceptors = 256;
 
 export class TlsDispatcher {
   private readonly owner: DispatcherOwner;
@@ -37,10 +37,10 @@ export class TlsDispatcher {
   private readonly acceptors = new Map<string, TlsAcceptor>();
   private disposed = false;
 
-  constructor(content: TlsContent, kit: TlsKit, owner: DispatcherOwner, hosts: HostTlsSource | undefined) {
+  constructor(content: TlsContent, deps: TlsDeps, owner: DispatcherOwner, hosts: HostTlsSource | undefined) {
     this.owner = owner;
     this.hosts = content.clientAuth === 'none' ? hosts : undefined;
-    this.port = new TlsAcceptor(content, kit, owner);
+    this.port = new TlsAcceptor(content, deps, owner);
   }
 
   /** `rest`: data that was already read, or null. */
@@ -94,7 +94,7 @@ export class TlsDispatcher {
     this.acceptors.delete(key);
     this.acceptors.set(key, acceptor);
     for (const [oldest, unused] of this.acceptors) {
-      if (this.acceptors.size <= mostAcceptors) break;
+      if (this.acceptors.size <= maxAcceptors) break;
       this.acceptors.delete(oldest);
       unused.dispose();
     }

@@ -17,7 +17,7 @@ interface Asked {
 /** Minimum time between two log lines about the same host. */
 const quietMs = 3_600_000;
 /** Maximum number of hosts to check in that time. */
-const mostHosts = 256;
+const maxHosts = 256;
 
 export class MissingHosts {
   private readonly wallClock: () => number;
@@ -33,7 +33,7 @@ export class MissingHosts {
     if (this.seen.size > 0 && this.wallClock() - this.since >= quietMs) this.seen.clear();
     // Includes the certificate, because a replaced one may cover other hosts.
     const id = `${host} ${served.name}`;
-    if (this.seen.has(id) || this.seen.size >= mostHosts || !hostName.test(host) || !isServed()) return false;
+    if (this.seen.has(id) || this.seen.size >= maxHosts || !hostName.test(host) || !isServed()) return false;
     if (this.seen.size === 0) this.since = this.wallClock();
     this.seen.add(id);
     return !isFor(served.content, host);

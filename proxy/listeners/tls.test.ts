@@ -25,8 +25,8 @@ const alice = pair(clientsA.client('alice'));
 
 describe('an https listener', () => {
   it('serves HTTP/1.1 and HTTP/2 as the client offers', async () => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a' });
-    const { port } = kit.listener;
+    await using harness = await startTls(both, { defaultCertificate: 'c/a' });
+    const { port } = harness.listener;
     const got = await askTls({ port, servername: 'a.test', ca: authority.ca });
     expect(got).toMatchObject({ error: '', names: 'a.test', protocol: 'TLSv1.3', alpn: '' });
     expect(got.text).toContain('HTTP/1.1 200');
@@ -38,12 +38,12 @@ describe('an https listener', () => {
     });
     expect(await overHttp2(client)).toBe('200 https a.test');
     client.close();
-    expect(kit.exchanges.map(({ version }) => version)).toEqual(['1.1', '1.1', '2']);
+    expect(harness.exchanges.map(({ version }) => version)).toEqual(['1.1', '1.1', '2']);
   });
 
   it('also serves a client that has to send a second ClientHello', async () => {
-    await using kit = await startTls(both, {});
-    const { port } = kit.listener;
+    await using harness = await startTls(both, {});
+    const { port } = harness.listener;
     // The client's key share is for the first group, which the listener does not offer.
     const late = { port, servername: 'a.test', ca: authority.ca, ecdhCurve: 'P-521:X25519' };
     const first = await askTls({ ...late, ALPNProtocols: ['http/1.1'] });
@@ -53,8 +53,8 @@ describe('an https listener', () => {
   });
 
   it('reads HTTP/2 in order when many records arrive at once', async () => {
-    await using kit = await startTls(both, {}, { handler: (exchange) => echo(exchange) });
-    const client = await openPeer({ port: kit.listener.port, secure: true, host: 'a.test' });
+    await using harness = await startTls(both, {}, { handler: (exchange) => echo(exchange) });
+    const client = await openPeer({ port: harness.listener.port, secure: true, host: 'a.test' });
     const head = fieldBlock(post.map(([name, value]) => [name, name === ':scheme' ? 'https' : value]));
     const streams = Array.from({ length: 90 }, (_, i) => 2 * i + 1);
     const requests = streams.flatMap((stream) => [
@@ -68,9 +68,9 @@ describe('an https listener', () => {
   });
 
   it('reports what the handshake negotiated', async () => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a', maxVersion: 'TLSv1.2' });
-    await askTls({ port: kit.listener.port, servername: 'A.test' });
-    expect(kit.exchanges[0]?.peer.tls).toEqual({
+    await using harness = await startTls(both, { defaultCertificate: 'c/a', maxVersion: 'TLSv1.2' });
+    await askTls({ port: harness.listener.port, servername: 'A.test' });
+    expect(harness.exchanges[0]?.peer.tls).toEqual({
       servername: 'a.test',
       protocol: 'TLSv1.2',
       cipher: 'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256',
@@ -93,29 +93,32 @@ describe('an https listener', () => {
     ['one of dots', '..', 'a.test'],
     ['one that is no name', 'x y\u007f;', 'a.test'],
   ])('selects the certificate by server name: %s', async (_, servername, names) => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a' });
+    await using harness = await startTls(both, { defaultCertificate: 'c/a' });
     const asked = servername === undefined ? {} : { servername };
-    expect(await askTls({ port: kit.listener.port, ...asked })).toMatchObject({ error: '', names });
+    expect(await askTls({ port: harness.listener.port, ...asked })).toMatchObject({ error: '', names });
   });
 
   it.each([
     ['that names none', null],
     ['whose certificate is missing', 'c/none'],
   ])('serves a self-made certificate when it has no default certificate (%s)', async (_, defaultCertificate) => {
-    await using kit = await startTls({ 'c/b': [b, 'x.b.test'] }, { defaultCertificate });
-    const { port } = kit.listener;
+    await using harness = await startTls({ 'c/b': [b, 'x.b.test'] }, { defaultCertificate });
+    const { port } = harness.listener;
     expect(await askTls({ port })).toMatchObject({ error: '', names: 'default.easegress.invalid' });
     expect((await askTls({ port, servername: 'x.b.test' })).names).toBe('*.b.test');
     expect((await askTls({ port, servername: 'A.test' })).text).toContain('HTTP/1.1 200');
-    expect(kit.defaulted).toEqual(['a.test self-made']);
-    kit.put('c/none', a, 'a.test');
+    expect(harness.defaulted).toEqual(['a.test self-made']);
+    harness.put('c/none', a, 'a.test');
     expect((await askTls({ port })).names).toBe(defaultCertificate === null ? 'default.easegress.invalid' : 'a.test');
   });
 
   it('serves the certificate for its IP address when a client sends no server name', async () => {
     const address = authority.server('2001:db8::1', '127.0.0.1');
-    await using kit = await startTls({ 'c/ip': [address, '2001:db8::1', '127.0.0.1'] }, { defaultCertificate: 'c/ip' });
-    const got = await askTls({ port: kit.listener.port, ca: authority.ca });
+    await using harness = await startTls(
+      { 'c/ip': [address, '2001:db8::1', '127.0.0.1'] },
+      { defaultCertificate: 'c/ip' },
+    );
+    const got = await askTls({ port: harness.listener.port, ca: authority.ca });
     expect(got.error).toBe('');
   });
 
@@ -126,37 +129,37 @@ describe('an https listener', () => {
     const ciphers = ['AES128-GCM-SHA256', 'AES256-GCM-SHA384', 'CHACHA20-POLY1305'].map(
       (each) => `ECDHE-ECDSA-${each}`,
     );
-    await using kit = await startTls(both, { defaultCertificate: 'c/a', ciphers });
+    await using harness = await startTls(both, { defaultCertificate: 'c/a', ciphers });
     const offer = stated.map((index) => ciphers[index]).join(':');
-    await askTls({ port: kit.listener.port, maxVersion: 'TLSv1.2', ciphers: offer });
-    expect(kit.exchanges.at(-1)?.peer.tls?.cipher).toContain(name);
+    await askTls({ port: harness.listener.port, maxVersion: 'TLSv1.2', ciphers: offer });
+    expect(harness.exchanges.at(-1)?.peer.tls?.cipher).toContain(name);
   });
 
   it('refuses versions and protocols that it does not offer', async () => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a', minVersion: 'TLSv1.3' });
-    const { port } = kit.listener;
+    await using harness = await startTls(both, { defaultCertificate: 'c/a', minVersion: 'TLSv1.3' });
+    const { port } = harness.listener;
     expect((await askTls({ port, maxVersion: 'TLSv1.2' })).error).toMatch(/PROTOCOL_VERSION/);
     expect((await askTls({ port, ALPNProtocols: ['ftp'] })).error).toMatch(/NO_APPLICATION_PROTOCOL/);
   });
 
   it('accepts only the curves and ciphers of its policy', async () => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a', curves: ['prime256v1'] });
-    const { port } = kit.listener;
+    await using harness = await startTls(both, { defaultCertificate: 'c/a', curves: ['prime256v1'] });
+    const { port } = harness.listener;
     expect((await askTls({ port, ecdhCurve: 'X25519' })).error).not.toBe('');
     expect((await askTls({ port, ecdhCurve: 'prime256v1' })).error).toBe('');
     expect((await askTls({ port, maxVersion: 'TLSv1.2', ciphers: 'AES128-SHA' })).error).not.toBe('');
   });
 
   it('resets the connection when a response is aborted, so that a partial response does not look complete', async () => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a' }, { handler: breakOff });
-    const got = await askTls({ port: kit.listener.port });
+    await using harness = await startTls(both, { defaultCertificate: 'c/a' }, { handler: breakOff });
+    const got = await askTls({ port: harness.listener.port });
     expect(got.error).toBe('ECONNRESET');
-    await kit.until(() => kit.connections[0] === 0);
+    await harness.until(() => harness.connections[0] === 0);
   });
 
   it('refuses renegotiation', async () => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a', maxVersion: 'TLSv1.2' });
-    const socket = tlsConnect({ port: kit.listener.port, host: '127.0.0.1', rejectUnauthorized: false });
+    await using harness = await startTls(both, { defaultCertificate: 'c/a', maxVersion: 'TLSv1.2' });
+    const socket = tlsConnect({ port: harness.listener.port, host: '127.0.0.1', rejectUnauthorized: false });
     await once(socket, 'secureConnect');
     socket.resume();
     let renegotiated = false;
@@ -175,50 +178,50 @@ describe('an https listener', () => {
     ['nothing', ''],
     ['HTTP/2 in the clear', 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'],
   ])('closes a connection that speaks %s, and releases its slot', async (_, text, told = /^(?![^]*HTTP\/)/) => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a' }, { limits: { headerTimeout: 50 } });
-    const client = new RawClient(kit.listener.port).send(text);
+    await using harness = await startTls(both, { defaultCertificate: 'c/a' }, { limits: { headerTimeout: 50 } });
+    const client = new RawClient(harness.listener.port).send(text);
     expect(await client.untilEnd()).toMatch(told);
     await client[Symbol.asyncDispose]();
-    expect(kit.exchanges).toEqual([]);
-    await kit.until(() => kit.connections[0] === 0);
+    expect(harness.exchanges).toEqual([]);
+    await harness.until(() => harness.connections[0] === 0);
   });
 
   it('refuses HTTP/2 without ALPN', async () => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a' });
-    const got = await askTls({ port: kit.listener.port, send: 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n' });
+    await using harness = await startTls(both, { defaultCertificate: 'c/a' });
+    const got = await askTls({ port: harness.listener.port, send: 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n' });
     expect(got.text).toMatch(/^HTTP\/1\.1 (400|505) /);
-    expect(kit.exchanges).toEqual([]);
+    expect(harness.exchanges).toEqual([]);
   });
 
   it('loses only the affected name when OpenSSL refuses a certificate', async () => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a' });
-    kit.put('c/b', { ...certificateContent(b), key: a.key }, 'x.b.test');
-    const { port } = kit.listener;
+    await using harness = await startTls(both, { defaultCertificate: 'c/a' });
+    harness.put('c/b', { ...certificateContent(b), key: a.key }, 'x.b.test');
+    const { port } = harness.listener;
     expect(await askTls({ port, servername: 'x.b.test' })).toMatchObject({ error: '', names: 'a.test' });
-    expect(kit.unusable).toEqual(['c/b']);
-    kit.put('c/a', { ...certificateContent(a), key: b.key }, 'a.test');
+    expect(harness.unusable).toEqual(['c/b']);
+    harness.put('c/a', { ...certificateContent(a), key: b.key }, 'a.test');
     expect((await askTls({ port })).names).toBe('default.easegress.invalid');
     expect((await askTls({ port, servername: 'x.b.test' })).names).toBe('default.easegress.invalid');
-    kit.put('c/b', b, 'x.b.test');
+    harness.put('c/b', b, 'x.b.test');
     expect((await askTls({ port, servername: 'x.b.test' })).names).toBe('*.b.test');
   });
 
   it('serves no client while OpenSSL refuses its policy, and then recovers', async () => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a', curves: ['none'] });
-    expect((await askTls({ port: kit.listener.port })).error).toBe('ECONNRESET');
-    kit.update({ defaultCertificate: 'c/a' });
-    expect((await askTls({ port: kit.listener.port })).names).toBe('a.test');
+    await using harness = await startTls(both, { defaultCertificate: 'c/a', curves: ['none'] });
+    expect((await askTls({ port: harness.listener.port })).error).toBe('ECONNRESET');
+    harness.update({ defaultCertificate: 'c/a' });
+    expect((await askTls({ port: harness.listener.port })).names).toBe('a.test');
   });
 });
 
 describe('a swapped certificate', () => {
   it('is served from the next handshake on, while existing connections and their requests continue', async () => {
-    await using kit = await startTls(both, { defaultCertificate: 'c/a' });
-    const { port } = kit.listener;
+    await using harness = await startTls(both, { defaultCertificate: 'c/a' });
+    const { port } = harness.listener;
     const kept = tlsConnect({ port, host: '127.0.0.1', rejectUnauthorized: false });
     await once(kept, 'secureConnect');
     const next = authority.server('new.a.test');
-    kit.put('c/a', next, 'a.test');
+    harness.put('c/a', next, 'a.test');
     expect((await askTls({ port, servername: 'a.test' })).names).toBe('new.a.test');
     expect((await askTls({ port })).names).toBe('new.a.test');
     kept.write('GET / HTTP/1.1\r\nHost: a.test\r\n\r\n');
@@ -268,8 +271,8 @@ describe('session tickets', () => {
 
   it('are valid in the epoch in which they were issued', async () => {
     let now = 1000;
-    await using kit = await startTls(both, { defaultCertificate: 'c/a' }, { now: () => now });
-    const { port } = kit.listener;
+    await using harness = await startTls(both, { defaultCertificate: 'c/a' }, { now: () => now });
+    const { port } = harness.listener;
     const { session } = await askTls({ port });
     expect(await askTls({ port, session: session ?? undefined })).toMatchObject({ error: '', resumed: true });
     now += 12 * 3_600_000;
@@ -279,11 +282,11 @@ describe('session tickets', () => {
   it.each(['TLSv1.2', 'TLSv1.3'] as const)(
     'CVE-2025-23419: a ticket of host A resumed on host B gives no access that a handshake would not (%s)',
     async (maxVersion) => {
-      await using kit = await startTls(both, { defaultCertificate: 'c/a', maxVersion });
-      const { port } = kit.listener;
+      await using harness = await startTls(both, { defaultCertificate: 'c/a', maxVersion });
+      const { port } = harness.listener;
       const { session } = await askTls({ port, servername: 'a.test' });
       const again = await askTls({ port, servername: 'x.b.test', session: bare(session) });
-      const [first, second] = kit.exchanges.map(({ peer }) => peer.tls);
+      const [first, second] = harness.exchanges.map(({ peer }) => peer.tls);
       expect(first).toMatchObject({ servername: 'a.test', authorized: false, certificate: null });
       expect(again).toMatchObject({ error: '', resumed: true });
       // In a resumed TLS 1.2 session, the host that the client requested this time is unknown.
@@ -301,10 +304,10 @@ describe('session tickets', () => {
       await using second = await startTls(both, { ...common, ca: clientsB.ca }, { secret, listener: 'listener/b' });
       const { session } = await askTls({ port: first.listener.port, ...alice });
       expect(first.exchanges[0]?.peer.tls?.authorized).toBe(true);
-      for (const kit of [first, second]) {
-        const got = await askTls({ port: kit.listener.port, session: bare(session) });
+      for (const harness of [first, second]) {
+        const got = await askTls({ port: harness.listener.port, session: bare(session) });
         expect(got).toMatchObject({ error: '', resumed: false });
-        expect(kit.exchanges.at(-1)?.peer.tls).toMatchObject({ authorized: false, certificate: null });
+        expect(harness.exchanges.at(-1)?.peer.tls).toMatchObject({ authorized: false, certificate: null });
       }
     },
   );
@@ -328,10 +331,10 @@ describe('client certificates', () => {
   it.each(['a.test', 'x.b.test', 'nobody.test'])(
     'admit clients that the CA has signed, when required (%s)',
     async (servername) => {
-      await using kit = await startTls(both, required);
-      const { port } = kit.listener;
+      await using harness = await startTls(both, required);
+      const { port } = harness.listener;
       expect((await askTls({ port, servername, ...alice })).text).toContain('HTTP/1.1 200');
-      expect(kit.exchanges[0]?.peer.tls).toMatchObject({
+      expect(harness.exchanges[0]?.peer.tls).toMatchObject({
         authorized: true,
         certificate: { subject: 'CN=alice', issuer: 'CN=clients A' },
       });
@@ -345,25 +348,25 @@ describe('client certificates', () => {
         const got = await askTls({ port, servername, ...stranger });
         expect(got.text).toBe('');
       }
-      expect(kit.exchanges.length).toBe(1);
-      await kit.until(() => kit.connections[0] === 0);
+      expect(harness.exchanges.length).toBe(1);
+      await harness.until(() => harness.connections[0] === 0);
     },
   );
 
   it('may be absent but not invalid, when optional', async () => {
-    await using kit = await startTls(both, { ...required, clientAuth: 'optional' });
-    const { port } = kit.listener;
+    await using harness = await startTls(both, { ...required, clientAuth: 'optional' });
+    const { port } = harness.listener;
     expect((await askTls({ port })).text).toContain('HTTP/1.1 200');
     expect((await askTls({ port, ...alice })).text).toContain('HTTP/1.1 200');
     for (const bad of [clientsB.client('alice'), clientsA.client('alice', -1)]) {
       expect((await askTls({ port, servername: 'x.b.test', ...pair(bad) })).text).toBe('');
     }
-    expect(kit.exchanges.map(({ peer }) => peer.tls?.authorized)).toEqual([false, true]);
+    expect(harness.exchanges.map(({ peer }) => peer.tls?.authorized)).toEqual([false, true]);
   });
 
   it('are refused once revoked', async () => {
-    await using kit = await startTls(both, { ...required, ca: revokingCa, crl: revocationList });
-    const { port } = kit.listener;
+    await using harness = await startTls(both, { ...required, ca: revokingCa, crl: revocationList });
+    const { port } = harness.listener;
     for (const servername of ['a.test', 'x.b.test']) {
       expect((await askTls({ port, servername, ...goodClient })).text).toContain('HTTP/1.1 200');
       expect((await askTls({ port, servername, ...revokedClient })).text).toBe('');
@@ -371,13 +374,13 @@ describe('client certificates', () => {
   });
 
   it('have their connections closed when the CA changes', async () => {
-    await using kit = await startTls(both, required);
-    const { port } = kit.listener;
+    await using harness = await startTls(both, required);
+    const { port } = harness.listener;
     const kept = tlsConnect({ port, host: '127.0.0.1', rejectUnauthorized: false, ...alice });
     await once(kept, 'secureConnect');
     kept.write('GET / HTTP/1.1\r\nHost: a.test\r\n\r\n');
     await once(kept, 'data');
-    kit.update({ ...required, ca: clientsB.ca });
+    harness.update({ ...required, ca: clientsB.ca });
     kept.resume();
     kept.on('error', () => {});
     await once(kept, 'close');

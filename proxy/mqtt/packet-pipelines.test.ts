@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { BodyProbe } from '#test/support/body-probe.ts';
 import { device, hooksOf, message } from '#test/support/packet-bench.ts';
 import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
-import { pipelineText, type Script, scriptedFilter, TestKit } from '#test/support/pipeline-kit.ts';
+import { pipelineText, type Script, scriptedFilter, TestDeps } from '#test/support/pipeline-kit.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
 import { packetHooks } from './packet-pipelines.ts';
@@ -11,8 +11,8 @@ import { packetContext, type PacketFacts } from './packet-request.ts';
 const refused = (reason: string) => ({ kind: 'refuse', reason });
 
 function scripted(script: Script) {
-  const kit = new TestKit(scriptedFilter({ it: script }));
-  const pipeline = buildPipeline(pipelineText({ filters: [{ name: 'it' }] }), kit);
+  const deps = new TestDeps(scriptedFilter({ it: script }));
+  const pipeline = buildPipeline(pipelineText({ filters: [{ name: 'it' }] }), deps);
   const slot = { name: 'line', current: pipeline };
   const { publish, subscribe } = packetHooks({ Publish: slot, Subscribe: slot });
   return { pipeline, subscribe, publish: () => publish?.(device(), message('a'), false) };
@@ -53,8 +53,8 @@ describe('the verdict of a pipeline', () => {
 
   it('counts a refusal in another namespace', async () => {
     const flow = [{ filter: 'it', namespace: 'other' }];
-    const kit = new TestKit(scriptedFilter({ it: (ctx) => (answerWith(ctx, 403), '') }));
-    const current = buildPipeline(pipelineText({ filters: [{ name: 'it' }], flow }), kit);
+    const deps = new TestDeps(scriptedFilter({ it: (ctx) => (answerWith(ctx, 403), '') }));
+    const current = buildPipeline(pipelineText({ filters: [{ name: 'it' }], flow }), deps);
     const { publish } = packetHooks({ Publish: { name: 'line', current } });
     expect(await publish?.(device(), message('a'), false)).toEqual(refused('notAuthorized'));
   });

@@ -21,14 +21,14 @@ interface Slot {
 type PacketSlots = { readonly [type in Packet['type']]?: Slot | undefined };
 
 /** Longer than KafkaMQTT waits for its brokers. */
-export const longestRunMs = 30_000;
+export const maxRunMs = 30_000;
 /** Per packet type and broker. The limits of a connection are not enough, because a run can outlive it. */
-export const mostWaitingBytes = 128 * 1024 * 1024;
+export const maxWaitingBytes = 128 * 1024 * 1024;
 /** An estimate of what a run needs besides the payload. */
 export const runBytes = 4096;
 /** Bytes of a response that are read so that its connection can be reused. */
-const mostDiscarded = 64 * 1024;
-const late = new ProxyError('DeadlineExceeded', `the pipeline took more than ${longestRunMs / 1000} s`);
+const maxDiscardedBytes = 64 * 1024;
+const late = new ProxyError('DeadlineExceeded', `the pipeline took more than ${maxRunMs / 1000} s`);
 
 /** `warn` is called with the reason why a pipeline cannot decide, once a minute for each packet type. */
 export function packetHooks(slots: PacketSlots, warn?: Warn): PacketHooks {
@@ -79,7 +79,7 @@ class PacketPipeline {
   run(client: Client, facts: PacketFacts): Verdict | Promise<Verdict> {
     const pipeline = this.slot.current;
     if (pipeline === null) return this.unavailable('the pipeline is missing or invalid; see `easegress status`');
-    if (this.waitingBytes >= mostWaitingBytes) {
+    if (this.waitingBytes >= maxWaitingBytes) {
       return this.unavailable('too many packets are waiting; check the services that the pipeline calls');
     }
     const ctx = packetContext(client, facts);
@@ -91,7 +91,7 @@ class PacketPipeline {
       wake?.();
     });
     if (ends.length > 0) return this.finish(ctx, { pipeline, client }, ends[0]);
-    const timer = setTimeout(() => ctx.abort(late), longestRunMs).unref();
+    const timer = setTimeout(() => ctx.abort(late), maxRunMs).unref();
     const bytes = runBytes + (facts.topic?.length ?? 0) + (facts.message?.payload.length ?? 0);
     this.waitingBytes += bytes;
     return new Promise((resolve) => {
@@ -149,8 +149,8 @@ function discard(body: Body | null, done: () => void): void {
   const timer = setTimeout(() => {
     body.cancel(late);
     resolve();
-  }, longestRunMs).unref();
-  readWhole(body, mostDiscarded, () => {
+  }, maxRunMs).unref();
+  readWhole(body, maxDiscardedBytes, () => {
     clearTimeout(timer);
     resolve();
   });

@@ -100,7 +100,7 @@ export function postingClient(
   };
 }
 
-const longestResponse = 65_536;
+const maxResponseBytes = 65_536;
 
 /** Reads a stream to its end. The list is filled meanwhile. */
 function firstChunks(stream: Readable): Buffer[] {
@@ -108,7 +108,7 @@ function firstChunks(stream: Readable): Buffer[] {
   let length = 0;
   stream.on('data', (chunk: Buffer) => {
     length += chunk.length;
-    if (length <= longestResponse) chunks.push(chunk);
+    if (length <= maxResponseBytes) chunks.push(chunk);
   });
   return chunks;
 }

@@ -35,8 +35,8 @@ export interface ExportParts<T> {
 /** Some vendors and reverse proxies refuse more than a megabyte, and gRPC servers more than four. */
 const usualMaxBytes = 1_000_000;
 const firstWaitMs = 250;
-const longestWaitMs = 5000;
-const longestPauseMs = 60_000;
+const maxWaitMs = 5000;
+const maxPauseMs = 60_000;
 /**
  * A collector that fails intermittently counts as working after this long without a failure, so the log stays short.
  */
@@ -134,8 +134,7 @@ export class ExportQueue<T> {
       counted(0, batch.length);
       this.report(error);
       // The delay that the collector asks for also applies to the next batch.
-      if (error instanceof ExportError && error.retryAfter)
-        await this.pause(Math.min(error.retryAfter, longestPauseMs));
+      if (error instanceof ExportError && error.retryAfter) await this.pause(Math.min(error.retryAfter, maxPauseMs));
     }
   }
 
@@ -149,7 +148,7 @@ export class ExportQueue<T> {
     const end = performance.now() + limits.exportTimeout;
     const timeout = AbortSignal.timeout(limits.exportTimeout);
     const signal = AbortSignal.any([timeout, this.closed.signal]);
-    for (let backOff = firstWaitMs; ; backOff = Math.min(backOff * 2, longestWaitMs)) {
+    for (let backOff = firstWaitMs; ; backOff = Math.min(backOff * 2, maxWaitMs)) {
       try {
         return await client.send(body, signal);
       } catch (error) {

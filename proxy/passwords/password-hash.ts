@@ -8,7 +8,7 @@ import { md5Crypt } from './md5-crypt.ts';
 import { shaCrypt } from './sha-crypt.ts';
 
 /** More rounds would keep a thread busy for seconds per password. */
-const mostRounds = 1_000_000;
+const maxRounds = 1_000_000;
 const highestCost = 15;
 /** bcrypt is not defined below this cost. */
 const lowestCost = 4;
@@ -35,7 +35,7 @@ export function hashFault(stored: string): string | null {
   const cost = Number(forms.bcrypt.exec(stored)?.[1] ?? 0);
   if (cost > highestCost) return `has the cost ${cost}; at most ${highestCost} is allowed`;
   const rounds = Number(forms.sha.exec(stored)?.[2] ?? 0);
-  if (rounds > mostRounds) return `has ${rounds} rounds; at most ${mostRounds} are allowed`;
+  if (rounds > maxRounds) return `has ${rounds} rounds; at most ${maxRounds} are allowed`;
   const isKnown = !/^\$\w+\$|^\{\w+\}/.test(stored) || isHash(stored);
   return isKnown ? null : 'has a hash of an unknown kind; create a new one with `htpasswd -B`';
 }

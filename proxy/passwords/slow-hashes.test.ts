@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { mostWaiting, SlowHashes } from './slow-hashes.ts';
+import { maxWaiting, SlowHashes } from './slow-hashes.ts';
 
 // The hash of "a", with the lowest cost.
 const stored = '$2y$04$000000000000000000000uvqwFkN3e0j/xoVOlAPlLi6VTSSXp7la';
@@ -21,7 +21,7 @@ describe('slow hashes', () => {
     };
     const [crowd, other] = [{ name: 'crowd' }, { name: 'other' }];
     // The first hash is compared at once, so it does not count as waiting.
-    const many = Array.from({ length: mostWaiting + 3 }, () => ask(crowd));
+    const many = Array.from({ length: maxWaiting + 3 }, () => ask(crowd));
     const one = ask(other);
     expect(await one).toBe(true);
     expect((await Promise.all(many)).filter((isSame) => isSame === null)).toHaveLength(2);

@@ -7,7 +7,7 @@ import { Worker } from 'node:worker_threads';
 import { type HashQuestion, hashThreadRole } from './hash-thread.ts';
 
 /** The queue limit per caller: about three seconds of bcrypt. */
-export const mostWaiting = 32;
+export const maxWaiting = 32;
 const idleMs = 60_000;
 
 interface Question extends HashQuestion {
@@ -23,7 +23,7 @@ export class SlowHashes {
   /** Null if the password was not checked, because the queue is full or the thread has failed. */
   isPassword(asker: object, password: string, stored: string): Promise<boolean | null> {
     const queue = this.queues.get(asker) ?? [];
-    if (queue.length >= mostWaiting) return Promise.resolve(null);
+    if (queue.length >= maxWaiting) return Promise.resolve(null);
     this.queues.set(asker, queue);
     return new Promise((done) => {
       queue.push({ password, stored, done });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pipelineText, scriptedFilter, TestKit } from '#test/support/pipeline-kit.ts';
+import { pipelineText, scriptedFilter, TestDeps } from '#test/support/pipeline-kit.ts';
 import type { Background } from './background.ts';
 import type { FilterDefinition } from './filter.ts';
 import { buildPipeline, type PipelineInstance } from './pipeline.ts';
@@ -10,7 +10,7 @@ const settled = () => new Promise((resolve) => setImmediate(resolve));
 class Fetching {
   readonly calls: { readonly signal: AbortSignal; readonly answer: (value: string | Error) => void }[] = [];
   readonly warnings: string[] = [];
-  readonly kit: TestKit;
+  readonly deps: TestDeps;
   latest: Background<string> | null = null;
   private pipeline: PipelineInstance | null = null;
 
@@ -28,14 +28,14 @@ class Fetching {
         return { handle: () => '' };
       },
     };
-    this.kit = new TestKit(definition);
-    this.kit.warn = (fields, message) => this.warnings.push(`${message}: ${String(fields['reason'])}`);
+    this.deps = new TestDeps(definition);
+    this.deps.warn = (fields, message) => this.warnings.push(`${message}: ${String(fields['reason'])}`);
   }
 
   build(version: number, filters = [{ name: 'a', spec: { version } }]): void {
-    this.kit.previous = this.pipeline;
+    this.deps.previous = this.pipeline;
     const former = this.pipeline;
-    this.pipeline = buildPipeline(pipelineText({ filters }), this.kit);
+    this.pipeline = buildPipeline(pipelineText({ filters }), this.deps);
     former?.release();
   }
 
@@ -56,7 +56,7 @@ describe('a value that a filter fetches in the background', () => {
       const before = fetching.calls.length;
       let waited = 0;
       while (fetching.calls.length === before) {
-        fetching.kit.clock.advance(250);
+        fetching.deps.clock.advance(250);
         waited += 250;
       }
       waits.push(waited);
@@ -66,20 +66,20 @@ describe('a value that a filter fetches in the background', () => {
     expect(fetching.warnings).toEqual(Array(2).fill('a background fetch of a filter failed; retrying: refused'));
     await fetching.answer('keys');
     expect(fetching.latest?.value).toBe('keys');
-    expect(fetching.kit.clock.pending).toBe(0);
+    expect(fetching.deps.clock.pending).toBe(0);
   });
 
   it('is kept when a fetch without a result is abandoned', async () => {
     const fetching = new Fetching(60_000);
     fetching.build(1);
     await fetching.answer('first');
-    fetching.kit.clock.advance(60_000);
-    fetching.kit.clock.advance(10_000);
+    fetching.deps.clock.advance(60_000);
+    fetching.deps.clock.advance(10_000);
     await settled();
     expect(fetching.calls.map(({ signal }) => signal.aborted)).toEqual([false, true]);
     expect(fetching.warnings).toEqual(['a background fetch of a filter failed; retrying: no result within 10 s']);
     expect(fetching.latest?.value).toBe('first');
-    fetching.kit.clock.advance(1000);
+    fetching.deps.clock.advance(1000);
     await fetching.answer('second');
     expect(fetching.latest?.value).toBe('second');
   });
@@ -96,7 +96,7 @@ describe('a value that a filter fetches in the background', () => {
     fetching.build(2);
     expect(fetching.latest?.value).toBe(null);
     expect(fetching.calls.map(({ signal }) => signal.aborted)).toEqual([false, true, false]);
-    expect(fetching.kit.clock.pending).toBe(1);
+    expect(fetching.deps.clock.pending).toBe(1);
   });
 
   it('is refreshed when the filter needs it, but not repeatedly', async () => {
@@ -109,11 +109,11 @@ describe('a value that a filter fetches in the background', () => {
     await first;
     await renew();
     expect(fetching.calls).toHaveLength(1);
-    fetching.kit.clock.advance(10_000);
+    fetching.deps.clock.advance(10_000);
     const renewals = [renew(), renew()];
     expect(fetching.calls).toHaveLength(2);
     await fetching.answer('second');
     await Promise.all(renewals);
-    expect([fetching.latest?.value, fetching.kit.clock.pending]).toEqual(['second', 1]);
+    expect([fetching.latest?.value, fetching.deps.clock.pending]).toEqual(['second', 1]);
   });
 });

@@ -15,7 +15,7 @@ export interface Background<T> {
   renew(): Promise<void>;
 }
 
-export interface BackgroundKit {
+export interface BackgroundDeps {
   readonly random: () => number;
   readonly now: () => number;
   readonly timer: (ms: number, fn: () => void) => () => void;
@@ -32,14 +32,14 @@ export interface BackgroundOptions<T> {
   readonly value: T | null;
 }
 
-const longestFetchMs = 10_000;
+const maxFetchMs = 10_000;
 const firstBackOffMs = 1000;
-const longestBackOffMs = 60_000;
+const maxBackOffMs = 60_000;
 const shortestPauseMs = 10_000;
 
 export class BackgroundFetch<T> implements Background<T>, Disposable {
   value: T | null;
-  private readonly kit: BackgroundKit;
+  private readonly deps: BackgroundDeps;
   private readonly options: BackgroundOptions<T>;
   private running: AbortController | null = null;
   private run: Promise<void> = Promise.resolve();
@@ -49,11 +49,11 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
   private failures = 0;
   private readonly warning: RareWarning;
 
-  constructor(options: BackgroundOptions<T>, kit: BackgroundKit) {
+  constructor(options: BackgroundOptions<T>, deps: BackgroundDeps) {
     this.options = options;
-    this.kit = kit;
+    this.deps = deps;
     this.value = options.value;
-    this.warning = new RareWarning(options.fields, kit.warn);
+    this.warning = new RareWarning(options.fields, deps.warn);
     if (this.value === null) this.start();
     else this.settled();
   }
@@ -69,7 +69,7 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
   }
 
   renew(): Promise<void> {
-    const isRecent = this.kit.now() - this.startedAt < shortestPauseMs;
+    const isRecent = this.deps.now() - this.startedAt < shortestPauseMs;
     if (this.running === null && !isRecent && !this.ended) {
       this.cancelTimer();
       this.start();
@@ -78,7 +78,7 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
   }
 
   private start(): void {
-    this.startedAt = this.kit.now();
+    this.startedAt = this.deps.now();
     this.run = this.fetch();
   }
 
@@ -88,8 +88,8 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
     const { promise: aborted, reject } = Promise.withResolvers<never>();
     signal.addEventListener('abort', () => reject(signal.reason), { once: true });
     this.running = running;
-    this.cancelTimer = this.kit.timer(longestFetchMs, () =>
-      running.abort(new Error(`no result within ${longestFetchMs / 1000} s`)),
+    this.cancelTimer = this.deps.timer(maxFetchMs, () =>
+      running.abort(new Error(`no result within ${maxFetchMs / 1000} s`)),
     );
     try {
       this.value = await Promise.race([this.options.fetch(signal), aborted]);
@@ -109,16 +109,16 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
 
   private failed(error: unknown): void {
     if (this.ended) return;
-    const { now, random } = this.kit;
+    const { now, random } = this.deps;
     this.warning.tell('a background fetch of a filter failed; retrying', error, now());
-    const longest = Math.min(longestBackOffMs, firstBackOffMs * 2 ** this.failures++);
-    this.again(longest * (0.5 + random() / 2));
+    const maxDelayMs = Math.min(maxBackOffMs, firstBackOffMs * 2 ** this.failures++);
+    this.again(maxDelayMs * (0.5 + random() / 2));
   }
 
   /** 0 = never. */
   private again(ms: number): void {
     this.cancelTimer();
-    if (ms > 0 && !this.ended) this.cancelTimer = this.kit.timer(ms, () => this.start());
+    if (ms > 0 && !this.ended) this.cancelTimer = this.deps.timer(ms, () => this.start());
   }
 }
 

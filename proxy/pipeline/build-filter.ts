@@ -8,13 +8,13 @@ import { withoutValue } from '#proxy/primitives/redact.ts';
 import { SharedTexts } from '#proxy/primitives/shared-texts.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { PipelineBuildError } from './build-error.ts';
-import { BuiltScope, type FilterValues, type ScopeKit } from './built-scope.ts';
+import { BuiltScope, type FilterValues, type ScopeDeps } from './built-scope.ts';
 import type { FilterDefinition, FilterInstance } from './filter.ts';
 import { HeldFilter, type UpstreamsByPath } from './held-filter.ts';
 import type { PipelineInstance } from './instance.ts';
 
 /** Runtime dependencies for building a pipeline. */
-export interface PipelineKit extends ScopeKit {
+export interface PipelineDeps extends ScopeDeps {
   readonly filters: ReadonlyMap<string, FilterDefinition>;
   /** The upstream unit of that name. Throws when there is none. */
   upstream(unitName: string): Upstream;
@@ -28,7 +28,7 @@ type FilterContent = PipelineContent['filters'][number];
 
 export interface FilterPlace {
   readonly unit: Unit<'pipeline'>;
-  readonly kit: PipelineKit;
+  readonly deps: PipelineDeps;
   /** The filter's path in the unit's content. */
   readonly path: string;
 }
@@ -38,14 +38,14 @@ export interface FilterPlace {
  * asynchronously.
  */
 export function buildFilter(content: FilterContent, place: FilterPlace): HeldFilter | Promise<HeldFilter> {
-  const { kit, path, unit } = place;
-  const definition = kit.filters.get(content.kind);
+  const { deps, path, unit } = place;
+  const definition = deps.filters.get(content.kind);
   if (definition === undefined) {
     throw new PipelineBuildError(`${path}.kind`, `filter kind ${content.kind} is not supported`, { unsupported: true });
   }
   const upstreams = upstreamsOf(content, place);
   const text = specTexts.shared(textOf(content));
-  const former = kit.previous?.filters.find(({ name }) => name === content.name);
+  const former = deps.previous?.filters.find(({ name }) => name === content.name);
   if (former?.matches(content.kind, text, upstreams) === true) return former.retain();
 
   const spec = sharedSpec(definition, text, () => parseSpec(definition, content, path));
@@ -54,7 +54,7 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
   const { events = noEvents, counts } = definition.schema;
   const scope = new BuiltScope(content, values, {
     unit,
-    kit,
+    deps,
     upstreams,
     former: ofKind?.backgrounds ?? null,
     events: counts?.(spec) === false ? noEvents : events,
@@ -73,7 +73,7 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
   };
   try {
     const made = definition.create(spec, scope);
-    return made instanceof Promise ? inTime(made, kit).then(hold).catch(fail) : hold(made);
+    return made instanceof Promise ? inTime(made, deps).then(hold).catch(fail) : hold(made);
   } catch (error) {
     return fail(error);
   }
@@ -82,14 +82,14 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
 const noEvents: readonly string[] = [];
 
 /** The rest of the change waits while a filter is prepared. */
-const longestPreparationMs = 10_000;
+const maxPreparationMs = 10_000;
 
-async function inTime(made: Promise<FilterInstance>, { timer }: ScopeKit): Promise<FilterInstance> {
+async function inTime(made: Promise<FilterInstance>, { timer }: ScopeDeps): Promise<FilterInstance> {
   const { promise: late, reject } = Promise.withResolvers<never>();
   let isLate = false;
-  const cancel = timer(longestPreparationMs, () => {
+  const cancel = timer(maxPreparationMs, () => {
     isLate = true;
-    reject(new Error(`the filter was not ready within ${longestPreparationMs / 1000} s`));
+    reject(new Error(`the filter was not ready within ${maxPreparationMs / 1000} s`));
   });
   // An instance that arrives after the timeout has no owner, so dispose of it.
   made.then((instance) => isLate && instance.dispose?.()).catch(() => undefined);
@@ -100,11 +100,11 @@ async function inTime(made: Promise<FilterInstance>, { timer }: ScopeKit): Promi
   }
 }
 
-function upstreamsOf(content: FilterContent, { kit, path }: FilterPlace): UpstreamsByPath {
+function upstreamsOf(content: FilterContent, { deps, path }: FilterPlace): UpstreamsByPath {
   return Object.fromEntries(
     Object.entries(content.upstreams).map(([pool, name]): [string, Upstream] => {
       try {
-        return [pool, kit.upstream(name)];
+        return [pool, deps.upstream(name)];
       } catch (error) {
         throw new PipelineBuildError(`${path}.upstreams.${pool}`, messageOf(error), { cause: error });
       }
@@ -126,16 +126,16 @@ function textOf({ spec, values, sharedValues, inside, retry }: FilterContent): s
 type Spec = Record<string, unknown>;
 
 const recentSpecs = new WeakMap<FilterDefinition, Map<string, Spec>>();
-const mostRecentSpecs = 256;
-const longestRecentSpec = 8192;
+const maxRecentSpecs = 256;
+const maxRecentSpecLength = 8192;
 
 /** Filters never change their spec, so equal ones are parsed once. */
 function sharedSpec(definition: FilterDefinition, text: string, parse: () => Spec): Spec {
-  if (text.length > longestRecentSpec || definition.schema.runsModule === true) return parse();
+  if (text.length > maxRecentSpecLength || definition.schema.runsModule === true) return parse();
   const recent = recentSpecs.get(definition) ?? new Map<string, Spec>();
   recentSpecs.set(definition, recent);
   const spec = recent.get(text) ?? parse();
-  if (recent.size >= mostRecentSpecs) recent.clear();
+  if (recent.size >= maxRecentSpecs) recent.clear();
   recent.set(text, spec);
   return spec;
 }
@@ -151,12 +151,12 @@ function parseSpec(definition: FilterDefinition, content: FilterContent, path: s
 
 const noValues: FilterValues = new Map();
 
-function valuesOf({ values, sharedValues }: FilterContent, { kit, path }: FilterPlace): FilterValues {
+function valuesOf({ values, sharedValues }: FilterContent, { deps, path }: FilterPlace): FilterValues {
   if (values === undefined && sharedValues === undefined) return noValues;
   const found = new Map<string, Buffer>();
   for (const [id, value] of Object.entries(values ?? {})) found.set(id, Buffer.from(value, 'base64'));
   for (const [id, name] of Object.entries(sharedValues ?? {})) {
-    const value = kit.value?.(name);
+    const value = deps.value?.(name);
     if (value === undefined) throw new PipelineBuildError(`${path}.sharedValues`, `there is no unit ${name}`);
     found.set(id, value);
   }

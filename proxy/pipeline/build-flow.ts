@@ -4,7 +4,7 @@
 import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 import type { PipelineContent } from '#proxy/contract/units.ts';
 import { PipelineBuildError } from './build-error.ts';
-import { longestTimer } from './built-scope.ts';
+import { maxTimerMs } from './built-scope.ts';
 import { defaultNamespace } from './context.ts';
 import type { FilterDefinition, FilterScope } from './filter.ts';
 import type { HeldFilter } from './held-filter.ts';
@@ -30,7 +30,7 @@ export function schemasOf(
 }
 
 /** Checks jumps against the results that only the filter instances know. */
-export function checkOwnResults(flow: readonly NodeContent[], held: FlowKit['held'], path = 'flow'): void {
+export function checkOwnResults(flow: readonly NodeContent[], held: FlowDeps['held'], path = 'flow'): void {
   for (const [index, node] of flow.entries()) {
     const at = `${path}[${index}]`;
     const results = held.get(node.filter)?.instance.results;
@@ -69,7 +69,7 @@ function checkResults({ filter, jumpIf }: NodeContent, results: readonly string[
   }
 }
 
-export interface FlowKit {
+export interface FlowDeps {
   readonly schemas: SchemasByName;
   readonly held: ReadonlyMap<string, HeldFilter>;
   readonly timer: FilterScope['timer'];
@@ -78,17 +78,17 @@ export interface FlowKit {
 }
 
 /** `flow` must have passed checkFlow(). */
-export function buildNodes(flow: readonly NodeContent[], kit: FlowKit): FlowNode[] {
+export function buildNodes(flow: readonly NodeContent[], deps: FlowDeps): FlowNode[] {
   const nodes = flow.map((node, index) => ({
     name: nodeName(node),
     namespace: namespaceOf(node),
-    filter: node.parallel === undefined ? (kit.held.get(node.filter)?.instance ?? null) : buildParallel(node, kit),
+    filter: node.parallel === undefined ? (deps.held.get(node.filter)?.instance ?? null) : buildParallel(node, deps),
     jumps: jumpsOf(flow, index, node.jumpIf),
-    schema: kit.schemas.get(node.filter),
+    schema: deps.schemas.get(node.filter),
   }));
   const roles = flow.map(({ filter, parallel }) => {
     if (parallel) return 'branches';
-    const schema = kit.schemas.get(filter);
+    const schema = deps.schemas.get(filter);
     // A filter such as CORSAdaptor returns a result when it responds. If the flow continues, it has not responded.
     return schema?.role === 'responder' && schema.answers !== undefined ? 'adaptor' : schema?.role;
   });
@@ -110,19 +110,19 @@ function jumpsOf(
   return new Map(entries.map(([result, target]) => [result, resolveJump(flow, index, { result, target, path: '' })]));
 }
 
-function buildParallel(node: NodeContent, kit: FlowKit): ParallelNode {
+function buildParallel(node: NodeContent, deps: FlowDeps): ParallelNode {
   const { branches = [], timeout = 0 } = node.parallel ?? {};
   return new ParallelNode({
     branches: branches.map((nodes, index): Branch => {
-      const flow = nodes.map((each) => ({ ...each, jumpIf: { ...intended(each, kit.schemas), ...each.jumpIf } }));
-      const title = `${kit.pipeline.title}/${nodeName(node)}[${index}]`;
+      const flow = nodes.map((each) => ({ ...each, jumpIf: { ...intended(each, deps.schemas), ...each.jumpIf } }));
+      const title = `${deps.pipeline.title}/${nodeName(node)}[${index}]`;
       return {
-        flow: new PipelineInstance({ ...kit.pipeline, title, nodes: buildNodes(flow, kit), filters: [] }),
+        flow: new PipelineInstance({ ...deps.pipeline, title, nodes: buildNodes(flow, deps), filters: [] }),
         namespaces: [...new Set(nodes.map(namespaceOf))],
       };
     }),
-    timeoutMs: Math.min(timeout, longestTimer),
-    timer: kit.timer,
+    timeoutMs: Math.min(timeout, maxTimerMs),
+    timer: deps.timer,
   });
 }
 

@@ -12,7 +12,7 @@ export const builtLimits = {
   /** Only reached by a body that was compressed far better than ordinary documents are. */
   perByte: 1024,
   /** Ordinary JSON of 4 MiB can also be printed and parsed as YAML within this. */
-  most: 192 * 1024 * 1024,
+  maxSize: 192 * 1024 * 1024,
   /** Less than this is part of the ordinary cost of a request. */
   uncounted: 16 * 1024,
 } as const;
@@ -29,9 +29,9 @@ export function noteDecompressed(message: object, length: number): void {
  * data from earlier runs.
  */
 export function maxBuiltBytes(bodies: ReadonlyMap<object, Buffer>): number {
-  const { least, perByte, most } = builtLimits;
+  const { least, perByte, maxSize } = builtLimits;
   const { limit } = memoryBudget;
-  const max = Number.isFinite(limit) ? Math.max(most, 0.75 * limit) : most;
+  const max = Number.isFinite(limit) ? Math.max(maxSize, 0.75 * limit) : maxSize;
   if (bodies.size === 0) return max;
   let sent = 0;
   for (const [message, { length }] of bodies) sent += compressedLengths.get(message) ?? length;

@@ -7,7 +7,7 @@ import { withoutSecrets } from '#proxy/primitives/redact.ts';
 import { pathId, sourceId, type SourcedText } from '#proxy/primitives/sourced-text.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/upstream.ts';
-import { type Background, BackgroundFetch, type BackgroundKit, type Backgrounds } from './background.ts';
+import { type Background, BackgroundFetch, type BackgroundDeps, type Backgrounds } from './background.ts';
 import type { DataThread } from './data-thread.ts';
 import type { FilterScope, Meter } from './filter.ts';
 import type { UpstreamsByPath } from './held-filter.ts';
@@ -20,7 +20,7 @@ type FilterContent = PipelineContent['filters'][number];
 export type FilterValues = ReadonlyMap<string, Buffer>;
 
 /** What scopes need from the runtime. */
-export interface ScopeKit extends BackgroundKit {
+export interface ScopeDeps extends BackgroundDeps {
   readonly shared: (key: string, slots: number) => Int32Array;
   /** The returned function increments the event with that index. */
   readonly counter?: (series: string) => (event: number) => void;
@@ -44,11 +44,11 @@ export interface ScopeKit extends BackgroundKit {
 }
 
 /** setTimeout takes 31 bits; a longer timer would fire immediately. */
-export const longestTimer = 2 ** 31 - 1;
+export const maxTimerMs = 2 ** 31 - 1;
 
-interface Surroundings {
+interface ScopeContext {
   readonly unit: Unit<'pipeline'>;
-  readonly kit: ScopeKit;
+  readonly deps: ScopeDeps;
   readonly upstreams: UpstreamsByPath;
   /** The background fetches of the filter's previous build. */
   readonly former: Backgrounds | null;
@@ -70,15 +70,15 @@ export class BuiltScope implements FilterScope {
   private readonly upstreams: UpstreamsByPath;
   /** Null = the filter has none. */
   backgrounds: Backgrounds | null = null;
-  private readonly startTimer: ScopeKit['timer'];
-  private readonly counters: ScopeKit['shared'];
-  private readonly warn: ScopeKit['warn'];
-  private readonly openTable: ScopeKit['openTable'];
-  private readonly writeLog: ScopeKit['log'];
+  private readonly startTimer: ScopeDeps['timer'];
+  private readonly counters: ScopeDeps['shared'];
+  private readonly warn: ScopeDeps['warn'];
+  private readonly openTable: ScopeDeps['openTable'];
+  private readonly writeLog: ScopeDeps['log'];
   private readonly events: readonly string[];
   private readonly countEvent: ((event: number) => void) | undefined;
   private readonly kind: string;
-  private kit: ScopeKit | null;
+  private deps: ScopeDeps | null;
   private former: ReadonlyMap<string, Background<unknown>> | null;
   private values: FilterValues | null;
   /** Null once the filter is built. */
@@ -87,7 +87,7 @@ export class BuiltScope implements FilterScope {
   constructor(
     { name, kind, inside, retry }: FilterContent,
     values: FilterValues,
-    { unit, kit, upstreams, former, events }: Surroundings,
+    { unit, deps, upstreams, former, events }: ScopeContext,
   ) {
     this.name = name;
     this.pipeline = unit.content.title;
@@ -95,23 +95,23 @@ export class BuiltScope implements FilterScope {
     this.tenant = unit.origins[0]?.namespace ?? unit.name;
     this.upstreams = upstreams;
     this.values = values;
-    this.now = kit.now;
-    this.random = kit.random;
-    this.outbound = inside === undefined ? kit.outbound : kit.outbound.within(inside);
-    this.fileRoots = kit.fileRoots ?? null;
-    this.isShared = kit.isShared ?? false;
+    this.now = deps.now;
+    this.random = deps.random;
+    this.outbound = inside === undefined ? deps.outbound : deps.outbound.within(inside);
+    this.fileRoots = deps.fileRoots ?? null;
+    this.isShared = deps.isShared ?? false;
     this.makeForwarder = (settings) =>
-      kit.forwarder?.(`forward/${this.id}`, { ...settings, retry }, inside !== undefined);
-    this.startTimer = kit.timer;
-    this.counters = kit.shared;
-    this.warn = kit.warn;
-    this.openTable = kit.openTable;
-    this.writeLog = kit.log;
+      deps.forwarder?.(`forward/${this.id}`, { ...settings, retry }, inside !== undefined);
+    this.startTimer = deps.timer;
+    this.counters = deps.shared;
+    this.warn = deps.warn;
+    this.openTable = deps.openTable;
+    this.writeLog = deps.log;
     this.former = former;
     this.events = events;
     this.kind = kind;
-    this.kit = kit;
-    this.countEvent = events.length === 0 ? undefined : kit.counter?.(eventSeries(unit.name, name, kind));
+    this.deps = deps;
+    this.countEvent = events.length === 0 ? undefined : deps.counter?.(eventSeries(unit.name, name, kind));
   }
 
   hasUpstream(path: string): boolean {
@@ -164,7 +164,7 @@ export class BuiltScope implements FilterScope {
   }
 
   timer(ms: number, fn: () => void): () => void {
-    return this.startTimer(Math.min(ms, longestTimer), fn);
+    return this.startTimer(Math.min(ms, maxTimerMs), fn);
   }
 
   shared(key: string, slots: number): Int32Array {
@@ -185,17 +185,17 @@ export class BuiltScope implements FilterScope {
   }
 
   cacheStore(): object {
-    const store = this.kit?.cache;
+    const store = this.deps?.cache;
     if (store === undefined) throw new Error('there is no cache here');
     return store;
   }
 
   meter(value: string): Meter {
-    return this.kit?.meter?.(meterSeries(this.kind, `${this.tenant}/${value}`)) ?? { request() {}, add() {} };
+    return this.deps?.meter?.(meterSeries(this.kind, `${this.tenant}/${value}`)) ?? { request() {}, add() {} };
   }
 
   thread(): DataThread {
-    const thread = this.kit?.thread;
+    const thread = this.deps?.thread;
     if (thread === undefined) throw new Error('there is no data thread here');
     return thread;
   }
@@ -210,9 +210,9 @@ export class BuiltScope implements FilterScope {
     const cell = cellOf(event, (key, slots) => this.shared(key, slots));
     // Must match eventSeries().
     const series = `events/${this.id}/${this.kind}`;
-    const count = this.kit?.counter?.(series);
+    const count = this.deps?.counter?.(series);
     if (cell === null || count === undefined) return () => {};
-    this.kit?.nameEvent?.(series, cell, event);
+    this.deps?.nameEvent?.(series, cell, event);
     return () => count(cell);
   }
 
@@ -222,7 +222,7 @@ export class BuiltScope implements FilterScope {
     this.tenant = this.id;
     this.former = null;
     this.makeForwarder = null;
-    this.kit = null;
+    this.deps = null;
   }
 
   /** Called if the filter could not be built. */

@@ -4,7 +4,7 @@
 import type { FleetValues, TopicName } from '#proxy/contract/fleet-topics.ts';
 import type { Warn } from './rare-warning.ts';
 
-export interface ThreadKit {
+export interface ThreadDeps {
   /** Zero-based. A thread that replaces a crashed thread takes over its index. */
   readonly index: number;
   /** Number of data threads in this proxy. */
@@ -19,12 +19,12 @@ export interface ThreadKit {
 }
 
 export class DataThread {
-  readonly kit: ThreadKit;
+  readonly deps: ThreadDeps;
   private readonly made = new Map<string, unknown>();
   private readonly listeners = new Map<TopicName, (values: FleetValues) => void>();
 
-  constructor(kit: ThreadKit) {
-    this.kit = kit;
+  constructor(deps: ThreadDeps) {
+    this.deps = deps;
   }
 
   /** Returns this thread's singleton for the key. It lives as long as the thread. */

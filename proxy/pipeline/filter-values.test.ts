@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { text } from '#proxy/primitives/fields.ts';
 import { sourced } from '#proxy/primitives/sourced-text.ts';
-import { pipelineText, TestKit } from '#test/support/pipeline-kit.ts';
+import { pipelineText, TestDeps } from '#test/support/pipeline-kit.ts';
 import { defineFilter, type FilterDefinition, type FilterScope } from './filter.ts';
 import { buildPipeline } from './pipeline.ts';
 
@@ -35,17 +35,17 @@ function taking(take: (field: z.infer<typeof spec>['word'], scope: FilterScope) 
 describe('a value from an external source', () => {
   it('is passed to the filter like an inline value', () => {
     const taken: unknown[] = [];
-    const kit = new TestKit(
+    const deps = new TestDeps(
       taking((field, scope) => taken.push(scope.value(field), scope.bytes(field).toString('hex'))),
     );
-    buildPipeline(pipelineText({ filters: [{ name: 'a', spec: { word: 'é' } }] }), kit);
-    buildPipeline(pipelineText({ filters: [{ name: 'a', spec: { word }, values: valued('é') }] }), kit);
+    buildPipeline(pipelineText({ filters: [{ name: 'a', spec: { word: 'é' } }] }), deps);
+    buildPipeline(pipelineText({ filters: [{ name: 'a', spec: { word }, values: valued('é') }] }), deps);
     expect(taken).toEqual(['é', 'c3a9', 'é', 'c3a9']);
   });
 
   it('rebuilds its filter when it changes, and leaves other filters alone', () => {
     const built: string[] = [];
-    const kit = new TestKit(taking((field, scope) => built.push(`${scope.name} ${scope.value(field)}`)));
+    const deps = new TestDeps(taking((field, scope) => built.push(`${scope.name} ${scope.value(field)}`)));
     const unit = (value: string) =>
       pipelineText({
         filters: [
@@ -53,21 +53,21 @@ describe('a value from an external source', () => {
           { name: 'b', spec: { word }, values: valued('same') },
         ],
       });
-    for (const value of ['one', 'one', 'two']) kit.previous = buildPipeline(unit(value), kit);
+    for (const value of ['one', 'one', 'two']) deps.previous = buildPipeline(unit(value), deps);
     expect(built).toEqual(['a one', 'b same', 'a two']);
   });
 
   it('is released once the filter is built', () => {
     let late = (): unknown => null;
-    const kit = new TestKit(taking((field, scope) => (late = () => scope.value(field))));
-    buildPipeline(pipelineText({ filters: [{ name: 'a', spec: { word }, values: valued('one') }] }), kit);
+    const deps = new TestDeps(taking((field, scope) => (late = () => scope.value(field))));
+    buildPipeline(pipelineText({ filters: [{ name: 'a', spec: { word }, values: valued('one') }] }), deps);
     expect(late).toThrow('no value for Secret//keys/word');
   });
 
   it('appears in no message about a filter that could not be built', () => {
-    const kit = new TestKit(taking((field, scope) => void JSON.parse(scope.value(field))));
+    const deps = new TestDeps(taking((field, scope) => void JSON.parse(scope.value(field))));
     const unit = pipelineText({ filters: [{ name: 'a', spec: { word }, values: valued('top-secret') }] });
-    expect(() => buildPipeline(unit, kit)).toThrow(/JSON/);
-    expect(() => buildPipeline(unit, kit)).not.toThrow(/top-|secret/);
+    expect(() => buildPipeline(unit, deps)).toThrow(/JSON/);
+    expect(() => buildPipeline(unit, deps)).not.toThrow(/top-|secret/);
   });
 });

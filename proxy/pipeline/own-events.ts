@@ -4,13 +4,13 @@
 
 import { fnv1 } from '#proxy/primitives/fnv.ts';
 
-const mostEvents = 40;
+const maxEvents = 40;
 
 /** Returns null if 40 other events have taken all cells. `shared`: see FilterScope. */
 export function cellOf(event: string, shared: (key: string, slots: number) => Int32Array): number | null {
-  const taken = shared('events', mostEvents);
+  const taken = shared('events', maxEvents);
   const mark = fnv1(event) | 0;
-  for (let cell = 0; cell < mostEvents; cell++) {
+  for (let cell = 0; cell < maxEvents; cell++) {
     const found = Atomics.compareExchange(taken, cell, 0, mark);
     if (found === 0 || found === mark) return cell;
   }

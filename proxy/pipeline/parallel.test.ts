@@ -3,7 +3,7 @@ import { BodyProbe } from '#test/support/body-probe.ts';
 import {
   type PipelineText,
   type Script,
-  TestKit,
+  TestDeps,
   nodesOf,
   pipelineText,
   scriptedFilter,
@@ -55,12 +55,12 @@ class Held {
 }
 
 function run(flow: Nodes, scripts: Readonly<Record<string, Script>>, request: PipelineRequest = testRequest()) {
-  const kit = new TestKit(scriptedFilter(scripts));
+  const deps = new TestDeps(scriptedFilter(scripts));
   const filters = Object.keys(scripts).map((name) => ({ name }));
   const ctx = testContext(request);
   const ends: FlowEnd[] = [];
-  buildPipeline(pipelineText({ flow, filters, data: { region: 'eu' } }), kit).run(ctx, (end) => ends.push(end));
-  return { ctx, ends, clock: kit.clock };
+  buildPipeline(pipelineText({ flow, filters, data: { region: 'eu' } }), deps).run(ctx, (end) => ends.push(end));
+  return { ctx, ends, clock: deps.clock };
 }
 
 const respond =

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import {
   type Life,
   type PipelineText,
-  TestKit,
+  TestDeps,
   pipelineText,
   scriptedFilter,
   testContext,
@@ -79,7 +79,7 @@ describe('building a pipeline', () => {
       /upstream\/x/,
     ],
   ])('refuses %s', (_, text, path, message) => {
-    const error = errorOf(() => buildPipeline(pipelineText(text), new TestKit(scriptedFilter({}))));
+    const error = errorOf(() => buildPipeline(pipelineText(text), new TestDeps(scriptedFilter({}))));
     expect(error.path).toBe(path);
     expect(error.message).toMatch(message);
   });
@@ -92,9 +92,9 @@ describe('building a pipeline', () => {
         throw new Error('no such file');
       },
     };
-    const kit = new TestKit(scriptedFilter({}, life), { ...broken, schema: { ...broken.schema, kind: 'Broken' } });
+    const deps = new TestDeps(scriptedFilter({}, life), { ...broken, schema: { ...broken.schema, kind: 'Broken' } });
     const text = { filters: [{ name: 'a' }, { name: 'b', kind: 'Broken' }] };
-    const error = errorOf(() => buildPipeline(pipelineText(text), kit));
+    const error = errorOf(() => buildPipeline(pipelineText(text), deps));
     expect(error).toMatchObject({ path: 'filters[1].spec', message: 'no such file' });
     expect(life).toEqual(['create a', 'dispose a']);
   });
@@ -104,7 +104,7 @@ describe('building a pipeline', () => {
     ['field', { filters: [{ name: 'a', spec: { x: 1 } }] }, true],
     ['jump', { filters: two, flow: [{ filter: 'a', jumpIf: { failed: 'a' } }] }, false],
   ])('refuses an unknown %s as unsupported only where a newer operator may know it', (_, text, unsupported) => {
-    expect(errorOf(() => buildPipeline(pipelineText(text), new TestKit(scriptedFilter({})))).unsupported).toBe(
+    expect(errorOf(() => buildPipeline(pipelineText(text), new TestDeps(scriptedFilter({})))).unsupported).toBe(
       unsupported,
     );
   });
@@ -113,11 +113,11 @@ describe('building a pipeline', () => {
 describe('an update', () => {
   function versions(...texts: PipelineText[]): { life: Life; built: PipelineInstance[] } {
     const life: Life = [];
-    const kit = new TestKit(scriptedFilter({}, life));
+    const deps = new TestDeps(scriptedFilter({}, life));
     const built: PipelineInstance[] = [];
     for (const text of texts) {
-      kit.previous = built.at(-1) ?? null;
-      built.push(buildPipeline(pipelineText(text), kit));
+      deps.previous = built.at(-1) ?? null;
+      built.push(buildPipeline(pipelineText(text), deps));
     }
     return { life, built };
   }
@@ -148,7 +148,7 @@ describe('an update', () => {
     const kinds = scriptedFilter({});
     // Keeps its scope, as real filters do.
     const keeping = { ...kinds, create: (_: unknown, scope: FilterScope) => ({ handle: () => scope.name }) };
-    const { now, timer, random, shared, filters, outbound } = new TestKit(keeping as FilterDefinition);
+    const { now, timer, random, shared, filters, outbound } = new TestDeps(keeping as FilterDefinition);
     const upstream = (): Upstream => ({ name: 'u' }) as Upstream;
     const seen: WeakRef<PipelineInstance>[] = [];
     let previous: PipelineInstance | null = null;
@@ -169,22 +169,22 @@ describe('an update', () => {
   it('starts afresh when the kind under a name has changed', () => {
     const life: Life = [];
     const other = scriptedFilter({}, life);
-    const kit = new TestKit(scriptedFilter({}, life), { ...other, schema: { ...other.schema, kind: 'Other' } });
-    kit.previous = buildPipeline(pipelineText({ filters: [{ name: 'a' }] }), kit);
-    buildPipeline(pipelineText({ filters: [{ name: 'a', kind: 'Other' }] }), kit);
+    const deps = new TestDeps(scriptedFilter({}, life), { ...other, schema: { ...other.schema, kind: 'Other' } });
+    deps.previous = buildPipeline(pipelineText({ filters: [{ name: 'a' }] }), deps);
+    buildPipeline(pipelineText({ filters: [{ name: 'a', kind: 'Other' }] }), deps);
     expect(life).toEqual(['create a', 'create a']);
   });
 
   it('rebuilds a filter when its upstream is replaced by another with the same name', () => {
     const life: Life = [];
-    const kit = new TestKit(scriptedFilter({}, life));
+    const deps = new TestDeps(scriptedFilter({}, life));
     const text = { filters: [{ name: 'a', upstreams: { 'pools[0]': 'u' } }] };
-    kit.upstreams.set('u', { name: 'u' } as Upstream);
-    kit.previous = buildPipeline(pipelineText(text), kit);
-    buildPipeline(pipelineText(text), kit);
+    deps.upstreams.set('u', { name: 'u' } as Upstream);
+    deps.previous = buildPipeline(pipelineText(text), deps);
+    buildPipeline(pipelineText(text), deps);
     expect(life).toEqual(['create a']);
-    kit.upstreams.set('u', { name: 'u' } as Upstream);
-    buildPipeline(pipelineText(text), kit);
+    deps.upstreams.set('u', { name: 'u' } as Upstream);
+    buildPipeline(pipelineText(text), deps);
     expect(life).toEqual(['create a', 'create a', 'inherit a']);
   });
 
@@ -203,7 +203,7 @@ describe('a replaced pipeline', () => {
     const life: Life = [];
     const pipeline = buildPipeline(
       pipelineText({ filters: [{ name: 'a' }] }),
-      new TestKit(scriptedFilter({ a: (context) => context.defer() }, life)),
+      new TestDeps(scriptedFilter({ a: (context) => context.defer() }, life)),
     );
     const ctx = testContext();
     pipeline.retain();
@@ -216,7 +216,7 @@ describe('a replaced pipeline', () => {
   });
 
   it('throws if it is released too often', () => {
-    const pipeline = buildPipeline(pipelineText({ filters: two }), new TestKit(scriptedFilter({})));
+    const pipeline = buildPipeline(pipelineText({ filters: two }), new TestDeps(scriptedFilter({})));
     pipeline.release();
     expect(() => pipeline.release()).toThrow(/released more often/);
   });
@@ -224,7 +224,7 @@ describe('a replaced pipeline', () => {
 
 describe('the scope of a filter', () => {
   it('never sets a timer so long that it would overflow and fire at once', () => {
-    const kit = new TestKit({
+    const deps = new TestDeps({
       ...scriptedFilter({}),
       create(_, scope) {
         scope.timer(1e15, () => {
@@ -233,21 +233,21 @@ describe('the scope of a filter', () => {
         return { handle: () => '' };
       },
     });
-    buildPipeline(pipelineText({ filters: [{ name: 'a' }] }), kit);
-    kit.clock.advance(2 ** 31 - 2);
-    expect(kit.clock.pending).toBe(1);
-    expect(() => kit.clock.advance(1)).toThrow('ran');
+    buildPipeline(pipelineText({ filters: [{ name: 'a' }] }), deps);
+    deps.clock.advance(2 ** 31 - 2);
+    expect(deps.clock.pending).toBe(1);
+    expect(() => deps.clock.advance(1)).toThrow('ran');
   });
 
   it('keys shared counters by pipeline, filter and key', () => {
-    const kit = new TestKit({
+    const deps = new TestDeps({
       ...scriptedFilter({}),
       create(_, scope) {
         scope.shared('k', 2);
         return { handle: () => '' };
       },
     });
-    buildPipeline(pipelineText({ filters: two }), kit);
-    expect([...kit.blocks.keys()]).toEqual(['pipeline/default/line/a/k', 'pipeline/default/line/b/k']);
+    buildPipeline(pipelineText({ filters: two }), deps);
+    expect([...deps.blocks.keys()]).toEqual(['pipeline/default/line/a/k', 'pipeline/default/line/b/k']);
   });
 });

@@ -4,18 +4,18 @@
 
 import type { PipelineContent, Unit } from '#proxy/contract/units.ts';
 import { PipelineBuildError } from './build-error.ts';
-import { buildFilter, type PipelineKit } from './build-filter.ts';
+import { buildFilter, type PipelineDeps } from './build-filter.ts';
 import { buildNodes, checkFlow, checkOwnResults, flowOf, schemasOf } from './build-flow.ts';
 import type { HeldFilter } from './held-filter.ts';
 import { PipelineInstance } from './instance.ts';
 
 export { PipelineBuildError } from './build-error.ts';
-export type { PipelineKit } from './build-filter.ts';
+export type { PipelineDeps } from './build-filter.ts';
 export type { PipelineInstance } from './instance.ts';
 
 /** Like `preparePipeline`, for filters that are created synchronously. */
-export function buildPipeline(unit: Unit<'pipeline'>, kit: PipelineKit): PipelineInstance {
-  const built = preparePipeline(unit, kit);
+export function buildPipeline(unit: Unit<'pipeline'>, deps: PipelineDeps): PipelineInstance {
+  const built = preparePipeline(unit, deps);
   if (built instanceof Promise) throw new Error(`${unit.name} has a filter that must be prepared asynchronously`);
   return built;
 }
@@ -25,12 +25,12 @@ export function buildPipeline(unit: Unit<'pipeline'>, kit: PipelineKit): Pipelin
  */
 export function preparePipeline(
   unit: Unit<'pipeline'>,
-  kit: PipelineKit,
+  deps: PipelineDeps,
 ): PipelineInstance | Promise<PipelineInstance> {
   const { content } = unit;
   checkNames(content);
   const flow = flowOf(content);
-  const schemas = schemasOf(content, kit.filters);
+  const schemas = schemasOf(content, deps.filters);
   checkFlow(flow, schemas);
 
   const started: (HeldFilter | Promise<HeldFilter>)[] = [];
@@ -45,19 +45,19 @@ export function preparePipeline(
     const held = new Map(filters.map((filter) => [filter.name, filter]));
     checkOwnResults(flow, held);
     const data = Object.keys(content.data).length === 0 ? noData : deepFreeze(structuredClone(content.data));
-    const pipeline = { name: unit.name, title: content.title, data, now: kit.now };
+    const pipeline = { name: unit.name, title: content.title, data, now: deps.now };
     return new PipelineInstance({
       ...pipeline,
       hash: unit.hash,
-      identifies: filters.some(({ kind }) => kit.filters.get(kind)?.schema.identifies === true),
-      nodes: buildNodes(flow, { schemas, held, timer: kit.timer, pipeline }),
+      identifies: filters.some(({ kind }) => deps.filters.get(kind)?.schema.identifies === true),
+      nodes: buildNodes(flow, { schemas, held, timer: deps.timer, pipeline }),
       // The copy has no spare capacity.
       filters: filters.slice(),
     });
   };
   try {
     for (const [index, filter] of content.filters.entries()) {
-      started.push(buildFilter(filter, { unit, kit, path: `filters[${index}]` }));
+      started.push(buildFilter(filter, { unit, deps, path: `filters[${index}]` }));
     }
     if (started.every(isReady)) return assemble(started);
   } catch (error) {

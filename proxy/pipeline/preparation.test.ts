@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Life, pipelineText, scriptedFilter, TestKit, testContext } from '#test/support/pipeline-kit.ts';
+import { type Life, pipelineText, scriptedFilter, TestDeps, testContext } from '#test/support/pipeline-kit.ts';
 import type { FilterDefinition, FilterInstance } from './filter.ts';
 import { preparePipeline } from './pipeline.ts';
 
@@ -27,7 +27,7 @@ describe('a filter that takes a while to prepare', () => {
   it('makes its pipeline wait, and is prepared in parallel with the other filters', async () => {
     const life: Life = [];
     const { definition, ready } = slowly(life);
-    const built = preparePipeline(pipelineText({ filters: [{ name: 'a' }, { name: 'b' }] }), new TestKit(definition));
+    const built = preparePipeline(pipelineText({ filters: [{ name: 'a' }, { name: 'b' }] }), new TestDeps(definition));
     expect(built).toBeInstanceOf(Promise);
     ready.get('b')?.();
     ready.get('a')?.();
@@ -42,7 +42,7 @@ describe('a filter that takes a while to prepare', () => {
     const life: Life = [];
     const { definition, ready } = slowly(life);
     const names = ['early', 'bad', 'late'];
-    const built = preparePipeline(pipelineText({ filters: names.map((name) => ({ name })) }), new TestKit(definition));
+    const built = preparePipeline(pipelineText({ filters: names.map((name) => ({ name })) }), new TestDeps(definition));
     ready.get('early')?.();
     await settled();
     ready.get('bad')?.(new Error('no such policy'));
@@ -55,13 +55,13 @@ describe('a filter that takes a while to prepare', () => {
   it('times out after 10 s', async () => {
     const life: Life = [];
     const { definition, ready } = slowly(life);
-    const kit = new TestKit(definition);
-    const built = preparePipeline(pipelineText({ filters: [{ name: 'a' }] }), kit);
-    kit.clock.advance(10_000);
+    const deps = new TestDeps(definition);
+    const built = preparePipeline(pipelineText({ filters: [{ name: 'a' }] }), deps);
+    deps.clock.advance(10_000);
     await expect(built).rejects.toThrow('the filter was not ready within 10 s');
     ready.get('a')?.();
     await settled();
     expect(life).toEqual(['create a', 'dispose a']);
-    expect(kit.clock.pending).toBe(0);
+    expect(deps.clock.pending).toBe(0);
   });
 });

@@ -6,7 +6,7 @@ import {
   pipelineText,
   scriptedFilter,
   testContext,
-  TestKit,
+  TestDeps,
   testRequest,
 } from '#test/support/pipeline-kit.ts';
 import type { FilterDefinition, PipelineRequest } from './filter.ts';
@@ -39,12 +39,12 @@ function seenIn(
     proxy: 'forwarder',
     cors: 'responder',
   } as const;
-  const kit = new TestKit(...Object.entries(roles).map(([kind, role]) => kindOf(kind, role)));
+  const deps = new TestDeps(...Object.entries(roles).map(([kind, role]) => kindOf(kind, role)));
   const filters = Object.keys(roles).map((name) => ({ name, kind: name }));
   const headers = HeaderList.of(['Range', 'bytes=1-'], ['If-Match', '"a"']);
   const ctx = testContext(testRequest('/', { method: 'HEAD', version: '1.1', headers, ...sent }));
-  if (after.length > 0) ctx.laterReaders = buildPipeline(pipelineText({ filters, flow: nodes(...after) }), kit).nodes;
-  buildPipeline(pipelineText({ filters, flow }), kit).run(ctx, () => {});
+  if (after.length > 0) ctx.laterReaders = buildPipeline(pipelineText({ filters, flow: nodes(...after) }), deps).nodes;
+  buildPipeline(pipelineText({ filters, flow }), deps).run(ctx, () => {});
   return seen;
 }
 

@@ -149,9 +149,10 @@ function parseCidr(entry: string): Range {
   const version = address.includes('%') ? 0 : ipVersion(address);
   if (version === 0) throw new CidrError(entry, 'is neither an IP address nor a CIDR network');
   const colons = address.includes(':');
-  const most = colons ? 128 : 32;
-  let length = slash === -1 ? most : prefixLength(entry, slash + 1);
-  if (length < 0 || length > most) throw new CidrError(entry, `needs a prefix length from 0 to ${most} after "/"`);
+  const maxLength = colons ? 128 : 32;
+  let length = slash === -1 ? maxLength : prefixLength(entry, slash + 1);
+  if (length < 0 || length > maxLength)
+    throw new CidrError(entry, `needs a prefix length from 0 to ${maxLength} after "/"`);
   // A network within the IPv4-mapped /96 is an IPv4 network. A wider one makes no sense as either IPv4 or IPv6.
   if (version === 4 && colons) length -= 96;
   if (length < 0) throw new CidrError(entry, 'is an IPv4-mapped network with a prefix length below 96');

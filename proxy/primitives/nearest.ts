@@ -2,13 +2,13 @@
 // protecting field. It never changes what an object means.
 
 /** Longer names are not compared, because the time is quadratic in the length. */
-const longestName = 64;
+const maxNameLength = 64;
 
 /**
  * The nearest of `known`, or null if none is close enough to be a typo. Case, character width and `-`/`_` are ignored.
  */
 export function nearest(name: string, known: Iterable<string>): string | null {
-  if (name.length > longestName) return null;
+  if (name.length > maxNameLength) return null;
   const wanted = fold(name);
   let best: string | null = null;
   let bestDistance = Infinity;

@@ -29,13 +29,13 @@ const loginBeforeHost = /^[\w.-]+:(?!\/\/)\S{1,512}@(?=[\w.-]+:\d{1,5}(?:\/|$))/
 
 /** Long enough that words of a message rarely occur in a secret by chance; anything shorter reveals nothing. */
 const fragment = 6;
-const longestMessage = 1000;
+const maxMessageLength = 1000;
 
 /** Removes `secret` and fragments of it from a message. */
 export function withoutValue(message: string, secret: string): string {
   const size = Math.min(fragment, secret.trim().length);
   if (size === 0) return message;
-  const text = message.slice(0, longestMessage);
+  const text = message.slice(0, maxMessageLength);
   let shown = '';
   let shownTo = 0;
   for (let at = 0; at + size <= text.length; at++) {

@@ -3,7 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
-import { judgesFigures } from '#test/support/judged.ts';
+import { isFullRun } from '#test/support/judged.ts';
 import { EffortError, RegexpError, anchoredLiteral, beginEffort, compile, maxPatternLength } from './regexp.ts';
 
 describe('compile', () => {
@@ -118,7 +118,7 @@ describe('effort', () => {
     for (let i = 0; i < 1000; i++) expect(compile(`^/shop/(.*)/item-${i}$`).test(path)).toBe(false);
   });
 
-  it.runIf(judgesFigures)('caches few states of an expression that has a state for every input', () => {
+  it.runIf(isFullRun)('caches few states of an expression that has a state for every input', () => {
     setFlagsFromString('--expose-gc');
     const collect = runInNewContext('gc') as () => void;
     const memory = (): number => {

@@ -34,17 +34,17 @@ export const maxEffort = 10_000_000;
 let effort = 0;
 let allowed = maxEffort;
 /** Grace period in milliseconds, counted from when `maxEffort` is first exceeded. */
-let patience = 0;
-let patientUntil = 0;
+let timeoutMs = 0;
+let deadline = 0;
 let isAccountShared = false;
 
 /** Throws EffortError for texts that are too long for their expressions. */
 function spend(steps: number): void {
   effort += steps;
   while (effort > allowed) {
-    if (patience === 0) throw new EffortError();
-    if (patientUntil === 0) patientUntil = performance.now() + patience;
-    if (performance.now() > patientUntil) throw new EffortError();
+    if (timeoutMs === 0) throw new EffortError();
+    if (deadline === 0) deadline = performance.now() + timeoutMs;
+    if (performance.now() > deadline) throw new EffortError();
     allowed += maxEffort;
   }
 }
@@ -58,8 +58,8 @@ export function beginEffort(milliseconds = 0): void {
   if (isAccountShared) return;
   effort = 0;
   allowed = maxEffort;
-  patience = milliseconds;
-  patientUntil = 0;
+  timeoutMs = milliseconds;
+  deadline = 0;
 }
 
 /**
@@ -99,8 +99,8 @@ export interface Regexp {
    * is as long as `text`.
    */
   replacedPieces(text: string, replacement: string, source: string): string[];
-  /** The match positions from left to right, as in Go's FindAll. `most` limits their number; < 0 = all. */
-  matches(text: string, most: number): [start: number, end: number][];
+  /** The match positions from left to right, as in Go's FindAll. `maxMatches` limits their number; < 0 = all. */
+  matches(text: string, maxMatches: number): [start: number, end: number][];
   /** The first group of the first match; null if there is no match or no group. */
   firstGroup(text: string): string | null;
   /** The first match, followed by its groups; null without a match. */
@@ -276,12 +276,12 @@ class LinearRegexp implements Regexp {
     add('', copied, text.length);
   }
 
-  matches(text: string, most: number): [start: number, end: number][] {
+  matches(text: string, maxMatches: number): [start: number, end: number][] {
     const matcher = this.engine(0).matcher(text);
     const found: [start: number, end: number][] = [];
     let from = 0;
     let formerEnd = -1;
-    while (from <= text.length && (most < 0 || found.length < most)) {
+    while (from <= text.length && (maxMatches < 0 || found.length < maxMatches)) {
       spend((text.length - from) * this.size);
       if (!matcher.find(from)) break;
       const start = matcher.start(0);
@@ -384,7 +384,7 @@ export function writtenOut(pattern: string): number {
   // Quoted text, an escape, a class, a count, a bracket or a character. An unterminated class consumes the rest,
   // because searching for the end of each one would take quadratic time.
   const piece = /\\Q(.*?)(?:\\E|$)|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.?|[^\]\\])*(?:\]|$)|\{(\d+)(?:,(\d*))?\}|[^]/gs;
-  for (const [text, quoted, least, most] of pattern.matchAll(piece)) {
+  for (const [text, quoted, least, maxMatches] of pattern.matchAll(piece)) {
     if (text === '(') {
       groups++;
       open.push(0);
@@ -392,7 +392,7 @@ export function writtenOut(pattern: string): number {
       continue;
     }
     if (text === ')') last = open.length > 1 ? (open.pop() as number) : 0;
-    else if (least !== undefined) last *= Math.max(0, Number(most || least) - 1);
+    else if (least !== undefined) last *= Math.max(0, Number(maxMatches || least) - 1);
     else last = quoted === undefined ? 1 : quoted.length;
     if (quoted === undefined) classes += classCost(text, folds);
     open[open.length - 1] = (open.at(-1) as number) + last;

@@ -2,7 +2,7 @@
 // `^/api(/|$)(.*)`. It finds their groups many times faster than re2js. Any doubtful case is left to re2js.
 
 /** Each `?` and `|` at most doubles the number of alternatives to try. */
-const mostChoices = 4;
+const maxChoices = 4;
 
 // The syntax on which both engines agree: an atom (character, escape or class) with its operator, or punctuation.
 const piece =
@@ -33,7 +33,7 @@ export function simpleRegexp(pattern: string): RegExp | null {
     const takesRest = atom === '.' && /^(\)\??)*\$?$/.test(source.slice(piece.lastIndex));
     if ((operator === '*' || operator === '+') && !takesRest) repetitions++;
   }
-  if (choices > mostChoices || repetitions > (isAnchored ? 1 : 0)) return null;
+  if (choices > maxChoices || repetitions > (isAnchored ? 1 : 0)) return null;
   return new RegExp(source, source === pattern ? 'su' : 'isu');
 }
 

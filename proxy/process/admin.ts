@@ -9,7 +9,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Log } from './log.ts';
 import type { Metrics } from './metrics.ts';
 import { sendMetrics } from './metrics-response.ts';
-import { Newcomers } from './newcomers.ts';
+import { UnverifiedConnections } from './newcomers.ts';
 
 export interface AdminOptions {
   readonly address: { readonly host: string; readonly port: number };
@@ -113,13 +113,13 @@ const maxConnections = 256;
 const timeouts = { headersTimeout: 5_000, requestTimeout: 10_000, connectionsCheckingInterval: 1_000 };
 
 function bound(server: Server, listener: string, metrics: Metrics): void {
-  const newcomers = new Newcomers(server, maxConnections);
+  const unverifiedSockets = new UnverifiedConnections(server, maxConnections);
   metrics.counter(
     {
       name: `easegress_${listener}_connections_turned_out_total`,
       help: `Connections to the ${listener} pages closed to make room for newer ones.`,
     },
-    () => newcomers.turnedOut,
+    () => unverifiedSockets.turnedOut,
   );
 }
 

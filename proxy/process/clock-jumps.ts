@@ -5,7 +5,7 @@ import { systemClock, type Clock } from './clock.ts';
 import type { Log } from './log.ts';
 import type { Metrics } from './metrics.ts';
 
-interface ClockJumpKit {
+interface ClockJumpDeps {
   readonly clock?: Clock;
   /** Milliseconds since 1970. */
   readonly wallClock?: () => number;
@@ -18,8 +18,8 @@ const checkMs = 5_000;
 const jumpMs = 1_000;
 const logMs = 60_000;
 
-export function watchClockJumps(kit: ClockJumpKit): Disposable {
-  const { clock = systemClock, wallClock = Date.now, metrics, log } = kit;
+export function watchClockJumps(deps: ClockJumpDeps): Disposable {
+  const { clock = systemClock, wallClock = Date.now, metrics, log } = deps;
   const jumps = { forward: 0, backward: 0 };
   let offset = wallClock() - clock.now();
   let loggedAt = -Infinity;

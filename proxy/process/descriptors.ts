@@ -59,14 +59,14 @@ const ownDescriptors = 80;
 const perThread = 6;
 const fewestClients = 16;
 /** Keep-alive clients share origin connections, so this number serves far more clients. */
-const mostForOrigins = 4096;
+const maxOriginDescriptors = 4096;
 const fewDescriptors = 4096;
 
 /** The client connection limit: half of the descriptors, or all except the origins' reserve; 0 = unlimited. */
 export function clientsFor(descriptors: number, threads: number, log: Log): number {
   if (!Number.isFinite(descriptors)) return 0;
   const shared = descriptors - ownDescriptors - perThread * threads;
-  const clients = Math.max(fewestClients, shared - Math.min(Math.ceil(shared / 2), mostForOrigins));
+  const clients = Math.max(fewestClients, shared - Math.min(Math.ceil(shared / 2), maxOriginDescriptors));
   if (descriptors < fewDescriptors) {
     log.warn(
       { descriptors, clients },

@@ -4,7 +4,7 @@
 import type { Log } from './log.ts';
 
 const mebibyte = 1024 * 1024;
-export const mostBytes = 256 * mebibyte;
+export const maxBytes = 256 * mebibyte;
 const fewestBytes = 4 * mebibyte;
 /** The rest is for code, units, and what the collector has not freed yet. */
 const ofLimit = 1 / 8;
@@ -13,8 +13,8 @@ const ofLimit = 1 / 8;
 export function memoryFor(stated: number, limit: number, threads: number, log: Log): number {
   if (stated > 0) return stated;
   const share = (limit * ofLimit) / Math.max(1, threads);
-  const bytes = Math.min(mostBytes, Math.max(fewestBytes, Math.floor(share)));
-  if (bytes < mostBytes) {
+  const bytes = Math.min(maxBytes, Math.max(fewestBytes, Math.floor(share)));
+  if (bytes < maxBytes) {
     const mebibytes = { limit: Math.round(limit / mebibyte), memoryBudget: Math.round(bytes / mebibyte) };
     log.info(mebibytes, 'the memory limit of the process reduces the budget of each data thread (MiB)');
   }

@@ -249,14 +249,14 @@ describe('the metrics page', () => {
     });
     const scrapes = Promise.all([metrics.render(), metrics.render(), metrics.render()]);
     await setImmediate();
-    let most = 0;
+    let peak = 0;
     for (let turn = 0; turn < 40; turn++) {
       const before = made;
       await setImmediate();
-      most = Math.max(most, made - before);
+      peak = Math.max(peak, made - before);
     }
     await scrapes;
-    expect(most).toBe(64);
+    expect(peak).toBe(64);
   });
 
   it('has the same samples in OpenMetrics, with its own header lines and end', async () => {

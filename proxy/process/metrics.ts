@@ -57,7 +57,7 @@ export function createMetrics(log: Pick<Log, 'error'>): Metrics {
   };
   const last: Collector[] = [
     optional('process', async (format) => {
-      const text = await processFigures();
+      const text = await processMetrics();
       return format === 'openmetrics' ? toOpenMetrics(text) : text;
     }),
     (format) => [familyHead(failedMetric, 'counter', format), samplesText(failedMetric, failed)],
@@ -113,15 +113,15 @@ function samplesText({ name }: MetricHelp, value: number | Iterable<Sample>): st
 /** Gauges that end in `_total`, a suffix reserved for counters. The per-type gauges without it carry the same data. */
 const misnamed = ['nodejs_active_handles_total', 'nodejs_active_requests_total', 'nodejs_active_resources_total'];
 
-let figures: Promise<{ metrics(): Promise<string> }> | null = null;
+let processRegistry: Promise<{ metrics(): Promise<string> }> | null = null;
 
-async function processFigures(): Promise<string> {
+async function processMetrics(): Promise<string> {
   // Use the default export: a bundled CommonJS package has no other.
-  figures ??= import('prom-client').then(({ default: client }) => {
+  processRegistry ??= import('prom-client').then(({ default: client }) => {
     const registry = new client.Registry();
     client.collectDefaultMetrics({ register: registry });
     for (const name of misnamed) registry.removeSingleMetric(name);
     return registry;
   });
-  return (await figures).metrics();
+  return (await processRegistry).metrics();
 }

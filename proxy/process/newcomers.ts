@@ -4,18 +4,18 @@
 
 import type { Server, Socket } from 'node:net';
 
-export class Newcomers {
+export class UnverifiedConnections {
   /** Evicted connections. */
   turnedOut = 0;
-  private readonly most: number;
+  private readonly maxConnections: number;
   /** Open connections that are still unverified. */
   held = 0;
   /** By address of the peer, then by its port, oldest first. */
   private readonly sockets = new Map<string, Map<number, Socket>>();
 
   /** Must be created before the server accepts connections. */
-  constructor(server: Server, most: number) {
-    this.most = most;
+  constructor(server: Server, maxConnections: number) {
+    this.maxConnections = maxConnections;
     server.on('connection', (socket) => this.admit(socket));
     // Accepting can fail when the machine is out of descriptors or memory. The peer will retry.
     server.on('error', () => undefined);
@@ -36,12 +36,12 @@ export class Newcomers {
     socket.once('close', () => {
       if (this.sockets.get(remoteAddress)?.get(remotePort) === socket) this.drop(remoteAddress, remotePort);
     });
-    if (this.held > this.most) this.turnOut();
+    if (this.held > this.maxConnections) this.turnOut();
   }
 
   private turnOut(): void {
-    let [address, most] = ['', 0];
-    for (const [each, { size }] of this.sockets) if (size > most) [address, most] = [each, size];
+    let [address, maxConnections] = ['', 0];
+    for (const [each, { size }] of this.sockets) if (size > maxConnections) [address, maxConnections] = [each, size];
     for (const [port, oldest] of this.sockets.get(address) ?? []) {
       this.drop(address, port);
       this.turnedOut++;

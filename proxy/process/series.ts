@@ -50,8 +50,8 @@ export const threadCell = {
   logRotations: 25,
   logRecords: 26,
   logRecordsDropped: 27,
-  figureBytes: 36,
-  figuresDropped: 37,
+  statsBytes: 36,
+  statsDropped: 37,
   spans: 30,
   spansDropped: 31,
 } as const;

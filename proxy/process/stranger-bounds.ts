@@ -1,7 +1,7 @@
 // Limits for unauthenticated peers on the operator's ports, the same for proxies and the API server. Newcomers enforces
 // the connection limit.
 
-export const strangerBounds = {
+export const unverifiedLimits = {
   connections: 256,
   /** Milliseconds for a handshake, and for each step after it until the peer is known. */
   stepMs: 5_000,

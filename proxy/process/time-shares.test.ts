@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { TimeShares } from './time-shares.ts';
 
-function shares(most?: number): { clock: FakeClock; shares: TimeShares } {
+function shares(maxEntries?: number): { clock: FakeClock; shares: TimeShares } {
   const clock = new FakeClock();
-  return { clock, shares: new TimeShares(() => clock.now(), { burstMs: 100, share: 0.1, leastMs: 1 }, most) };
+  return { clock, shares: new TimeShares(() => clock.now(), { burstMs: 100, share: 0.1, leastMs: 1 }, maxEntries) };
 }
 
 describe('a time share', () => {

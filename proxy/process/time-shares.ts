@@ -18,15 +18,15 @@ export interface TimeShare {
 export class TimeShares {
   private readonly now: () => number;
   private readonly bound: TimeShare;
-  private readonly most: number;
+  private readonly maxEntries: number;
   /** By caller, least recently active first. */
   private readonly spent = new Map<string, Spent>();
 
   /** `now`: monotonic milliseconds. */
-  constructor(now: () => number, bound: TimeShare, most = 1024) {
+  constructor(now: () => number, bound: TimeShare, maxEntries = 1024) {
     this.now = now;
     this.bound = bound;
-    this.most = most;
+    this.maxEntries = maxEntries;
   }
 
   get size(): number {
@@ -49,7 +49,7 @@ export class TimeShares {
     this.spent.delete(asker);
     this.spent.set(asker, { leftMs, at: this.now() });
     for (const [oldest] of this.spent) {
-      if (this.spent.size <= this.most) return;
+      if (this.spent.size <= this.maxEntries) return;
       this.spent.delete(oldest);
     }
   }

@@ -4,13 +4,13 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-const mostAttempts = 20;
+const maxAttempts = 20;
 let collect: unknown;
 
 /** Blocks for about 20 ms, or half a second for a 150 MB heap. */
 export function trimHeap(): void {
   // The flag belongs to the process, so another thread may clear it between these steps.
-  for (let attempt = 0; collect === undefined && attempt < mostAttempts; attempt++) {
+  for (let attempt = 0; collect === undefined && attempt < maxAttempts; attempt++) {
     setFlagsFromString('--expose-gc');
     collect = runInNewContext('globalThis.gc');
     setFlagsFromString('--no-expose-gc');
@@ -28,7 +28,7 @@ const lookMs = 2000;
 /** Fraction of one core, over all threads. Below it the process has no work that the pause would delay. */
 const restingShare = 0.2;
 /** A process that never becomes idle is trimmed after this many checks. */
-const mostLooks = 30;
+const maxChecks = 30;
 let watch: NodeJS.Timeout | null = null;
 
 export function isLarge(size: number): boolean {
@@ -45,7 +45,7 @@ export function trimAfter(size: number, trim: () => void = trimHeap): void {
     const { user, system } = process.cpuUsage(before);
     before = process.cpuUsage();
     looks++;
-    if (user + system > restingShare * lookMs * 1000 && looks < mostLooks) return;
+    if (user + system > restingShare * lookMs * 1000 && looks < maxChecks) return;
     clearInterval(looking);
     trim();
   }, lookMs).unref();

@@ -5,7 +5,7 @@
 import { fixed, type FixedText } from '#proxy/process/text-bytes.ts';
 import { type ExtraFields, writeRouteFields } from './access-log-extra-fields.ts';
 import { userAgent, writeDuration, writeTime, writeTrace } from './access-log-fields.ts';
-import { escaped, type LogLine, longestValue } from './access-log-line.ts';
+import { escaped, type LogLine, maxValueLength } from './access-log-line.ts';
 import type { RequestRecord } from './record.ts';
 
 const before = {
@@ -99,10 +99,10 @@ function writeMethodAndScheme(line: LogLine, { method, scheme }: RequestRecord):
 /** The length limit applies to path and query together. */
 function writeTarget(line: LogLine, target: string): void {
   const query = target.indexOf('?');
-  if (query === -1 || query >= longestValue) return line.short(target);
+  if (query === -1 || query >= maxValueLength) return line.short(target);
   line.value(target.slice(0, query));
   line.fixed(before.query);
-  line.short(target.slice(query + 1), longestValue - query - 1);
+  line.short(target.slice(query + 1), maxValueLength - query - 1);
 }
 
 function writeOutcome(line: LogLine, record: RequestRecord): void {

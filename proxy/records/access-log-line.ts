@@ -8,9 +8,9 @@ import { fixed, TextBytes } from '#proxy/process/text-bytes.ts';
 export type Escapes = 'text' | 'json';
 
 /** Easegress truncates the URI at this length. */
-export const longestValue = 512;
+export const maxValueLength = 512;
 /** Longer texts are checked and copied faster by native code than by a loop. */
-const longestLoop = 32;
+const maxLoopedLength = 32;
 /** Matches a quote, a backslash, or anything that is not printable ASCII. */
 const special = /[^ !#-[\]-~]/;
 const everySpecial = new RegExp(special, 'g');
@@ -32,7 +32,7 @@ export class LogLine extends TextBytes {
   /** Adds a value with escapes. */
   value(text: string): void {
     const { length } = text;
-    if (length > longestLoop) return this.utf8(escaped(text, this.escapes));
+    if (length > maxLoopedLength) return this.utf8(escaped(text, this.escapes));
     const at = this.reserve(length);
     const { bytes } = this;
     for (let i = 0; i < length; i++) {
@@ -44,9 +44,9 @@ export class LogLine extends TextBytes {
   }
 
   /** Like value(), but truncates. For values whose length the client controls. */
-  short(text: string, most = longestValue): void {
-    if (text.length <= most) return this.value(text);
-    this.value(text.slice(0, most));
+  short(text: string, maxLength = maxValueLength): void {
+    if (text.length <= maxLength) return this.value(text);
+    this.value(text.slice(0, maxLength));
     this.fixed(ellipsis);
   }
 }

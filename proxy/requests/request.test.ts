@@ -268,7 +268,7 @@ describe('a client that leaves', () => {
       },
     });
     const exchange = world.send();
-    world.kit.clock.advance(25);
+    world.deps.clock.advance(25);
     exchange.leave(gone);
     expect(exchange.answer).toBeNull();
     expect(world.record).toMatchObject({
@@ -325,7 +325,7 @@ describe('the record', () => {
         main: (ctx) => {
           ctx.addTag('hello');
           ctx.noteUpstream(note);
-          world.kit.clock.advance(5);
+          world.deps.clock.advance(5);
           return answer(200)(ctx);
         },
       },
@@ -361,7 +361,7 @@ describe('a swap', () => {
     const slot = world.slotOf('pipeline/default/main');
     const old = slot.current;
     world.send();
-    slot.current = buildPipeline(pipelineText({ title: 'main', filters: [{ name: 'other' }] }), world.kit);
+    slot.current = buildPipeline(pipelineText({ title: 'main', filters: [{ name: 'other' }] }), world.deps);
     old?.release();
     expect(old?.uses).toBe(1);
     body.sink?.end(null);

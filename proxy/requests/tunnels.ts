@@ -10,7 +10,7 @@ export interface OpenTunnel {
   end(): void;
 }
 
-export interface TunnelsKit {
+export interface TunnelsDeps {
   /** Milliseconds until a tunnel without a route is closed. */
   readonly drainMs: number;
   readonly timer: (ms: number, fn: () => void) => () => void;
@@ -21,12 +21,12 @@ export interface TunnelsKit {
 const lookMs = 1000;
 
 export class Tunnels {
-  private readonly kit: TunnelsKit;
+  private readonly deps: TunnelsDeps;
   private readonly open = new Set<OpenTunnel>();
   private armed = false;
 
-  constructor(kit: TunnelsKit) {
-    this.kit = kit;
+  constructor(deps: TunnelsDeps) {
+    this.deps = deps;
   }
 
   get size(): number {
@@ -43,21 +43,21 @@ export class Tunnels {
 
   /** Must be called after routes change. */
   routesChanged(): void {
-    if (this.open.size > 0) this.lookIn(Math.min(lookMs, this.kit.drainMs));
+    if (this.open.size > 0) this.lookIn(Math.min(lookMs, this.deps.drainMs));
   }
 
   private lookIn(ms: number): void {
     if (this.armed) return;
     this.armed = true;
-    this.kit.timer(ms, () => {
+    this.deps.timer(ms, () => {
       this.armed = false;
       this.look();
     });
   }
 
   private look(): void {
-    const { drainMs } = this.kit;
-    const now = this.kit.now();
+    const { drainMs } = this.deps;
+    const now = this.deps.now();
     let next = Number.POSITIVE_INFINITY;
     for (const tunnel of this.open) {
       if (tunnel.isRouted()) {

@@ -42,8 +42,8 @@ export class HostIndex<V extends object> {
   private readonly prefixes: Lists<V> = new Map();
   /** Single-label wildcards, keyed by their suffix. */
   private readonly labels: Lists<V> = new Map();
-  private longestSuffix = 0;
-  private longestPrefix = 0;
+  private maxSuffixLength = 0;
+  private maxPrefixLength = 0;
   /** All other wildcards (`*foo.io`), longest first. */
   private readonly odd: Pattern<V>[] = [];
   private readonly regexps = new Map<string, Pattern<V>>();
@@ -59,8 +59,8 @@ export class HostIndex<V extends object> {
     const lists = this.listsOf(host);
     if (lists !== null) {
       addAt(lists, host.value, value, this.compare);
-      if (host.kind === 'suffix') this.longestSuffix = Math.max(this.longestSuffix, host.value.length);
-      if (host.kind === 'prefix') this.longestPrefix = Math.max(this.longestPrefix, host.value.length);
+      if (host.kind === 'suffix') this.maxSuffixLength = Math.max(this.maxSuffixLength, host.value.length);
+      if (host.kind === 'prefix') this.maxPrefixLength = Math.max(this.maxPrefixLength, host.value.length);
     } else if (host.kind === 'any') {
       this.any = withValue(this.any, value, this.compare);
     } else {
@@ -196,11 +196,11 @@ export class HostIndex<V extends object> {
 
   /** First dot at which a known suffix could begin. This bounds the cost of a long host by the longest pattern. */
   private firstSuffix(host: string): number {
-    return host.indexOf('.', Math.max(0, host.length - this.longestSuffix));
+    return host.indexOf('.', Math.max(0, host.length - this.maxSuffixLength));
   }
 
   private lastPrefix(host: string): number {
-    return host.lastIndexOf('.', this.longestPrefix - 1);
+    return host.lastIndexOf('.', this.maxPrefixLength - 1);
   }
 
   /** The map that indexes a pattern, or null if it cannot be indexed. */

@@ -16,7 +16,7 @@ export interface PathPlace {
 }
 
 /** No request can have a longer path, because its head would be too large. */
-const longest = 2 ** 16;
+const maxLength = 2 ** 16;
 
 const ranks = { exact: 0, prefix: 1, withoutSlash: 2, none: 3 } as const;
 
@@ -42,5 +42,5 @@ export function regexpOrder(length: number): number {
 }
 
 function orderOf(text: { readonly length: number }, kind: number): number {
-  return Math.max(0, longest - text.length) * 4 + kind;
+  return Math.max(0, maxLength - text.length) * 4 + kind;
 }

@@ -51,7 +51,7 @@ export class MatchIndex<T> {
   private readonly prefixes = new Map<string, Entry<T>[]>();
   private readonly expressions: Entry<T>[] = [];
   /** Bounds the cost of a long path. It never shrinks. */
-  private longestPrefix = 0;
+  private maxPrefixLength = 0;
 
   constructor(host: CompiledHost) {
     this.host = host;
@@ -65,7 +65,7 @@ export class MatchIndex<T> {
       const known = map.get(key);
       list = known ?? [];
       if (known === undefined) map.set(key, list);
-      this.longestPrefix = Math.max(this.longestPrefix, path.prefix.length);
+      this.maxPrefixLength = Math.max(this.maxPrefixLength, path.prefix.length);
     }
     list.splice(list.findLastIndex((other) => compare(other, entry) <= 0) + 1, 0, entry);
     this.count(entry, 1);
@@ -106,7 +106,7 @@ export class MatchIndex<T> {
 
   private byPrefix(asked: Asked): Entry<T> | null {
     const { text } = asked;
-    let end = text.length <= this.longestPrefix ? text.length : text.lastIndexOf('/', this.longestPrefix);
+    let end = text.length <= this.maxPrefixLength ? text.length : text.lastIndexOf('/', this.maxPrefixLength);
     for (; end > 0; end = text.lastIndexOf('/', end - 1)) {
       const found = firstAccepting(this.prefixes.get(text.slice(0, end)), asked);
       if (found !== null) return found;

@@ -60,7 +60,7 @@ function expected(all: Iterable<Route>, asked: Asked): string {
     const named = route.hostnames.filter(has);
     if ((route.hostnames.length > 0 && named.length === 0) || route.except.some(has)) return [];
     return route.matches.flatMap((match, index) => {
-      const most = [
+      const specificity = [
         named.includes(asked.host) ? 1 : 0,
         named.includes(asked.host) ? 0 : Math.max(0, ...named.map((name) => name.length)),
         ['prefix', 'regexp', 'exact'].indexOf(match.type),
@@ -69,7 +69,7 @@ function expected(all: Iterable<Route>, asked: Asked): string {
         match.headers.length,
         match.queries.length,
       ];
-      const order = [...most.map((count) => 9 - count), route.createdAt, route.name, index].join(' ');
+      const order = [...specificity.map((count) => 9 - count), route.createdAt, route.name, index].join(' ');
       return fits(match, asked) ? [{ order, pipeline: `${route.name} ${index}` }] : [];
     });
   });

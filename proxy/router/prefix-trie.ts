@@ -140,8 +140,8 @@ function tidy<E extends Ordered>(parent: TrieNode<E>, node: TrieNode<E>): void {
 }
 
 function sharedLength(label: string, key: string, at: number): number {
-  const most = Math.min(label.length, key.length - at);
+  const maxLength = Math.min(label.length, key.length - at);
   let n = 0;
-  while (n < most && label.charCodeAt(n) === key.charCodeAt(at + n)) n++;
+  while (n < maxLength && label.charCodeAt(n) === key.charCodeAt(at + n)) n++;
   return n;
 }

@@ -65,7 +65,7 @@ export interface RulePatterns<T = unknown> {
 }
 
 /** Longest static text that a pattern with captures may begin with. */
-const longestPatternPrefix = 4095;
+const maxPatternPrefixLength = 4095;
 
 /** Greater than the limit of any object. The order numbers used by lookups leave room for this many. */
 const maxPaths = 100_000;
@@ -226,8 +226,8 @@ function compilePatterns<T>(unit: string, paths: readonly CompiledPath<T>[], ope
     }
     const [first, ...behind] = pattern.segments;
     const prefix = first?.kind === 'static' ? first.text : '';
-    if (prefix.length > longestPatternPrefix) {
-      throw new RouterBuildError(unit, `paths[${i}].path`, `is longer than ${longestPatternPrefix} characters`);
+    if (prefix.length > maxPatternPrefixLength) {
+      throw new RouterBuildError(unit, `paths[${i}].path`, `is longer than ${maxPatternPrefixLength} characters`);
     }
     const tree = trees.get(prefix) ?? new PatternTree<PatternPath<T>>();
     trees.set(prefix, tree);

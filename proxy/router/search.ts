@@ -29,8 +29,8 @@ export class Search<T> {
   private ipDenied = false;
   private conditionFailed = false;
   private methodRefused = false;
-  private judgedRule: CompiledRule<T> | null = null;
-  private judgement = false;
+  private checkedRule: CompiledRule<T> | null = null;
+  private checkedRuleAllows = false;
 
   begin(head: RequestHead, realIp: string, text: string, conditionsSelect: boolean): void {
     this.conditionsSelect = conditionsSelect;
@@ -44,7 +44,7 @@ export class Search<T> {
     this.ipDenied = false;
     this.conditionFailed = false;
     this.methodRefused = false;
-    this.judgedRule = null;
+    this.checkedRule = null;
   }
 
   take(order: number, rule: CompiledRule<T>, path: CompiledPath<T>, pattern: PatternPath<T> | null): void {
@@ -57,12 +57,12 @@ export class Search<T> {
   /** Checks the rule's ipFilter and records a denial. */
   admits(rule: CompiledRule<T>): boolean {
     if (rule.ipFilter === null) return true;
-    if (rule !== this.judgedRule) {
-      this.judgedRule = rule;
-      this.judgement = rule.ipFilter.allows(this.realIp);
-      if (!this.judgement) this.ipDenied = true;
+    if (rule !== this.checkedRule) {
+      this.checkedRule = rule;
+      this.checkedRuleAllows = rule.ipFilter.allows(this.realIp);
+      if (!this.checkedRuleAllows) this.ipDenied = true;
     }
-    return this.judgement;
+    return this.checkedRuleAllows;
   }
 
   /** Conditions of a path whose text matched, in Easegress's order. */
@@ -95,7 +95,7 @@ export class Search<T> {
     this.rule = null;
     this.path = null;
     this.pattern = null;
-    this.judgedRule = null;
+    this.checkedRule = null;
     if (path === null) {
       if (this.ipDenied) return 'IpDenied';
       if (this.conditionFailed) return 'ConditionFailed';

@@ -10,7 +10,7 @@ import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { WorkerBodies } from './bodies.ts';
 import type { FetchMessage, ToWorker } from './worker/messages.ts';
 
-const mostOpen = 4096;
+const maxOpen = 4096;
 /** Shorter than the five seconds after which Node's servers and Apache close an idle connection. */
 const idleConnections = { keepAlive: true, maxFreeSockets: 32, timeout: 4000 };
 /** These headers describe the connection or the framing, which the function does not control. */
@@ -18,7 +18,7 @@ const notForwarded =
   /^(connection|content-length|expect|host|keep-alive|proxy-connection|te|trailer|transfer-encoding|upgrade)$/;
 const withoutBody: ReadonlySet<number> = new Set([204, 205, 304]);
 
-export interface BrokerKit {
+export interface BrokerDeps {
   readonly policy: ConnectPolicy;
   /** Inside the cluster, only the Services of this namespace can be reached; null = no restriction. */
   readonly confinedTo: string | null;
@@ -29,17 +29,17 @@ export interface BrokerKit {
 }
 
 export class FetchBroker implements Disposable {
-  private readonly kit: BrokerKit;
+  private readonly deps: BrokerDeps;
   private readonly open = new Map<number, ClientRequest>();
   private readonly agents = { plain: new HttpAgent(idleConnections), secure: new HttpsAgent(idleConnections) };
 
-  constructor(kit: BrokerKit) {
-    this.kit = kit;
+  constructor(deps: BrokerDeps) {
+    this.deps = deps;
   }
 
   send(message: FetchMessage): void {
     const { id, body } = message;
-    const source = body === true ? this.kit.bodies.take(id, message.length) : body;
+    const source = body === true ? this.deps.bodies.take(id, message.length) : body;
     try {
       this.follow(message, this.requestOf(message), source);
     } catch (error) {
@@ -58,7 +58,7 @@ export class FetchBroker implements Disposable {
   }
 
   private requestOf({ method, url: text, headers: fields, body, length }: FetchMessage): ClientRequest {
-    if (this.open.size >= mostOpen) throw new Error(`${mostOpen} requests are open; read or cancel their responses`);
+    if (this.open.size >= maxOpen) throw new Error(`${maxOpen} requests are open; read or cancel their responses`);
     const url = new URL(text);
     const isSecure = url.protocol === 'https:';
     if (!isSecure && url.protocol !== 'http:') throw new Error(`${url.protocol} is not supported; use http: or https:`);
@@ -82,14 +82,14 @@ export class FetchBroker implements Disposable {
 
   /** Short names are qualified here, because the resolver's search list would also find them in other domains. */
   private routeTo(name: string): { readonly host: string; readonly outbound: Outbound } {
-    const { policy, confinedTo } = this.kit;
+    const { policy, confinedTo } = this.deps;
     if (confinedTo === null) return { host: name, outbound: new Outbound(policy) };
     const own = ownService(name, confinedTo);
     return { host: own ?? name, outbound: new Outbound(policy, new Set(own === null ? [] : [own])) };
   }
 
   private follow({ id, method }: FetchMessage, request: ClientRequest, source: Body | Uint8Array | null): void {
-    const { bodies, post, timeout } = this.kit;
+    const { bodies, post, timeout } = this.deps;
     this.open.set(id, request);
     const timer = setTimeout(() => request.destroy(new Error('the time limit of the function is over')), timeout());
     let answered = false;
@@ -123,8 +123,8 @@ export class FetchBroker implements Disposable {
     // With several addresses, Node reports one error for each.
     const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
     const { message, code = '' } = first as NodeJS.ErrnoException;
-    this.kit.bodies.close(id, 'the request has failed');
-    this.kit.post({ type: 'fetchFailed', id, message, code });
+    this.deps.bodies.close(id, 'the request has failed');
+    this.deps.post({ type: 'fetchFailed', id, message, code });
   }
 }
 

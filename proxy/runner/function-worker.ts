@@ -193,10 +193,10 @@ export class FunctionWorker implements CallHolder {
   /** V8 responds through an interrupt, so this works even during an endless loop. Buffers are not part of the heap. */
   async checkMemory(): Promise<void> {
     // It rejects if the thread is not running.
-    const figures = await this.thread.getHeapStatistics().catch(() => null);
-    if (figures === null) return;
-    const heapIsFull = figures.used_heap_size > this.memory * heapSlack + slackBytes;
-    if (heapIsFull || figures.external_memory > this.memory + slackBytes) this.outOfMemory();
+    const heapStats = await this.thread.getHeapStatistics().catch(() => null);
+    if (heapStats === null) return;
+    const heapIsFull = heapStats.used_heap_size > this.memory * heapSlack + slackBytes;
+    if (heapIsFull || heapStats.external_memory > this.memory + slackBytes) this.outOfMemory();
   }
 
   /** `text` gives the cause if the reason is a fault. */

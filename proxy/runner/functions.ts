@@ -18,11 +18,11 @@ import type { Workers } from './workers.ts';
 const lookMs = 100;
 const lingerMs = 30_000;
 const unknownMs = 5000;
-const mostUnknown = 1024;
+const maxUnknown = 1024;
 const loadsAtOnce = 4;
 /** Loading may fail for a transient reason, such as a failed request at the top level of the module. */
 const firstRetryMs = 10_000;
-const longestRetryMs = 300_000;
+const maxRetryMs = 300_000;
 const reportMs = 5000;
 /** A body up to this size is posted with its call. */
 const smallBodyBytes = 64 * 1024;
@@ -103,7 +103,7 @@ export class Functions implements UnitSink, Disposable {
   private route(key: string, exchange: Exchange, body: Buffer | Body | null): void {
     const revision = this.serving.get(key);
     if (revision !== undefined) return revision.call(exchange, body);
-    if (this.unknown.size >= mostUnknown) return refuse(exchange, 'UnknownRevision');
+    if (this.unknown.size >= maxUnknown) return refuse(exchange, 'UnknownRevision');
     const retry = (): void => {
       if (this.serving.has(key)) this.route(key, exchange, body);
       else refuse(exchange, 'UnknownRevision');
@@ -149,7 +149,7 @@ export class Functions implements UnitSink, Disposable {
       current.rejection = current.retry = null;
       return this.serve(revision);
     }
-    const afterMs = Math.min(longestRetryMs, current.retry === null ? firstRetryMs : current.retry.afterMs * 2);
+    const afterMs = Math.min(maxRetryMs, current.retry === null ? firstRetryMs : current.retry.afterMs * 2);
     current.retry = { at: performance.now() + afterMs, afterMs };
     current.rejection = rejectionOf(current.unit, 'FunctionLoadFailed', revision.fault);
   }

@@ -10,9 +10,9 @@ import { javaScriptOf } from './program.ts';
 import type { Located } from './worker/messages.ts';
 import type { Workers } from './workers.ts';
 
-const mostWaiting = 1024;
+const maxWaiting = 1024;
 /** A function that always loops must not get more and more threads. */
-const mostForBlocked = 2;
+const maxBlockedThreads = 2;
 /** After a worker has failed to load the function, the next one starts this much later. */
 const reloadMs = 1000;
 const rateWindowMs = 1000;
@@ -67,7 +67,7 @@ export class Revision implements WorkerOwner, CallHolder {
     this.rate.calls++;
     const worker = this.queue.size === 0 ? this.freeWorker() : null;
     if (worker !== null) worker.take(call);
-    else if (this.queue.size >= mostWaiting) return refuseCall(call, 'Overloaded');
+    else if (this.queue.size >= maxWaiting) return refuseCall(call, 'Overloaded');
     else this.enqueue(call);
     this.scaleUp(performance.now());
   }
@@ -199,7 +199,7 @@ export class Revision implements WorkerOwner, CallHolder {
       Math.min(load, 1),
       (scale.metric === 'rps' ? this.rate.perSecond : load) / scale.target,
       concurrency === 0 ? 0 : load / concurrency,
-      this.queue.size === 0 ? 0 : Math.min(blocked + 1, mostForBlocked),
+      this.queue.size === 0 ? 0 : Math.min(blocked + 1, maxBlockedThreads),
     );
     const min = this.closing || this.fault !== '' ? 0 : scale.min;
     return Math.max(min, Math.min(Math.ceil(demand), scale.max === 0 ? usualMaxWorkers : scale.max));

@@ -1,6 +1,6 @@
 // The metrics of MQTT brokers. A scrape queries the data threads for their stats, but only if the proxy runs a broker.
 
-import type { BrokerFigures } from '#proxy/data-plane/broker-figures.ts';
+import type { BrokerStats } from '#proxy/data-plane/broker-figures.ts';
 import { familyHead, labelText, numberText, type Format } from '#proxy/process/exposition.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
 import type { Runtime } from './runtime.ts';
@@ -8,7 +8,7 @@ import type { Runtime } from './runtime.ts';
 type Family = readonly [
   name: string,
   help: string,
-  read: (figures: BrokerFigures) => number | readonly number[] | Readonly<Record<string, number>>,
+  read: (stats: BrokerStats) => number | readonly number[] | Readonly<Record<string, number>>,
 ];
 
 /** Names that end in `_total` are counters. A list is indexed by QoS, and a record by reason. */
@@ -47,17 +47,17 @@ const families: readonly Family[] = [
 export function registerBrokerMetrics(metrics: Metrics, { threads, units }: Pick<Runtime, 'threads' | 'units'>): void {
   metrics.collect(async (format) => {
     if (![...units.accepted.names()].some((name) => name.startsWith('broker/'))) return [];
-    return familiesText((await threads.ask<BrokerFigures[]>('mqttFigures', null)).flat(), format);
+    return familiesText((await threads.ask<BrokerStats[]>('mqttFigures', null)).flat(), format);
   });
 }
 
-function* familiesText(brokers: readonly BrokerFigures[], format: Format): Generator<string> {
+function* familiesText(brokers: readonly BrokerStats[], format: Format): Generator<string> {
   for (const [name, help, read] of families) {
     yield familyHead({ name, help }, name.endsWith('_total') ? 'counter' : 'gauge', format);
-    for (const figures of brokers) {
+    for (const stats of brokers) {
       const line = (labels: Record<string, string>, value: number): string =>
-        `${name}{${labelText({ mqttproxy: figures.object, ...labels })}} ${numberText(value)}\n`;
-      const value = read(figures);
+        `${name}{${labelText({ mqttproxy: stats.object, ...labels })}} ${numberText(value)}\n`;
+      const value = read(stats);
       const label = Array.isArray(value) ? 'qos' : 'reason';
       if (typeof value === 'number') yield line({}, value);
       else for (const [key, count] of Object.entries(value)) yield line({ [label]: key }, count);

@@ -78,8 +78,8 @@ function sizeText(bytes: number): string {
 }
 
 function registerMetrics(metrics: Metrics, cache: CacheManager, usage: () => Usage[]): void {
-  const byPipeline = (figure: 'responses' | 'bytes') => (): Sample[] =>
-    usage().map((one) => [{ pipeline: labelOf({ kind: 'pipeline', name: one.unit }) }, one[figure]]);
+  const byPipeline = (stat: 'responses' | 'bytes') => (): Sample[] =>
+    usage().map((one) => [{ pipeline: labelOf({ kind: 'pipeline', name: one.unit }) }, one[stat]]);
   metrics.gauge(
     { name: 'easegress_cache_responses', help: 'Responses in the cache, including expired ones.' },
     byPipeline('responses'),

@@ -5,7 +5,7 @@
 
 import { latencyOf } from '#proxy/contract/latency.ts';
 import { rateOf } from '#proxy/contract/traffic-merge.ts';
-import { column, mostRows, type TrafficRow } from '#proxy/contract/traffic.ts';
+import { column, maxRows, type TrafficRow } from '#proxy/contract/traffic.ts';
 import { familyHead, labelText, numberText, type Format, type MetricHelp } from '#proxy/process/exposition.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
 import type { CustomFamily } from '#proxy/process/series-table.ts';
@@ -83,10 +83,10 @@ export function registerEasegressMetrics(metrics: Metrics, { runtime, series }: 
   metrics.collect((format) => counted(poolFamily, ofPools, format));
   metrics.collect(health);
   metrics.collect(async (format) => {
-    const { rows } = await trafficOf(runtime.threads, { kinds: ['owner'], limit: mostRows });
-    const servers = rows.flatMap((figures) => {
-      const row = series.row(easegressSeries(figures.unit));
-      return row === undefined ? [] : [{ labels: `${common},${serverOf(row).labels}`, gauges: gaugesOf(figures) }];
+    const { rows } = await trafficOf(runtime.threads, { kinds: ['owner'], limit: maxRows });
+    const servers = rows.flatMap((stats) => {
+      const row = series.row(easegressSeries(stats.unit));
+      return row === undefined ? [] : [{ labels: `${common},${serverOf(row).labels}`, gauges: gaugesOf(stats) }];
     });
     return gaugesText(servers, format);
   });

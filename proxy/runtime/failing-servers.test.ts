@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { logTo } from '#proxy/process/log.ts';
-import { FailureTally, mostFailingServers } from '#proxy/upstream/failure-tally.ts';
+import { FailureTally, maxFailingServers } from '#proxy/upstream/failure-tally.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { FailingServers } from './failing-servers.ts';
 
@@ -62,9 +62,9 @@ it('ignores rare failures, and failures caused by clients', () => {
 it('tracks a limited number of servers, and further servers once those have recovered', () => {
   const { thread, states, seconds } = start();
   const tally = thread();
-  for (let i = 0; i < 6 * mostFailingServers; i++) tally.responded('upstream/a', `b:${Math.floor(i / 3)}`, 500);
+  for (let i = 0; i < 6 * maxFailingServers; i++) tally.responded('upstream/a', `b:${Math.floor(i / 3)}`, 500);
   seconds(1);
-  expect(states()).toHaveLength(mostFailingServers);
+  expect(states()).toHaveLength(maxFailingServers);
   seconds(61);
   seconds(3, () => tally.responded('upstream/a', 'c:1', 500));
   expect(states()).toHaveLength(1);

@@ -4,7 +4,7 @@
 import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { labelOf } from '#proxy/records/series-names.ts';
-import { mostFailingServers, type ServerFailures } from '#proxy/upstream/failure-tally.ts';
+import { maxFailingServers, type ServerFailures } from '#proxy/upstream/failure-tally.ts';
 
 const windowMs = 60_000;
 const bucketMs = 10_000;
@@ -35,7 +35,7 @@ export class FailingServers {
       const key = `${upstream} ${endpoint}`;
       let history = this.histories.get(key);
       if (history === undefined) {
-        if (failed === 0 || this.histories.size === mostFailingServers) continue;
+        if (failed === 0 || this.histories.size === maxFailingServers) continue;
         history = { upstream, endpoint, buckets: [], reason, failedAt: now, loggedAt: Number.NEGATIVE_INFINITY };
         this.histories.set(key, history);
       }

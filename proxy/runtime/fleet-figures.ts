@@ -7,11 +7,7 @@ import { LastMinute } from './last-minute.ts';
 import type { Runtime } from './runtime.ts';
 import { trafficOf } from './traffic.ts';
 
-export function shareFigures(
-  { fleet, memory, states, threads }: Runtime,
-  series: SeriesTable,
-  now: () => number,
-): void {
+export function shareStats({ fleet, memory, states, threads }: Runtime, series: SeriesTable, now: () => number): void {
   const requests = new LastMinute(() => series.requests(listenerFamily), now);
   fleet.reports('requests', () => requests.growth());
   fleet.reports('states', () => states.part());

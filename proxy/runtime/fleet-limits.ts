@@ -6,14 +6,14 @@ import { processNow } from '#proxy/pipeline/clock.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
 import type { Fleet } from './fleet.ts';
 
-export interface SharingKit {
+export interface SharingDeps {
   /** The monotonic clock of the data threads. */
   readonly now: () => number;
   /** Unique in the fleet. */
   readonly name: string;
 }
 
-export function shareLimits(fleet: Fleet, table: BudgetTable, { now, name }: SharingKit): void {
+export function shareLimits(fleet: Fleet, table: BudgetTable, { now, name }: SharingDeps): void {
   const exchange = new BudgetExchange(table, name);
   let reporting = false;
   fleet.reports('limits', () => {

@@ -15,7 +15,7 @@ import {
 } from '#proxy/contract/fleet-topics.ts';
 import type { FleetMember } from '#proxy/sources/source.ts';
 
-export interface FleetKit {
+export interface FleetDeps {
   /** Monotonic milliseconds. */
   readonly now: () => number;
   readonly timer: (ms: number, run: () => void) => () => void;
@@ -31,15 +31,15 @@ type Answer = (input: unknown, signal: AbortSignal) => unknown;
 
 export class Fleet implements FleetMember, Disposable {
   report: ((topic: string, payload: unknown) => boolean) | null = null;
-  private readonly kit: FleetKit;
+  private readonly deps: FleetDeps;
   private readonly parts = new Map<TopicName, Part>();
   private readonly answers = new Map<string, Answer>();
   private readonly heard = new Map<TopicName, Heard>();
   private readonly listeners = new Map<TopicName, (state: FleetState) => void>();
   private readonly timers = new Map<TopicName, () => void>();
 
-  constructor(kit: FleetKit) {
-    this.kit = kit;
+  constructor(deps: FleetDeps) {
+    this.deps = deps;
   }
 
   /** `part` is called each time the topic is reported. */
@@ -63,7 +63,7 @@ export class Fleet implements FleetMember, Disposable {
     const heard = this.heard.get(topic);
     if (heard === undefined) return null;
     const { values, proxies, at } = heard;
-    return { values, proxies, ageMs: this.kit.now() - at };
+    return { values, proxies, ageMs: this.deps.now() - at };
   }
 
   /** The state of every topic that has a result, for debug pages. Shared data has its own page. */
@@ -82,7 +82,7 @@ export class Fleet implements FleetMember, Disposable {
     if (!isTopic(name)) return;
     const read = readValues(fleetTopics[name], values);
     if (read === null) return;
-    this.heard.set(name, { values: read, proxies, at: this.kit.now() });
+    this.heard.set(name, { values: read, proxies, at: this.deps.now() });
     this.listeners.get(name)?.({ values: read, proxies });
   }
 
@@ -97,7 +97,7 @@ export class Fleet implements FleetMember, Disposable {
   }
 
   private schedule(topic: TopicName): void {
-    const cancel = this.kit.timer(isFast(topic) ? fastIntervalMs : fleetIntervalMs, () => {
+    const cancel = this.deps.timer(isFast(topic) ? fastIntervalMs : fleetIntervalMs, () => {
       this.tell(topic);
       this.schedule(topic);
     });

@@ -6,7 +6,7 @@ import { maxStateText, mostUrgent, type ReportedState, type UnitState } from '#p
 import type { WireUnit } from '#proxy/contract/messages.ts';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 
-export interface LiveStatesKit {
+export interface LiveStatesDeps {
   readonly ofThreads: () => Promise<readonly UnitState[]>;
   readonly unit: (name: string) => WireUnit | undefined;
 }
@@ -14,13 +14,13 @@ export interface LiveStatesKit {
 type Label = Pick<ReportedState, 'object' | 'pool'>;
 
 export class LiveStates {
-  private readonly kit: LiveStatesKit;
+  private readonly deps: LiveStatesDeps;
   private readonly sources: (() => Iterable<UnitState>)[] = [];
   /** Cached for the units that had a state last time. Units are stored packed, so looking one up is expensive. */
   private labels = new Map<string, Label>();
 
-  constructor(kit: LiveStatesKit) {
-    this.kit = kit;
+  constructor(deps: LiveStatesDeps) {
+    this.deps = deps;
   }
 
   /** For state that lives in the main thread. */
@@ -29,11 +29,11 @@ export class LiveStates {
   }
 
   async collect(): Promise<ReportedState[]> {
-    const all = [...this.sources.flatMap((source) => mostUrgent(source())), ...(await this.kit.ofThreads())];
+    const all = [...this.sources.flatMap((source) => mostUrgent(source())), ...(await this.deps.ofThreads())];
     const known = this.labels;
     this.labels = new Map();
     return mostUrgent(new Map(all.map((state) => [keyOf(state), state])).values()).map((state) => {
-      const label = this.labels.get(state.unit) ?? known.get(state.unit) ?? labelOf(this.kit.unit(state.unit));
+      const label = this.labels.get(state.unit) ?? known.get(state.unit) ?? labelOf(this.deps.unit(state.unit));
       this.labels.set(state.unit, label);
       return reported(state, label);
     });

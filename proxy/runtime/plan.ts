@@ -14,7 +14,7 @@ import type { BindAddress, PrepareStep, ResolvedNames, SharedBlock } from '#prox
 import { isRejection, readUnit } from '#proxy/data-plane/unit-door.ts';
 import { acceptedOf } from './unit-table.ts';
 
-export interface PlanKit {
+export interface PlanDeps {
   readonly addresses: Addresses;
   readonly names: NamesInUse;
   readonly resolver: Resolver;
@@ -32,27 +32,27 @@ export interface Plan {
 }
 
 /** A name that resolves more slowly is delivered later. Until then its upstream has no endpoint. */
-const resolvePatienceMs = 300;
+const resolveTimeoutMs = 300;
 
-export async function planChange(change: UnitChange, kit: PlanKit): Promise<Plan> {
+export async function planChange(change: UnitChange, deps: PlanDeps): Promise<Plan> {
   const addresses: Record<string, BindAddress> = {};
   const shared: SharedBlock[] = [];
   const rejected: Rejection[] = [];
   const others = new OtherListeners();
   for (const unit of change.upserts) {
     if (unit.kind !== 'listener') continue;
-    const place = await placeOf(unit, kit.addresses, others);
+    const place = await placeOf(unit, deps.addresses, others);
     if ('diagnostics' in place) {
       rejected.push(place);
       continue;
     }
     addresses[unit.name] = place;
-    shared.push(kit.memory.addListener(unit.name));
+    shared.push(deps.memory.addListener(unit.name));
   }
   const refused = new Map(rejected.map((rejection) => [rejection.unit, rejection]));
   const offered = { ...change, upserts: acceptedOf(change.upserts, refused) };
-  const [resolved] = await Promise.all([resolveNames(offered.upserts, kit), kit.events.load(offered.upserts)]);
-  const series = { ...assignSeries(offered.upserts, kit.series), ...kit.events.assign(offered.upserts) };
+  const [resolved] = await Promise.all([resolveNames(offered.upserts, deps), deps.events.load(offered.upserts)]);
+  const series = { ...assignSeries(offered.upserts, deps.series), ...deps.events.assign(offered.upserts) };
   return {
     change,
     rejected,
@@ -60,7 +60,7 @@ export async function planChange(change: UnitChange, kit: PlanKit): Promise<Plan
       change: offered,
       // Read when the step is sent, because earlier updates went to threads that did not need them yet.
       resolved: resolved(),
-      shared: [...kit.memory.newPages(thread), ...shared],
+      shared: [...deps.memory.newPages(thread), ...shared],
       series,
       addresses,
     }),
@@ -76,17 +76,17 @@ async function placeOf(wire: WireUnit, addresses: Addresses, others: OtherListen
 }
 
 /** Waits for new names; the returned function gives the addresses of all names of these units. */
-async function resolveNames(units: readonly WireUnit[], kit: PlanKit): Promise<() => ResolvedNames> {
+async function resolveNames(units: readonly WireUnit[], deps: PlanDeps): Promise<() => ResolvedNames> {
   const names = new Set(units.flatMap(namesOfUnit));
   if (names.size === 0) return () => ({});
-  if (!kit.names.hasAll(names)) {
+  if (!deps.names.hasAll(names)) {
     let cancel = (): void => undefined;
-    const patience = new Promise<void>((resolve) => (cancel = kit.timer(resolvePatienceMs, resolve)));
-    await Promise.race([kit.resolver.use(new Set([...kit.names.all(), ...names])), patience]);
+    const timeout = new Promise<void>((resolve) => (cancel = deps.timer(resolveTimeoutMs, resolve)));
+    await Promise.race([deps.resolver.use(new Set([...deps.names.all(), ...names])), timeout]);
     cancel();
   }
   return () => {
-    const known = kit.resolver.current();
+    const known = deps.resolver.current();
     return Object.fromEntries([...names].flatMap((name) => (known[name] === undefined ? [] : [[name, known[name]]])));
   };
 }

@@ -10,12 +10,12 @@ import type { SharedArena } from '#proxy/threads/shared-arena.ts';
 import type { ResolvedNames, ServerNews } from '#proxy/threads/thread-messages.ts';
 import { Concurrency } from '#proxy/upstream/concurrency.ts';
 import { HealthChecker } from '#proxy/upstream/health-checker.ts';
-import type { UpstreamKit } from '#proxy/upstream/kit.ts';
+import type { UpstreamDeps } from '#proxy/upstream/kit.ts';
 import type { Ejection } from '#proxy/upstream/outliers.ts';
 
-interface MonitorKit {
+interface MonitorDeps {
   readonly log: Log;
-  readonly upstream: UpstreamKit;
+  readonly upstream: UpstreamDeps;
   readonly arena: SharedArena;
   readonly unit: (name: string) => WireUnit | undefined;
   readonly resolved: () => ResolvedNames;
@@ -35,12 +35,12 @@ export interface MonitoredPool {
 }
 
 export class PoolMonitor implements Disposable {
-  private readonly kit: MonitorKit;
+  private readonly deps: MonitorDeps;
   private readonly pools = new Map<string, MonitoredPool>();
   private disposed = false;
 
-  constructor(kit: MonitorKit) {
-    this.kit = kit;
+  constructor(deps: MonitorDeps) {
+    this.deps = deps;
   }
 
   all(): MonitoredPool[] {
@@ -73,10 +73,10 @@ export class PoolMonitor implements Disposable {
     const { endpoint, ms, reason } = ejection;
     this.expire(pool);
     if (pool.ejected.has(endpoint)) return;
-    pool.ejected.set(endpoint, { until: this.kit.upstream.now() + ms, reason });
+    pool.ejected.set(endpoint, { until: this.deps.upstream.now() + ms, reason });
     pool.ejections++;
-    this.kit.post({ upstream, ejection });
-    this.kit.log.warn({ upstream: pool.label, endpoint, reason, durationMs: ms }, 'server is ejected');
+    this.deps.post({ upstream, ejection });
+    this.deps.log.warn({ upstream: pool.label, endpoint, reason, durationMs: ms }, 'server is ejected');
   }
 
   /** The current verdicts, for a starting data thread. */
@@ -107,7 +107,7 @@ export class PoolMonitor implements Disposable {
     };
     this.pools.set(name, pool);
     pool.content = content;
-    pool.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, this.kit.arena);
+    pool.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, this.deps.arena);
     if (content.outliers === undefined) pool.ejected.clear();
     if (content.health === undefined) this.stopChecks(pool);
   }
@@ -119,36 +119,38 @@ export class PoolMonitor implements Disposable {
   }
 
   private stopChecks(pool: MonitoredPool): void {
-    if (hasUnhealthy(pool)) this.kit.post({ upstream: pool.name, unhealthy: [] });
+    if (hasUnhealthy(pool)) this.deps.post({ upstream: pool.name, unhealthy: [] });
     pool.checker?.[Symbol.dispose]();
     pool.checker = null;
   }
 
   private updateChecks(affected: (pool: MonitoredPool) => boolean): void {
-    const { kit } = this;
+    const { deps } = this;
     let resolved: ResolvedNames | undefined;
     for (const pool of this.pools.values()) {
       const { health, endpoints } = pool.content;
       if (health === undefined || !affected(pool)) continue;
-      const wire = endpoints === null ? undefined : kit.unit(endpoints);
+      const wire = endpoints === null ? undefined : deps.unit(endpoints);
       const unit = wire === undefined ? null : readUnit(wire);
       const addresses = unit === null || isRejection(unit) || unit.kind !== 'endpoints' ? null : unit.content;
-      pool.checker ??= new HealthChecker(kit.upstream, (endpoint, reason) => this.judged(pool, endpoint, reason));
+      pool.checker ??= new HealthChecker(deps.upstream, (endpoint, reason) =>
+        this.onHealthChecked(pool, endpoint, reason),
+      );
       const before = pool.checker.unhealthy.size;
-      pool.checker.update({ ...pool.content, health }, addresses, (resolved ??= kit.resolved()));
-      if (pool.checker.unhealthy.size !== before) kit.post(verdictOf(pool));
+      pool.checker.update({ ...pool.content, health }, addresses, (resolved ??= deps.resolved()));
+      if (pool.checker.unhealthy.size !== before) deps.post(verdictOf(pool));
     }
   }
 
-  private judged(pool: MonitoredPool, endpoint: string, reason: string | null): void {
-    const { log, post } = this.kit;
+  private onHealthChecked(pool: MonitoredPool, endpoint: string, reason: string | null): void {
+    const { log, post } = this.deps;
     post(verdictOf(pool));
     if (reason === null) log.info({ upstream: pool.label, endpoint }, 'server is healthy again');
     else log.warn({ upstream: pool.label, endpoint, reason }, 'server is unhealthy');
   }
 
   private expire({ ejected }: MonitoredPool): void {
-    for (const [endpoint, { until }] of ejected) if (until <= this.kit.upstream.now()) ejected.delete(endpoint);
+    for (const [endpoint, { until }] of ejected) if (until <= this.deps.upstream.now()) ejected.delete(endpoint);
   }
 }
 

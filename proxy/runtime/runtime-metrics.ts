@@ -2,7 +2,7 @@
 
 import { proxyErrors } from '#proxy/exchange/error.ts';
 import type { Metrics, Sample } from '#proxy/process/metrics.ts';
-import { figure, turnedAway } from '#proxy/listeners/figures.ts';
+import { statIndex, turnedAway } from '#proxy/listeners/figures.ts';
 import { threadCell, tunnelCells } from '#proxy/process/series.ts';
 import { errorCodes } from '#proxy/records/failures.ts';
 import { registerPoolMetrics } from './pool-reports.ts';
@@ -27,7 +27,7 @@ export function registerMetrics(metrics: Metrics, { runtime, series }: Serving):
     },
     () =>
       turnedAway.flatMap((reason, index) =>
-        ofListeners(runtime, figure.turnedAway + index).map(([labels, value]) => [{ ...labels, reason }, value]),
+        ofListeners(runtime, statIndex.turnedAway + index).map(([labels, value]) => [{ ...labels, reason }, value]),
       ),
   );
   metrics.gauge(
@@ -35,14 +35,14 @@ export function registerMetrics(metrics: Metrics, { runtime, series }: Serving):
       name: 'easegress_http_connections_waiting',
       help: 'Client connections that wait because their port has reached maxConnections.',
     },
-    () => ofListeners(runtime, figure.waiting),
+    () => ofListeners(runtime, statIndex.waiting),
   );
   metrics.gauge(
     {
       name: 'easegress_http_requests_in_flight',
       help: 'Requests in progress.',
     },
-    () => ofListeners(runtime, figure.inFlight),
+    () => ofListeners(runtime, statIndex.inFlight),
   );
   metrics.gauge(
     { name: 'easegress_upstream_breaker_state', help: 'State of the circuit breaker: 0 closed, 1 open, 2 half-open.' },
@@ -50,14 +50,14 @@ export function registerMetrics(metrics: Metrics, { runtime, series }: Serving):
   );
   metrics.gauge(
     { name: 'easegress_figures_memory_bytes', help: 'Estimated memory for the figures of `top` and the console.' },
-    () => series.threadTotal(threadCell.figureBytes),
+    () => series.threadTotal(threadCell.statsBytes),
   );
   metrics.counter(
     {
       name: 'easegress_figures_dropped_total',
       help: 'Times that the figures of a route, filter or server were dropped or not kept for lack of memory.',
     },
-    () => series.threadTotal(threadCell.figuresDropped),
+    () => series.threadTotal(threadCell.statsDropped),
   );
   metrics.gauge({ name: 'easegress_upstream_idle_connections', help: 'Idle connections to upstream servers.' }, () =>
     series.threadTotal(threadCell.idleConnections),
@@ -197,16 +197,16 @@ export function registerMetrics(metrics: Metrics, { runtime, series }: Serving):
 }
 
 function ofListeners({ memory }: Runtime, index: number): [labels: { listener: string }, value: number][] {
-  return [...memory.figures(index)].map(([name, value]) => [{ listener: labelOf({ kind: 'listener', name }) }, value]);
+  return [...memory.stats(index)].map(([name, value]) => [{ listener: labelOf({ kind: 'listener', name }) }, value]);
 }
 
-const mostExpiries = 1000;
+const maxExpiries = 1000;
 
 function expiries({ units }: Runtime): [labels: { certificate: string }, seconds: number][] {
   const now = Date.now();
   return [...units.certificateEnds]
     .toSorted(([, a], [, b]) => a - b)
-    .slice(0, mostExpiries)
+    .slice(0, maxExpiries)
     .map(([name, notAfter]) => {
       const certificate = labelOf({ kind: 'certificate', name });
       return [{ certificate }, Math.round((notAfter - now) / 1000)];

@@ -14,7 +14,7 @@ import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import type { TicketSecret, TicketSecrets } from '#proxy/primitives/crypto/ticket-keys.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { SeriesTable } from '#proxy/process/series-table.ts';
-import { loadUnits, openJournal, type Journal, type JournalFigures } from '#proxy/sources/disk.ts';
+import { loadUnits, openJournal, type Journal, type JournalStats } from '#proxy/sources/disk.ts';
 import type { ApplyResult, UnitSink, UnitTable as SentTable } from '#proxy/sources/source.ts';
 import type { ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import type { Resolver } from '#proxy/primitives/resolver.ts';
@@ -29,7 +29,7 @@ import { FilterEvents } from './filter-events.ts';
 import type { MeshClient } from '#proxy/upstream/mesh-client.ts';
 import { LiveStates } from './live-states.ts';
 import { NamesInUse } from './names.ts';
-import { planChange, type Plan, type PlanKit } from './plan.ts';
+import { planChange, type Plan, type PlanDeps } from './plan.ts';
 import { PoolMonitor } from './pool-monitor.ts';
 import { SharedArena } from '#proxy/threads/shared-arena.ts';
 import { SharedMemory } from '#proxy/threads/shared-memory.ts';
@@ -51,7 +51,7 @@ export interface RuntimeSettings {
   readonly easegressMetrics?: boolean;
 }
 
-export interface RuntimeKit {
+export interface RuntimeDeps {
   readonly log: Log;
   /** Monotonic milliseconds. */
   readonly now: () => number;
@@ -84,7 +84,7 @@ export interface Runtime extends UnitSink, AsyncDisposable {
   readonly breakers: Breakers;
   readonly pools: PoolMonitor;
   /** Statistics for the units on disk; null = none are stored. */
-  readonly disk: JournalFigures | null;
+  readonly disk: JournalStats | null;
   /** The address of a listener, once it is bound. */
   addressOf(listener: string): { readonly host: string; readonly port: number } | null;
   /**
@@ -104,13 +104,13 @@ export interface ReadinessGate {
 export type ReadyUntil = 'close' | 'sigterm';
 
 const defaultRetryMs = 10_000;
-const operatorPatienceMs = 5_000;
+const operatorTimeoutMs = 5_000;
 const expireMs = 30_000;
 
 /** Resolves once the units from disk, if any, are serving. */
-export async function createRuntime(settings: RuntimeSettings, kit: RuntimeKit): Promise<Runtime> {
+export async function createRuntime(settings: RuntimeSettings, deps: RuntimeDeps): Promise<Runtime> {
   await using failed = new AsyncDisposableStack();
-  const runtime = failed.use(new MainRuntime(settings, kit));
+  const runtime = failed.use(new MainRuntime(settings, deps));
   await runtime.start();
   failed.move();
   return runtime;
@@ -129,12 +129,12 @@ class MainRuntime implements Runtime {
   readonly breakers: Breakers;
   readonly pools: PoolMonitor;
   private readonly settings: RuntimeSettings;
-  private readonly kit: RuntimeKit;
+  private readonly deps: RuntimeDeps;
   private readonly addresses: Addresses;
   private readonly names = new NamesInUse();
   private readonly events: FilterEvents;
   private readonly resolver: Resolver;
-  private readonly planKit: PlanKit;
+  private readonly planDeps: PlanDeps;
   private readonly queue = new ChangeQueue<ApplyResult>((change) => this.applyOne(change));
   private readonly timers = new Map<string, () => void>();
   /** Listeners whose address has been logged. */
@@ -147,20 +147,20 @@ class MainRuntime implements Runtime {
   private waitedForOperator = false;
   private ending = false;
 
-  constructor(settings: RuntimeSettings, kit: RuntimeKit) {
+  constructor(settings: RuntimeSettings, deps: RuntimeDeps) {
     this.settings = settings;
-    this.kit = kit;
-    this.fleet = new Fleet(kit);
+    this.deps = deps;
+    this.fleet = new Fleet(deps);
     this.addresses = new Addresses(settings.portOffset);
-    this.memory = new SharedMemory(kit.series, kit.series.threadCount);
+    this.memory = new SharedMemory(deps.series, deps.series.threadCount);
     this.pools = new PoolMonitor({
-      log: kit.log,
+      log: deps.log,
       upstream: {
-        now: kit.now,
-        timer: kit.timer,
+        now: deps.now,
+        timer: deps.timer,
         random: Math.random,
-        connectPolicy: kit.connectPolicy,
-        mesh: kit.mesh,
+        connectPolicy: deps.connectPolicy,
+        mesh: deps.mesh,
       },
       // A full arena is reported by the data threads.
       arena: new SharedArena(this.memory.arena, () => {}),
@@ -168,20 +168,20 @@ class MainRuntime implements Runtime {
       resolved: () => this.resolver.current(),
       post: (news) => this.threads.post({ type: 'servers', news }),
     });
-    this.resolver = kit.resolver((names) => {
+    this.resolver = deps.resolver((names) => {
       this.threads.post({ type: 'resolved', names });
       this.pools.namesResolved(names);
     });
-    this.threads = kit.threads((index) => this.fullStep(index), this.memory, this.pools);
+    this.threads = deps.threads((index) => this.fullStep(index), this.memory, this.pools);
     this.breakers = new Breakers(this.memory.arena);
-    this.events = new FilterEvents(kit.series, settings.easegressMetrics === true ? easegressCounters : undefined);
+    this.events = new FilterEvents(deps.series, settings.easegressMetrics === true ? easegressCounters : undefined);
     const { addresses, names, resolver, events, memory } = this;
-    this.planKit = { addresses, names, resolver, series: kit.series, events, memory, timer: kit.timer };
+    this.planDeps = { addresses, names, resolver, series: deps.series, events, memory, timer: deps.timer };
   }
 
   async start(): Promise<void> {
     const { stateDir } = this.settings;
-    const { log, now } = this.kit;
+    const { log, now } = this.deps;
     await this.threads.started();
     if (stateDir !== '') {
       this.stateLock = await takeLock(`state/${sha256(path.resolve(stateDir)).toString('hex', 0, 16)}`);
@@ -200,7 +200,7 @@ class MainRuntime implements Runtime {
         state: () => ({ version: this.units.lastGoodVersion, units: this.units.lastGood() }),
       });
     }
-    this.setTimer('operator', operatorPatienceMs, () => {
+    this.setTimer('operator', operatorTimeoutMs, () => {
       this.waitedForOperator = true;
       if (this.stale) log.warn({}, 'no operator responds; serving units from disk');
     });
@@ -223,7 +223,7 @@ class MainRuntime implements Runtime {
   }
 
   tickets(secret: TicketSecret): void {
-    if (this.kit.tickets?.take(secret, Date.now()) === true) this.threads.post({ type: 'tickets', secret });
+    if (this.deps.tickets?.take(secret, Date.now()) === true) this.threads.post({ type: 'tickets', secret });
   }
 
   table(): SentTable {
@@ -252,7 +252,7 @@ class MainRuntime implements Runtime {
     return this.fromDisk && !this.fromOperator && this.waitedForOperator;
   }
 
-  get disk(): JournalFigures | null {
+  get disk(): JournalStats | null {
     return this.journal;
   }
 
@@ -265,8 +265,8 @@ class MainRuntime implements Runtime {
     else this.setTimer('ending', graceMs, () => (this.ending = true));
     const { connections, requests, tunnels } = await this.threads.drain(graceMs, deadlineMs);
     const fields = { cutConnections: connections, cutRequests: requests, cutTunnels: tunnels };
-    if (requests + tunnels === 0) this.kit.log.info(fields, 'proxy has drained');
-    else this.kit.log.warn(fields, 'proxy has drained; the deadline aborted requests that were still in progress');
+    if (requests + tunnels === 0) this.deps.log.info(fields, 'proxy has drained');
+    else this.deps.log.warn(fields, 'proxy has drained; the deadline aborted requests that were still in progress');
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -294,10 +294,10 @@ class MainRuntime implements Runtime {
     }
     for (const name of news.removes) this.cancelTimer(releaseOf(name));
     for (const unit of news.upserts) this.cancelTimer(releaseOf(unit.name));
-    const plan = await planChange(news, this.planKit);
+    const plan = await planChange(news, this.planDeps);
     const rejected = await this.applyPlan(plan);
     this.settle(news, rejected);
-    this.kit.applied?.(news.upserts.length);
+    this.deps.applied?.(news.upserts.length);
     return this.units.verdict();
   }
 
@@ -325,7 +325,7 @@ class MainRuntime implements Runtime {
       );
       if (blamed.length === 0) break;
       const units = blamed.slice(0, 10).map(({ name }) => name);
-      this.kit.log.error({ units, count: blamed.length }, 'a change crashed a data thread; rejecting these units');
+      this.deps.log.error({ units, count: blamed.length }, 'a change crashed a data thread; rejecting these units');
       for (const unit of blamed) {
         refused.set(unit.name, reject(unit, 'BuildFailed', '', 'a data thread crashed twice while building the unit'));
       }
@@ -363,7 +363,7 @@ class MainRuntime implements Runtime {
     this.pools.apply({ upserts: accepted, removes });
     for (const unit of accepted) this.tellOpen(unit);
     for (const name of removes) {
-      this.kit.series.remove(name);
+      this.deps.series.remove(name);
       if (this.addresses.of(name) !== null) {
         this.setTimer(releaseOf(name), this.settings.grace, () => void this.release(name));
       }
@@ -372,7 +372,7 @@ class MainRuntime implements Runtime {
       // Release an address that a thread could not bind. Others may take it, and the retry checks it again.
       if (!this.units.accepted.has(rejection.unit)) void this.release(rejection.unit);
       const level = this.settings.tellsRejections === true ? 'debug' : 'warn';
-      this.kit.log[level]({ unit: rejection.unit, diagnostics: rejection.diagnostics, version }, 'unit is rejected');
+      this.deps.log[level]({ unit: rejection.unit, diagnostics: rejection.diagnostics, version }, 'unit is rejected');
     }
     if ([...this.units.rejected.values()].some(({ rejection }) => mayHeal(rejection))) {
       this.setTimer('retry', this.settings.retryMs ?? defaultRetryMs, () => void this.retry());
@@ -387,14 +387,14 @@ class MainRuntime implements Runtime {
     this.open.add(wire.name);
     const scheme = `${unit.content.mqtt === undefined ? 'http' : 'mqtt'}${unit.content.tls === undefined ? '' : 's'}`;
     const url = `${scheme}://${addressText(address.host === '' ? 'localhost' : address.host, address.port)}/`;
-    this.kit.log.info({ address: addressText(address.host, address.port), url }, 'listening');
+    this.deps.log.info({ address: addressText(address.host, address.port), url }, 'listening');
   }
 
   /** Called once the data threads have closed the listener. */
   private async release(listener: string): Promise<void> {
     const address = this.addresses.of(listener);
     if (this.open.delete(listener) && address !== null) {
-      this.kit.log.info({ address: addressText(address.host, address.port) }, 'no longer listening');
+      this.deps.log.info({ address: addressText(address.host, address.port) }, 'no longer listening');
     }
     this.memory.remove(listener);
     await this.addresses.release(listener);
@@ -413,14 +413,14 @@ class MainRuntime implements Runtime {
       change: { version: this.units.version, upserts: [...this.units.accepted.values()], removes: [] },
       resolved: this.resolver.current(),
       shared: this.memory.blocks(index),
-      series: this.kit.series.assignments(),
+      series: this.deps.series.assignments(),
       addresses: this.addresses.all(),
       servers: this.pools.verdicts(),
     };
   }
 
   private expireSeries(): void {
-    const names = this.kit.series.expire();
+    const names = this.deps.series.expire();
     if (names.length > 0) this.threads.post({ type: 'releaseSeries', names });
     this.setTimer('expire', expireMs, () => this.expireSeries());
   }
@@ -430,7 +430,7 @@ class MainRuntime implements Runtime {
     if (this.ending) return;
     this.timers.set(
       key,
-      this.kit.timer(ms, () => {
+      this.deps.timer(ms, () => {
         this.timers.delete(key);
         fn();
       }),

@@ -6,7 +6,7 @@ import { CacheManager } from '#proxy/cache/manager.ts';
 import type { ThreadFeature } from '#proxy/data-plane/thread-feature.ts';
 import type { ThreadSettings } from '#proxy/data-plane/thread-settings.ts';
 import { startPlane, type ThreadStart } from '#proxy/data-plane/thread.ts';
-import { ClientPlaces } from '#proxy/listeners/client-places.ts';
+import { ClientSlots } from '#proxy/listeners/client-places.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import { connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
 import { selfMadeCertificate } from '#proxy/primitives/crypto/certificate.ts';
@@ -26,7 +26,7 @@ import { ThreadGroup } from '#proxy/threads/threads.ts';
 import { cacheBytesFor } from './cache.ts';
 import { FailingServers } from './failing-servers.ts';
 import { filterFamilies } from './filter-events.ts';
-import { shareFigures } from './fleet-figures.ts';
+import { shareStats } from './fleet-figures.ts';
 import { shareLimits } from './fleet-limits.ts';
 import { MeshHolder } from './mesh-holder.ts';
 import { poolStates } from './pool-reports.ts';
@@ -59,7 +59,7 @@ export interface Serving {
   readonly mesh: MeshHolder;
   readonly sharedData: SharedData;
   /** The process's capacity for client connections. */
-  readonly clients: ClientPlaces;
+  readonly clients: ClientSlots;
 }
 
 const keepSeriesMs = 300_000;
@@ -159,7 +159,7 @@ export async function startServing(
   mesh.toThreads = (credentials) => runtime.threads.post({ type: 'meshCredentials', credentials });
   runtime.states.add(() => poolStates(runtime.pools, now()));
   runtime.states.add(() => failing.states(now()));
-  shareFigures(runtime, series, now);
+  shareStats(runtime, series, now);
   shareLimits(runtime.fleet, runtime.memory.budgets, { now: processNow, name: randomBytes(6).toString('base64url') });
   return {
     runtime,
@@ -168,7 +168,7 @@ export async function startServing(
     parts,
     mesh,
     sharedData,
-    clients: new ClientPlaces(maxClients, runtime.memory.clients),
+    clients: new ClientSlots(maxClients, runtime.memory.clients),
   };
 }
 

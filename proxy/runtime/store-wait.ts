@@ -2,14 +2,14 @@
 // clients to a proxy that cannot admit them yet. The wait is limited, because a store that is down must not stop HTTP.
 
 import { brokerContent } from '#proxy/contract/broker-unit.ts';
-import type { BrokerFigures } from '#proxy/data-plane/broker-figures.ts';
+import type { BrokerStats } from '#proxy/data-plane/broker-figures.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { UnitTable } from './unit-table.ts';
 import { type Runtime } from './runtime.ts';
 
 interface StoreWaitDeps {
   readonly log: Log;
-  readonly figures: () => Promise<readonly Pick<BrokerFigures, 'object' | 'awaitsStore'>[]>;
+  readonly stats: () => Promise<readonly Pick<BrokerStats, 'object' | 'awaitsStore'>[]>;
   /** Replaces the timer that has the same name. */
   readonly setTimer: (name: string, ms: number, run: () => void) => void;
 }
@@ -20,7 +20,7 @@ const pollMs = 50;
 export function awaitStores(runtime: Runtime, log: Log): void {
   const stores = new StoreWait({
     log,
-    figures: async () => (await runtime.threads.ask<BrokerFigures[]>('mqttFigures', null)).flat(),
+    stats: async () => (await runtime.threads.ask<BrokerStats[]>('mqttFigures', null)).flat(),
     setTimer: (name, ms, run) => runtime.setTimer(name, ms, run),
   });
   runtime.addGate({
@@ -53,8 +53,8 @@ class StoreWait {
 
   private async check(): Promise<void> {
     // A restarting thread returns no stats.
-    const figures = await this.deps.figures().catch(() => []);
-    const reached = new Set(figures.filter(({ awaitsStore }) => !awaitsStore).map(({ object }) => object));
+    const stats = await this.deps.stats().catch(() => []);
+    const reached = new Set(stats.filter(({ awaitsStore }) => !awaitsStore).map(({ object }) => object));
     this.awaited = this.awaited.filter((object) => !reached.has(object));
     if (this.awaited.length > 0) this.deps.setTimer('store check', pollMs, () => void this.check());
   }

@@ -18,27 +18,27 @@ interface Part {
   readonly at: number;
 }
 
-export interface ThreadPartsKit {
+export interface ThreadPartsDeps {
   readonly fleet: Fleet;
   readonly now: () => number;
   readonly toThreads: (topic: TopicName, values: FleetValues) => void;
 }
 
 export class ThreadParts {
-  private readonly kit: ThreadPartsKit;
+  private readonly deps: ThreadPartsDeps;
   /** By topic and thread. */
   private readonly parts = new Map<TopicName, Map<number, Part>>();
   private readonly changed = new Set<TopicName>();
 
-  constructor(kit: ThreadPartsKit) {
-    this.kit = kit;
+  constructor(deps: ThreadPartsDeps) {
+    this.deps = deps;
     for (const [name, topic] of Object.entries(fleetTopics) as [TopicName, FleetTopic][]) {
-      if (topic.forThreads === true) kit.fleet.listens(name, ({ values }) => kit.toThreads(name, values));
+      if (topic.forThreads === true) deps.fleet.listens(name, ({ values }) => deps.toThreads(name, values));
     }
   }
 
   take(thread: number, name: TopicName, values: FleetValues): void {
-    const { fleet, now, toThreads } = this.kit;
+    const { fleet, now, toThreads } = this.deps;
     const topic: FleetTopic = fleetTopics[name];
     const parts = this.parts.get(name) ?? new Map<number, Part>();
     if (!this.parts.has(name)) fleet.reports(name, () => (this.changed.delete(name) ? this.merged(name) : null));
@@ -51,7 +51,7 @@ export class ThreadParts {
 
   /** This proxy's part of the topic. */
   merged(name: TopicName): FleetValues {
-    const now = this.kit.now();
+    const now = this.deps.now();
     const parts = Array.from(this.parts.get(name)?.values() ?? [], ({ values, at }) => ({ values, ageMs: now - at }));
     return mergeValues(fleetTopics[name], parts).values;
   }

@@ -10,7 +10,7 @@ export interface TrafficThreads {
 }
 
 /** Leaves room for the envelope around the rows. */
-const mostRowBytes = maxAnswerBytes - 4096;
+const maxRowBytes = maxAnswerBytes - 4096;
 
 export async function trafficOf(threads: TrafficThreads, input: unknown): Promise<TrafficAnswer> {
   const { data: query, error } = trafficQuery.safeParse(input);
@@ -26,7 +26,7 @@ export async function trafficOf(threads: TrafficThreads, input: unknown): Promis
   let bytes = 0;
   const rows = sum.rows
     .map(rounded)
-    .filter((row) => (bytes += Buffer.byteLength(JSON.stringify(row)) + 1) <= mostRowBytes);
+    .filter((row) => (bytes += Buffer.byteLength(JSON.stringify(row)) + 1) <= maxRowBytes);
   return { rows, isCut: sum.isCut || rows.length < sum.rows.length, isPartial: sum.isPartial || isThreadMissing };
 }
 

@@ -9,7 +9,7 @@ import { Recent, type Kept } from './recent.ts';
 const maxRoutes = 50;
 export const failuresPerSecond = 100;
 /** Includes the first failures of other routes. */
-const mostPerSecond = 500;
+const maxPerSecond = 500;
 
 export class LastFailures {
   private readonly recent = new Recent(shownFailures);
@@ -28,7 +28,7 @@ export class LastFailures {
     }
     const unit = rule || owner || listener;
     const paths = this.admitted.get(unit);
-    if (this.count >= (paths?.has(pathIndex) === true ? failuresPerSecond : mostPerSecond)) return false;
+    if (this.count >= (paths?.has(pathIndex) === true ? failuresPerSecond : maxPerSecond)) return false;
     this.count++;
     this.admitted.set(unit, (paths ?? new Set<number>()).add(pathIndex));
     return true;

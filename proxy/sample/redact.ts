@@ -146,6 +146,6 @@ function withoutValues(detail: string, { target, requestHeaders: headers }: Requ
     .replace(/[\w+/~%-]{8,}/g, (word) => (hidden.some((value) => value.includes(word)) ? mask : word));
 }
 
-export function cut(text: string, most = maxText): string {
-  return text.length <= most ? text : `${text.slice(0, most)}…`;
+export function cut(text: string, maxLength = maxText): string {
+  return text.length <= maxLength ? text : `${text.slice(0, maxLength)}…`;
 }

@@ -2,14 +2,14 @@
 
 const integer = /^[+-]?\d{1,20}$/;
 const decimal = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
-const longestNumber = 64;
+const maxNumberLength = 64;
 
 export function integerOf(text: string): bigint {
   return integer.test(text) ? BigInt.asIntN(64, BigInt(text)) : 0n;
 }
 
 export function floatOf(text: string): number {
-  const value = text.length <= longestNumber && decimal.test(text) ? Number(text) : 0;
+  const value = text.length <= maxNumberLength && decimal.test(text) ? Number(text) : 0;
   return Number.isFinite(value) ? value : 0;
 }
 

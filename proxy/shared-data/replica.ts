@@ -10,7 +10,7 @@ import { bucketCount, type DataRecord, type DataSummary, joinRecords, type Part 
 import { sum } from './numbers.ts';
 import { type Change, changes, createTableMemory, DataTable } from './table.ts';
 
-export interface ReplicaKit {
+export interface ReplicaDeps {
   /** Random, and regenerated each time the proxy starts. */
   readonly proxy: string;
   readonly wallClock: () => number;
@@ -29,7 +29,7 @@ export class Replica {
   /** Records of other proxies that did not fit. */
   dropped = 0;
   readonly store: string;
-  private readonly kit: ReplicaKit;
+  private readonly deps: ReplicaDeps;
   /** By base64 key. The sets use the same keys. */
   private readonly records = new Map<string, DataRecord>();
   private readonly checksums = new Int32Array(bucketCount);
@@ -38,9 +38,9 @@ export class Replica {
   private readonly repairs = new Set<string>();
   private declared: Readonly<Record<string, string>> | null = null;
 
-  constructor(store: string, kit: ReplicaKit) {
+  constructor(store: string, deps: ReplicaDeps) {
     this.store = store;
-    this.kit = kit;
+    this.deps = deps;
   }
 
   get unshared(): number {
@@ -81,7 +81,7 @@ export class Replica {
 
   /** Deletes all keys, in all proxies. */
   clear(): void {
-    this.reach(Math.max(this.kit.wallClock(), this.era + 1));
+    this.reach(Math.max(this.deps.wallClock(), this.era + 1));
   }
 
   all(): DataRecord[] {
@@ -167,23 +167,23 @@ export class Replica {
 
   /** Always later than the put that it replaces, even if that put came from a clock that is ahead. */
   private stampAfter(record: DataRecord | undefined, writer: string): string {
-    const time = Math.max(this.kit.wallClock(), Number.parseInt(record?.stamp || '0', 10) + 1);
+    const time = Math.max(this.deps.wallClock(), Number.parseInt(record?.stamp || '0', 10) + 1);
     return `${String(time).padStart(15, '0')}.${writer}`;
   }
 
   private changed(record: DataRecord, value: string, change: Change): DataRecord {
     if (change === changes.put) {
-      return { ...this.blank(record.key), stamp: this.stampAfter(record, this.kit.proxy), base: btoa(value) };
+      return { ...this.blank(record.key), stamp: this.stampAfter(record, this.deps.proxy), base: btoa(value) };
     }
     // A clock that is behind must not add to a part that has been folded.
-    const origin = `${dayText(Math.max(this.today(), Number(record.folded?.[0] ?? 0)))}.${this.kit.proxy}`;
+    const origin = `${dayText(Math.max(this.today(), Number(record.folded?.[0] ?? 0)))}.${this.deps.proxy}`;
     const [, count, total] = record.parts.find(([name]) => name === origin) ?? [origin, 0, '0'];
     const part: Part = [origin, count + 1, sum(total, sum(value, valueOf(record), -1))];
     return joinRecords(record, { ...record, parts: [part] });
   }
 
   private today(): number {
-    return Math.floor(this.kit.wallClock() / dayMs);
+    return Math.floor(this.deps.wallClock() / dayMs);
   }
 }
 

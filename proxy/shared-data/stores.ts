@@ -11,14 +11,14 @@ import {
   type TableRequest,
 } from '#proxy/contract/shared-data.ts';
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
-import { Replica, type ReplicaKit } from './replica.ts';
+import { Replica, type ReplicaDeps } from './replica.ts';
 
 export interface SavedStore extends DataOwner {
   readonly era: number;
   readonly records: readonly DataRecord[];
 }
 
-export interface StoresKit extends ReplicaKit {
+export interface StoresDeps extends ReplicaDeps {
   /** Monotonic milliseconds. */
   readonly now: () => number;
   /** Whether namespaces are tenants. */
@@ -41,15 +41,15 @@ const summaryMs = 5000;
 const idleMs = 20_000;
 
 export class DataStores {
-  private readonly kit: StoresKit;
+  private readonly deps: StoresDeps;
   private readonly stores = new Map<string, Store>();
   private summaries = 0;
   private heardAt = -Infinity;
   /** Results repeat a report until it is replaced. */
   private compared = new Set<string>();
 
-  constructor(kit: StoresKit) {
-    this.kit = kit;
+  constructor(deps: StoresDeps) {
+    this.deps = deps;
   }
 
   all(): Store[] {
@@ -60,14 +60,14 @@ export class DataStores {
   open({ values, ...owner }: TableRequest): SharedArrayBuffer | string {
     const store = this.storeOf(owner);
     if (typeof store === 'string') return store;
-    store.usedAt = this.kit.now();
+    store.usedAt = this.deps.now();
     store.replica.declare(values);
     return store.replica.memory;
   }
 
   /** Drops the data of filters that were removed long ago. */
   sweep(isUsed: (owner: DataOwner) => boolean): void {
-    const now = this.kit.now();
+    const now = this.deps.now();
     for (const [id, store] of this.stores) {
       if (isUsed(store.owner)) store.usedAt = now;
       else if (now - store.usedAt > dataLimits.keepMs) this.stores.delete(id);
@@ -77,7 +77,7 @@ export class DataStores {
   /** Whether the fleet has responded recently but has not yet confirmed all changes. */
   hasUnsharedChanges(): boolean {
     for (const { replica } of this.stores.values()) replica.collect();
-    return this.kit.now() - this.heardAt < 2 * summaryMs && this.all().some(({ replica }) => replica.unshared > 0);
+    return this.deps.now() - this.heardAt < 2 * summaryMs && this.all().some(({ replica }) => replica.unshared > 0);
   }
 
   /** The stores take turns until the report is full. */
@@ -97,14 +97,14 @@ export class DataStores {
   }
 
   hear(values: Readonly<Record<string, DataMessage>>): void {
-    this.heardAt = this.kit.now();
+    this.heardAt = this.deps.now();
     const compared = new Set<string>();
     for (const [key, message] of Object.entries(values)) {
       const store = this.stores.get(message.store);
       if (store === undefined) continue;
       if ('key' in message) store.replica.hear(message);
       else if (key === store.summaryKey) store.summaryKey = null;
-      else if (!key.startsWith(`${this.kit.proxy}/`)) {
+      else if (!key.startsWith(`${this.deps.proxy}/`)) {
         compared.add(key);
         if (this.compared.has(key)) continue;
         store.replica.compare(message);
@@ -124,11 +124,11 @@ export class DataStores {
   private *messagesOf(store: Store): Generator<readonly [key: string, message: DataMessage], void> {
     const { replica } = store;
     replica.collect();
-    const now = this.kit.now();
+    const now = this.deps.now();
     if (now - store.summaryAt >= summaryMs || store.summaryEra !== replica.era) {
       store.summaryEra = replica.era;
       store.summaryAt = now;
-      store.summaryKey = `${this.kit.proxy}/${this.summaries++}`;
+      store.summaryKey = `${this.deps.proxy}/${this.summaries++}`;
     }
     if (store.summaryKey !== null) yield [store.summaryKey, replica.summary()];
     for (const record of replica.outbox()) yield [shortDigest(`${record.store} ${record.key}`), record];
@@ -139,23 +139,23 @@ export class DataStores {
     const known = this.stores.get(id);
     if (known !== undefined) return known;
     const ofTenant = (other: DataOwner): boolean => tenantOf(other) === tenantOf(owner);
-    if (this.kit.isShared && !this.makeRoom(dataLimits.storesPerTenant, ofTenant)) {
+    if (this.deps.isShared && !this.makeRoom(dataLimits.storesPerTenant, ofTenant)) {
       return `at most ${dataLimits.storesPerTenant} filters of a namespace can have shared data`;
     }
     if (!this.makeRoom(dataLimits.stores, () => true)) {
       return `at most ${dataLimits.stores} filters of a proxy can have shared data`;
     }
-    const replica = new Replica(id, this.kit);
-    const store = { owner, replica, usedAt: this.kit.now(), summaryAt: -Infinity, summaryEra: 0, summaryKey: null };
+    const replica = new Replica(id, this.deps);
+    const store = { owner, replica, usedAt: this.deps.now(), summaryAt: -Infinity, summaryEra: 0, summaryKey: null };
     this.stores.set(id, store);
     return store;
   }
 
-  private makeRoom(most: number, counts: (owner: DataOwner) => boolean): boolean {
+  private makeRoom(max: number, counts: (owner: DataOwner) => boolean): boolean {
     const counted = [...this.stores].filter(([, { owner }]) => counts(owner));
-    if (counted.length < most) return true;
+    if (counted.length < max) return true;
     const [oldest] = counted.toSorted(([, a], [, b]) => a.usedAt - b.usedAt);
-    return oldest !== undefined && this.kit.now() - oldest[1].usedAt > idleMs && this.stores.delete(oldest[0]);
+    return oldest !== undefined && this.deps.now() - oldest[1].usedAt > idleMs && this.stores.delete(oldest[0]);
   }
 }
 

@@ -35,7 +35,7 @@ const listed = 4;
 const leastRoom = 20;
 const maxCountedPrefixes = 64;
 /** The lock expires after this long, in case its holder was terminated. */
-const lockPatienceMs = 5000;
+const lockTimeoutMs = 5000;
 
 /** Untouched pages cost no memory. */
 export function createTableMemory(): SharedArrayBuffer {
@@ -239,7 +239,7 @@ export class DataTable {
 
   /** 2 means that a thread may be waiting. */
   private awaitLock(): void {
-    const deadline = performance.now() + lockPatienceMs;
+    const deadline = performance.now() + lockTimeoutMs;
     while (Atomics.exchange(this.words, word.lock, 2) !== 0 && performance.now() < deadline) {
       Atomics.wait(this.words, word.lock, 2, 10);
     }

@@ -11,7 +11,7 @@ import type { InstanceReport } from '#proxy/contract/sidecar.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { SidecarSettings } from './settings.ts';
 
-export interface AnnouncerKit {
+export interface AnnouncerDeps {
   /** Port of the incoming listener; null while it cannot serve. */
   readonly port: () => number | null;
   /** Returns false if no operator is connected. */
@@ -26,25 +26,25 @@ const failingIntervalMs = 500;
 
 export class Announcer implements Disposable {
   private readonly settings: SidecarSettings;
-  private readonly kit: AnnouncerKit;
+  private readonly deps: AnnouncerDeps;
   private readonly stopped = new AbortController();
   private state: InstanceReport['state'] | null = null;
   private isTold = false;
   private ip: string | null = null;
 
-  constructor(settings: SidecarSettings, kit: AnnouncerKit) {
+  constructor(settings: SidecarSettings, deps: AnnouncerDeps) {
     this.settings = settings;
-    this.kit = kit;
+    this.deps = deps;
     void this.run();
   }
 
   /** Reports the last result, unless it has already been sent to an operator. */
   tell(): void {
     const { state, ip } = this;
-    const port = this.kit.port();
+    const port = this.deps.port();
     if (this.isTold || state === null || ip === null || port === null) return;
     const { labels, heartbeat: intervalMs } = this.settings;
-    this.isTold = this.kit.send({ ip, port, labels, state: this.kit.isWithdrawn() ? 'leaving' : state, intervalMs });
+    this.isTold = this.deps.send({ ip, port, labels, state: this.deps.isWithdrawn() ? 'leaving' : state, intervalMs });
   }
 
   /** Reports at once, without waiting for the next probe. */
@@ -85,8 +85,8 @@ export class Announcer implements Disposable {
   private take(fault: string | null): void {
     const state = fault === null ? 'alive' : 'failing';
     const { port } = this.settings;
-    if (state !== this.state && fault === null) this.kit.log.info({ port }, 'the application is alive');
-    else if (state !== this.state) this.kit.log.warn({ port, reason: fault }, 'the application fails its alive probe');
+    if (state !== this.state && fault === null) this.deps.log.info({ port }, 'the application is alive');
+    else if (state !== this.state) this.deps.log.warn({ port, reason: fault }, 'the application fails its alive probe');
     this.state = state;
     this.changed();
   }

@@ -12,7 +12,7 @@ const durationMetric = {
   name: 'easegress_mesh_request_duration_seconds',
   help: 'Duration of calls between services of the mesh.',
 };
-export const mostPeers = 2_000;
+export const maxPeers = 2_000;
 const unknown = { namespace: '', name: 'unknown' };
 const other = { namespace: '', name: 'other' };
 const bounds = [...durationBuckets.map(String), '+Inf'];
@@ -81,7 +81,7 @@ export class CallMetrics implements RequestObserver {
 
   private open(side: SidecarSide, key: string, { pipeline, upstreams }: RequestRecord): Calls {
     const known = this.known[side];
-    if (known.size >= mostPeers) return this.callsOf(side, other, '');
+    if (known.size >= maxPeers) return this.callsOf(side, other, '');
     const calls =
       side === 'outgoing'
         ? this.callsOf(side, calleeOf(pipeline), canaryOf(upstreams.at(-1)?.title ?? ''))

@@ -1,7 +1,7 @@
 // Answers operators' questions, with a limit on concurrency, each within its own deadline and within the maximum
 // message size. The fleet member defines which questions exist.
 
-import { maxAnswerBytes, mostQuestions, type ToOperator, type ToProxy } from '#proxy/contract/messages.ts';
+import { maxAnswerBytes, maxQuestions, type ToOperator, type ToProxy } from '#proxy/contract/messages.ts';
 import type { FleetMember } from './source.ts';
 
 type Answer = Extract<ToOperator, { type: 'answer' }>;
@@ -19,7 +19,7 @@ export class Answers {
   async answer({ id, question, input, ms }: Question, send: (answer: Answer) => void): Promise<void> {
     const refuse = (error: string): void => send({ type: 'answer', id, value: null, error: error.slice(0, 2048) });
     if (this.member === undefined) return refuse('this proxy does not answer questions');
-    if (this.working >= mostQuestions) return refuse(`the proxy is busy with ${mostQuestions} other questions`);
+    if (this.working >= maxQuestions) return refuse(`the proxy is busy with ${maxQuestions} other questions`);
     this.working++;
     try {
       const value = (await this.member.answer(question, input, AbortSignal.timeout(ms))) ?? null;

@@ -41,7 +41,7 @@ export interface Volume {
   room(dir: string): Promise<number>;
 }
 
-export interface JournalFigures {
+export interface JournalStats {
   /** Failed writes since the start. */
   readonly failures: number;
   /** The file is older than the state, because it could not be written. */
@@ -50,7 +50,7 @@ export interface JournalFigures {
   readonly bytes: number;
 }
 
-export interface Journal extends JournalFigures, AsyncDisposable {
+export interface Journal extends JournalStats, AsyncDisposable {
   /** Returns immediately. */
   append(change: Omit<JournalDelta, 'more'>): void;
   /** Resolves when everything appended so far has been written or abandoned. */

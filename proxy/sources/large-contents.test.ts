@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
 import type { WireUnit } from '#proxy/contract/messages.ts';
-import { LargeContents, type ContentKit } from './large-contents.ts';
+import { LargeContents, type ContentDeps } from './large-contents.ts';
 
 const text = JSON.stringify({ module: 'x'.repeat(100) });
 const digest = shortDigest(text);
@@ -11,7 +11,7 @@ function announced(name: string, of = text): WireUnit {
   return { kind: 'rule', name, hash: name, origins: [], content: null, large };
 }
 
-function kit(known: Readonly<Record<string, unknown>> = {}): ContentKit & { readonly asked: unknown[] } {
+function deps(known: Readonly<Record<string, unknown>> = {}): ContentDeps & { readonly asked: unknown[] } {
   const asked: unknown[] = [];
   return {
     asked,
@@ -24,7 +24,7 @@ describe('contents of large units', () => {
   it('are requested once, however many units have them, and not at all if their digest is known', async () => {
     const contents = new LargeContents();
     const [here, there] = ['"here"', '"there"'];
-    const known = kit({ [shortDigest(here)]: 'here' });
+    const known = deps({ [shortDigest(here)]: 'here' });
     const filled = contents.fill([announced('a'), announced('b'), announced('c', here), announced('d', there)], known);
     contents.take({ digest, from: 0, text });
     await new Promise((turn) => setImmediate(turn));
@@ -40,10 +40,10 @@ describe('contents of large units', () => {
 
   it('are refused if they differ from what was announced, and requested again', async () => {
     const contents = new LargeContents();
-    const filled = contents.fill([announced('a')], kit());
+    const filled = contents.fill([announced('a')], deps());
     contents.take({ digest, from: 0, text: text.replace('x', 'y') });
     await expect(filled).rejects.toThrow('differs from its digest');
-    const again = kit();
+    const again = deps();
     void contents.fill([announced('a')], again);
     expect(again.asked).toEqual([[digest, 0]]);
   });
@@ -55,7 +55,7 @@ describe('contents of large units', () => {
   ])('refuse a piece %s', (_, piece) => {
     const contents = new LargeContents();
     expect(contents.take({ digest, from: 0, text })).toBe(false);
-    void contents.fill([announced('a')], kit());
+    void contents.fill([announced('a')], deps());
     expect(contents.take(piece)).toBe(false);
     expect(contents.take({ digest, from: 0, text })).toBe(true);
   });
@@ -65,14 +65,14 @@ describe('contents of large units', () => {
     const [first, second] = ['1', '2'].map((filler) => JSON.stringify(filler.repeat(98)));
     if (first === undefined || second === undefined) throw new Error('there are two');
     const units = [announced('a', first), announced('b', second)];
-    const filled = contents.fill(units, kit());
+    const filled = contents.fill(units, deps());
     contents.take({ digest: shortDigest(first), from: 0, text: first });
     await new Promise((turn) => setImmediate(turn));
     contents.take({ digest: shortDigest(second), from: 0, text: second.slice(0, 80) });
     contents.interrupt();
     expect(await filled).toBeNull();
     expect(contents.waiting).toBe(80);
-    await contents.fill([], kit());
+    await contents.fill([], deps());
     expect(contents.waiting).toBe(0);
   });
 });

@@ -6,7 +6,7 @@ import { maxLargeUnitBytes, type LargeContent, type WireUnit } from '#proxy/cont
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
 
 /** Maximum number of characters kept for the next connection. */
-const mostKept = 64 * 1024 * 1024;
+const maxKeptSize = 64 * 1024 * 1024;
 
 interface Part {
   readonly large: LargeContent;
@@ -14,7 +14,7 @@ interface Part {
   length: number;
 }
 
-export interface LargeFigures {
+export interface LargeStats {
   /** Characters received. */
   readonly received: number;
   /** Characters that were kept from an interrupted connection and did not have to be resent. */
@@ -23,22 +23,22 @@ export interface LargeFigures {
   readonly waiting: number;
 }
 
-export interface ContentKit {
+export interface ContentDeps {
   /** The content of the proxy's large unit with that digest; undefined if it has none. */
   readonly known: (digest: string) => unknown;
   /** Returns false if the connection is closed. */
   readonly ask: (digest: string, from: number) => boolean;
 }
 
-export class LargeContents implements LargeFigures {
+export class LargeContents implements LargeStats {
   received = 0;
   resumed = 0;
   private readonly parts = new Map<string, Part>();
-  private readonly mostKept: number;
+  private readonly maxKeptSize: number;
   private awaited: { readonly part: Part; readonly done: (whole: boolean) => void } | null = null;
 
-  constructor(most = mostKept) {
-    this.mostKept = most;
+  constructor(maxSize = maxKeptSize) {
+    this.maxKeptSize = maxSize;
   }
 
   get waiting(): number {
@@ -51,15 +51,15 @@ export class LargeContents implements LargeFigures {
    * Returns the units with their contents: the same array if none was missing, or null if the connection ended first.
    * Throws if the received content does not match what was announced.
    */
-  async fill(units: readonly WireUnit[], kit: ContentKit): Promise<readonly WireUnit[] | null> {
+  async fill(units: readonly WireUnit[], deps: ContentDeps): Promise<readonly WireUnit[] | null> {
     const wanted = new Map(units.flatMap(({ large }) => (large === undefined ? [] : [[large.digest, large] as const])));
     for (const digest of this.parts.keys()) if (!wanted.has(digest)) this.parts.delete(digest);
     if (wanted.size === 0) return units;
     const contents = new Map<string, unknown>();
     for (const [digest, large] of wanted) {
-      const known = kit.known(digest);
+      const known = deps.known(digest);
       if (known !== undefined) contents.set(digest, known);
-      else if (!(await this.receive(large, kit))) return null;
+      else if (!(await this.receive(large, deps))) return null;
     }
     const parts = [...this.parts];
     this.parts.clear();
@@ -87,13 +87,13 @@ export class LargeContents implements LargeFigures {
   interrupt(): void {
     this.awaited?.done(false);
     for (const digest of this.parts.keys()) {
-      if (this.waiting <= this.mostKept) return;
+      if (this.waiting <= this.maxKeptSize) return;
       this.parts.delete(digest);
     }
   }
 
   /** False when the connection ended first. */
-  private async receive(large: LargeContent, { ask }: ContentKit): Promise<boolean> {
+  private async receive(large: LargeContent, { ask }: ContentDeps): Promise<boolean> {
     const { digest, length } = large;
     if (length > maxLargeUnitBytes) throw new Error(`the announced unit has ${length} characters, which is too many`);
     const part = this.parts.get(digest) ?? { large, texts: [], length: 0 };

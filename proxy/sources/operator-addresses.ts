@@ -18,7 +18,7 @@ export interface AddressesOptions {
  * Milliseconds to wait for DNS when an operator's addresses are already known. An unreachable DNS server would take ten
  * seconds for each of the cluster's search domains.
  */
-const patienceMs = 2_000;
+const timeoutMs = 2_000;
 
 export class OperatorAddresses {
   private readonly options: AddressesOptions;
@@ -47,7 +47,7 @@ export class OperatorAddresses {
     const known = this.known.get(address);
     if (known === undefined) return resolved;
     const late = Promise.withResolvers<string[]>();
-    const timer = setTimeout(() => late.resolve(known), patienceMs);
+    const timer = setTimeout(() => late.resolve(known), timeoutMs);
     return Promise.race([resolved, late.promise]).finally(() => clearTimeout(timer));
   }
 

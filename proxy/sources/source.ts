@@ -3,7 +3,7 @@
 
 import type { FleetState } from '#proxy/contract/fleet-topics.ts';
 import type { LiveChange, Rejection, UnitChange } from '#proxy/contract/messages.ts';
-import type { LargeFigures } from './large-contents.ts';
+import type { LargeStats } from './large-contents.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 
 export interface UnitTable {
@@ -70,5 +70,5 @@ export interface StreamStatus {
   readonly older: { readonly refused: number; readonly accepted: number };
   readonly lastError: string;
   /** Contents of large units. */
-  readonly large: LargeFigures;
+  readonly large: LargeStats;
 }

@@ -18,7 +18,7 @@ import {
 import { addAll } from '#proxy/primitives/add-all.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { Answers } from './answers.ts';
-import { LargeContents, type ContentKit } from './large-contents.ts';
+import { LargeContents, type ContentDeps } from './large-contents.ts';
 import type { ApplyResult, UnitSink } from './source.ts';
 
 /** How the proxy identifies itself. */
@@ -48,7 +48,7 @@ interface Collected {
 }
 
 /** Milliseconds after which an operator is accepted even though it lags behind this proxy. */
-const olderPatienceMs = 60_000;
+const olderTimeoutMs = 60_000;
 
 const tableChunkBytes = maxMessageBytes / 2;
 
@@ -201,7 +201,7 @@ export class StreamConversation {
     }
     const now = this.now();
     this.olderSince ??= now;
-    if (now - this.olderSince < olderPatienceMs) {
+    if (now - this.olderSince < olderTimeoutMs) {
       this.older.refused++;
       return true;
     }
@@ -247,7 +247,7 @@ export class StreamConversation {
     });
   }
 
-  private contentsOver(connection: Connection): ContentKit {
+  private contentsOver(connection: Connection): ContentDeps {
     return {
       known: (digest) => this.sink.largeContent?.(digest),
       ask: (digest, from) => {

@@ -26,7 +26,7 @@ describe('a proxy without its operator', () => {
     let failures = 0;
     const readCa = (): Promise<string> =>
       ++failures < 12 ? Promise.reject(new Error('not yet')) : Promise.resolve(operator.ca);
-    const times = { ...streamTimes, firstWait: 3_600_000, longestWait: 3_600_000, longestFirstWait: 1 };
+    const times = { ...streamTimes, firstWait: 3_600_000, maxWait: 3_600_000, maxFirstWait: 1 };
     const sink = new FakeSink();
     await using source = sourceFor(operator, { readCa, times, random: () => 1 });
     await source.start(sink);
@@ -71,7 +71,7 @@ describe('a proxy without its operator', () => {
     const { port } = mute.address() as AddressInfo;
     await using source = sourceFor(
       { port, ca: '' },
-      { times: { ...streamTimes, firstWait: 1, longestWait: 1, connect: 30 } },
+      { times: { ...streamTimes, firstWait: 1, maxWait: 1, connect: 30 } },
     );
     await source.start(new FakeSink());
     while (source.status().attempts < 2) await turn();

@@ -36,9 +36,9 @@ export interface StreamSourceOptions {
 /** Defaults in milliseconds; tests override them. */
 export const streamTimes = {
   firstWait: 100,
-  longestWait: 10_000,
+  maxWait: 10_000,
   /** Applies until the first contact, since an operator that starts with its fleet may be ready at any moment. */
-  longestFirstWait: 1_000,
+  maxFirstWait: 1_000,
   connect: 5_000,
   ping: 10_000,
   token: 60_000,
@@ -113,9 +113,8 @@ export class StreamSource implements UnitSource {
       }
       this.lastError = ended.reason;
       this.toldError = ended.reason;
-      const longestWait =
-        this.operator === '' ? Math.min(times.longestFirstWait, times.longestWait) : times.longestWait;
-      await pause(backOff(failures, { ...times, longestWait }, random), signal);
+      const maxWait = this.operator === '' ? Math.min(times.maxFirstWait, times.maxWait) : times.maxWait;
+      await pause(backOff(failures, { ...times, maxWait }, random), signal);
     }
   }
 
@@ -151,10 +150,10 @@ export class StreamSource implements UnitSource {
 /** Full jitter: a random delay up to a doubling limit, so that a fleet does not reconnect all at once. */
 export function backOff(
   failures: number,
-  times: Pick<StreamTimes, 'firstWait' | 'longestWait'>,
+  times: Pick<StreamTimes, 'firstWait' | 'maxWait'>,
   random: () => number,
 ): number {
-  return Math.min(times.longestWait, times.firstWait * 2 ** Math.min(failures, 30)) * random();
+  return Math.min(times.maxWait, times.firstWait * 2 ** Math.min(failures, 30)) * random();
 }
 
 interface Ended {
@@ -208,13 +207,13 @@ class Link implements Connection {
     this.signal.addEventListener('abort', stop, { once: true });
     if (this.signal.aborted) stop();
     const { times } = this.options;
-    const patience = setTimeout(() => this.end('operator does not answer'), times.connect);
-    this.timers.add(patience);
+    const timeoutTimer = setTimeout(() => this.end('operator does not answer'), times.connect);
+    this.timers.add(timeoutTimer);
     this.stream.on('error', (error) => this.end(messageOf(error)));
     this.stream.on('close', () => this.end('stream closed'));
     this.stream.on('end', () => this.end('operator closed the stream'));
     this.stream.on('response', (headers) => {
-      clearTimeout(patience);
+      clearTimeout(timeoutTimer);
       if (headers[':status'] !== 200) return this.end(refusalOf(headers[':status'], this.options.headers));
       this.listen(conversation);
     });

@@ -60,8 +60,8 @@ export function unpackUnits(bytes: Uint8Array): WireUnit[] {
 
 /** The result is valid until the next call. */
 function bytesOf(text: string): Buffer {
-  const most = text.length * 3;
-  if (most > largestScratch) return Buffer.from(text);
-  if (most > scratch.length) scratch = Buffer.allocUnsafeSlow(most);
+  const maxBytes = text.length * 3;
+  if (maxBytes > largestScratch) return Buffer.from(text);
+  if (maxBytes > scratch.length) scratch = Buffer.allocUnsafeSlow(maxBytes);
   return scratch.subarray(0, scratch.write(text));
 }

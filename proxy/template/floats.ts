@@ -8,7 +8,7 @@ interface Decimal {
 }
 
 /** No double has more decimal places; all further digits are zeros. */
-const mostDigits = 1100;
+const maxDigits = 1100;
 
 /** `precision` < 0: the shortest form that reads back as the same number. */
 export function formatFloat(value: number, form: 'e' | 'f' | 'g', precision: number): string {
@@ -39,7 +39,7 @@ function scientific(value: number, precision: number): string {
 }
 
 function plain(value: number, precision: number): string {
-  if (precision >= 0) return withPoint(rounded(value, Math.min(precision, mostDigits)), precision);
+  if (precision >= 0) return withPoint(rounded(value, Math.min(precision, maxDigits)), precision);
   const decimal = shortest(value);
   return withPoint(decimal, Math.max(decimal.digits.length - decimal.point, 0));
 }
@@ -66,7 +66,7 @@ function shortest(value: number): Decimal {
 /** Rounds to `count` significant digits. */
 function significant(value: number, count: number): Decimal {
   if (value === 0) return { digits: '', point: 0 };
-  const wanted = Math.min(count, mostDigits);
+  const wanted = Math.min(count, maxDigits);
   let { point } = shortest(value);
   // The shortest form may be rounded up to the next power of ten.
   if (exactly(value, -point) >= 1) point++;

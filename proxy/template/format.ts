@@ -282,7 +282,7 @@ function lengthInCharacters(text: string): number {
 }
 
 /** Maximum width and precision. */
-const mostWidth = 1_000_000;
+const maxWidth = 1_000_000;
 
 /** Go's fmt.Sprintf. */
 export function sprintf(format: string, values: readonly unknown[]): string {
@@ -405,7 +405,7 @@ class Format {
     if (text === '') return -1;
     this.at += text.length;
     const value = Number(text);
-    if (value < 10 * (mostWidth + 1)) return value;
+    if (value < 10 * (maxWidth + 1)) return value;
     this.at = this.format.length;
     return -1;
   }
@@ -414,6 +414,6 @@ class Format {
   private counted(): number | null {
     const value = integerOf(this.values[this.next]);
     if (this.next < this.values.length) this.next++;
-    return value === null || value > mostWidth || value < -mostWidth ? null : Number(value);
+    return value === null || value > maxWidth || value < -maxWidth ? null : Number(value);
   }
 }

@@ -14,7 +14,7 @@ export function fixedZone(name: string, offset: number): Zone {
 export const utc = fixedZone('UTC', 0);
 
 const known = new Map<string, Zone | null>();
-const mostKnown = 1000;
+const maxCachedZones = 1000;
 
 /** Accepts names such as `Europe/Berlin`, and `Local` for the zone of the gateway. Null if the zone does not exist. */
 export function zoneOf(name: string): Zone | null {
@@ -22,7 +22,7 @@ export function zoneOf(name: string): Zone | null {
   const zone = known.get(name);
   if (zone !== undefined) return zone;
   const found = name === 'Local' ? zoneOf(Intl.DateTimeFormat().resolvedOptions().timeZone) : readZone(name);
-  if (known.size < mostKnown) known.set(name, found);
+  if (known.size < maxCachedZones) known.set(name, found);
   return found;
 }
 

@@ -50,10 +50,10 @@ function admitToCompilers(functions: string): void {
 }
 
 /** V8 only optimises a function after several hundred calls, so waiting for these costs little. */
-const patienceCalls = 100;
+const warmUpCalls = 100;
 /** In milliseconds: the CPU time per second that counts as idle, and how much excess may accumulate. */
 const idleCpuMs = 20;
-const patienceCpuMs = 1000;
+const warmUpCpuMs = 1000;
 
 /**
  * Permanently resumes the compilers after the first calls, or after a second of other work, such as streams or large
@@ -66,7 +66,7 @@ export function compileWhenBusy(calls: () => number, resume = () => admitToCompi
     const now = cpuMs();
     busyMs = Math.max(0, busyMs + now - before - idleCpuMs);
     before = now;
-    if (calls() < patienceCalls && busyMs < patienceCpuMs) return;
+    if (calls() < warmUpCalls && busyMs < warmUpCpuMs) return;
     clearInterval(watch);
     resume();
   }, 1000).unref();

@@ -14,7 +14,7 @@ const firstCounter = word.directory + directoryEntries * entryWords;
 /** The rate limit tables take 5.4 Mi words of this. */
 const defaultWords = 9 * 1024 * 1024;
 /** The lock expires after this long, in case its holder was terminated. */
-const lockPatienceMs = 1000;
+const lockTimeoutMs = 1000;
 
 /** Untouched pages cost no memory. */
 export function createArena(words = defaultWords): SharedArrayBuffer {
@@ -84,7 +84,7 @@ export class SharedArena {
   }
 
   private lock(): void {
-    const deadline = performance.now() + lockPatienceMs;
+    const deadline = performance.now() + lockTimeoutMs;
     while (Atomics.compareExchange(this.words, word.lock, 0, 1) !== 0) {
       Atomics.wait(this.words, word.lock, 1, 1);
       if (performance.now() > deadline) return;

@@ -4,7 +4,7 @@
 import { randomInt } from 'node:crypto';
 import { createAddressTable, forgetAddresses } from '#proxy/listeners/address-places.ts';
 import { createClientCounters, forgetClients } from '#proxy/listeners/client-places.ts';
-import { figure, figuresOf, sumOf, wordsFor } from '#proxy/listeners/figures.ts';
+import { statIndex, statsOf, sumOf, wordsFor } from '#proxy/listeners/figures.ts';
 import { BudgetTable, budgetTableKey, budgetTableWords } from '#proxy/limits/budget-table.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import type { SeriesTable } from '#proxy/process/series-table.ts';
@@ -57,9 +57,9 @@ export class SharedMemory {
     for (const buffer of this.connections.values()) {
       const counts = new Int32Array(buffer);
       Atomics.sub(counts, 0, Atomics.exchange(counts, 1 + thread, 0));
-      const figures = figuresOf(counts, thread);
-      figures[figure.waiting] = 0;
-      figures[figure.inFlight] = 0;
+      const stats = statsOf(counts, thread);
+      stats[statIndex.waiting] = 0;
+      stats[statIndex.inFlight] = 0;
     }
   }
 
@@ -67,8 +67,8 @@ export class SharedMemory {
     for (const [name, buffer] of this.connections) yield [name, Atomics.load(new Int32Array(buffer), 0)];
   }
 
-  /** One field of `figure` for each listener, summed over all threads. */
-  *figures(index: number): Generator<[listener: string, value: number]> {
+  /** One field of `statIndex` for each listener, summed over all threads. */
+  *stats(index: number): Generator<[listener: string, value: number]> {
     for (const [name, buffer] of this.connections) yield [name, sumOf(new Int32Array(buffer), index)];
   }
 

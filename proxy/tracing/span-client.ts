@@ -7,7 +7,7 @@ import { ExportError } from '#proxy/otlp/export-error.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
 
 /** The default limit of Jaeger's agent. */
-export const longestDatagram = 65_000;
+export const maxDatagramBytes = 65_000;
 /** With spans of typical size, several times this many fit into a datagram. */
 export const spansPerDatagram = 16;
 
@@ -25,7 +25,7 @@ export function spanClient(collector: SpanCollector, outbound: Outbound): Collec
 function agentClient({ hostname, port }: URL, outbound: Outbound): CollectorClient {
   return {
     async send(body) {
-      if (body.length > longestDatagram) throw new ExportError('the spans do not fit into a UDP datagram', null);
+      if (body.length > maxDatagramBytes) throw new ExportError('the spans do not fit into a UDP datagram', null);
       const { address, family } = await new Promise<{ address: string; family: number }>((resolve, reject) => {
         outbound.lookup(hostname.replace(/^\[|\]$/g, ''), {}, (error, found, version = 4) => {
           if (error === null && typeof found === 'string') resolve({ address: found, family: version });

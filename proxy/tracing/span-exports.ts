@@ -7,10 +7,10 @@ import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { QueueShares } from '#proxy/process/queue-shares.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Destination, Service } from './policy.ts';
-import { longestDatagram, spanClient, spansPerDatagram } from './span-client.ts';
+import { maxDatagramBytes, spanClient, spansPerDatagram } from './span-client.ts';
 import type { RequestSpans, SpanFacts } from './spans.ts';
 
-export interface ExportKit {
+export interface ExportDeps {
   /** For collectors that are configured in objects. */
   readonly outbound: Outbound;
   readonly log: Log;
@@ -41,13 +41,13 @@ export const maxWaitingSpans = 65_536;
 const idleMs = 60_000;
 
 export class SpanExports {
-  private readonly kit: ExportKit;
+  private readonly deps: ExportDeps;
   private readonly queues = new Map<string, OpenQueue>();
   private waiting = 0;
   private sweeper: NodeJS.Timeout | null = null;
 
-  constructor(kit: ExportKit) {
-    this.kit = kit;
+  constructor(deps: ExportDeps) {
+    this.deps = deps;
   }
 
   /** Loads OpenTelemetry's packages now, so that neither traffic nor a shutdown has to wait for that later. */
@@ -67,7 +67,7 @@ export class SpanExports {
         ? open.waiting + spans.length <= maxWaitingSpans - this.waiting
         : shares.take(owner, spans.length, destination.limits.maxQueueSize - queue.room);
     if (queue.room < spans.length || !isInShare) {
-      this.kit.counted(0, spans.length);
+      this.deps.counted(0, spans.length);
       return false;
     }
     if (!destination.isOfProxy) this.addWaiting(open, spans.length);
@@ -104,7 +104,7 @@ export class SpanExports {
     { collector, limits, isOfProxy }: Destination,
     { owner, shares, left }: QueueUse,
   ): ExportQueue<SpanFacts> {
-    const { log, counted, outbound } = this.kit;
+    const { log, counted, outbound } = this.deps;
     const { protocol } = collector;
     // Path and query may hold a key.
     const fields = { collector: new URL(collector.url).host, protocol, ...(isOfProxy ? {} : { unit: owner }) };
@@ -112,7 +112,7 @@ export class SpanExports {
       // The proxy's flags may name any collector, even on loopback.
       client: spanClient(collector, isOfProxy ? new Outbound(allowAll) : outbound),
       limits: protocol === 'jaeger-agent' ? { ...limits, maxExportBatchSize: spansPerDatagram } : limits,
-      maxBytes: protocol === 'jaeger-agent' ? longestDatagram : undefined,
+      maxBytes: protocol === 'jaeger-agent' ? maxDatagramBytes : undefined,
       taken: () => shares?.renew(),
       encode: async (batch) => (await import('./encode.ts')).encodeSpans(batch, protocol),
       counted: (sent, dropped) => {

@@ -39,9 +39,9 @@ export interface SpanFacts {
 export type RequestSpans = [SpanFacts, ...SpanFacts[]];
 
 const shortestFilterMs = 1;
-const longestText = 1024;
+const maxTextLength = 1024;
 /** Collectors refuse a batch that is too large, which would lose the spans of all objects in it. */
-const longestName = 256;
+const maxNameLength = 256;
 /** In both patterns, the first group is the called mesh service. */
 const meshRule = /^rule\/mesh\/[^/]+\/([^/]+)\//;
 const meshPool = /^upstream\/ServiceMesh\/[^/]+\/([^/]+)\/(outgoing|incoming)\//;
@@ -61,7 +61,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
   // Times in pipelines are on the monotonic clock.
   const epoch = time + record.durationMs - processNow();
   const called = meshRule.exec(record.rule)?.[1] ?? '';
-  const route = routeOf(trace.path, called !== '').slice(0, longestName);
+  const route = routeOf(trace.path, called !== '').slice(0, maxNameLength);
   const title = `${methodName(record.method)} ${called}${called !== '' && /^[^/]/.test(route) ? ' ' : ''}${route}`;
   const spans: RequestSpans = [
     {
@@ -70,7 +70,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
       spanId: ownId,
       parentId: copied(trace.parentId),
       kind: 'server',
-      name: trace.path?.tracing?.spanName?.slice(0, longestName) ?? title.trimEnd(),
+      name: trace.path?.tracing?.spanName?.slice(0, maxNameLength) ?? title.trimEnd(),
       time,
       durationMs: record.durationMs,
       attributes: requestAttributes(record, route, trace),
@@ -197,7 +197,7 @@ function addText(attributes: Attributes, name: string, text: string): void {
   if (text !== '') attributes[name] = text;
 }
 
-const scratch = Buffer.alloc(longestText);
+const scratch = Buffer.alloc(maxTextLength);
 
 /** A substring would keep the whole request head in memory while the span is queued. Also decodes UTF-8. */
 function copied(bytes: string): string {

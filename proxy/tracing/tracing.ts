@@ -9,7 +9,7 @@ import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { RequestRecord } from '#proxy/records/record.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
 import { type Policy, policyOf } from './policy.ts';
-import { type ExportKit, SpanExports } from './span-exports.ts';
+import { type ExportDeps, SpanExports } from './span-exports.ts';
 import { hasFailed, spansOf } from './spans.ts';
 import { TracedRequest } from './traced-request.ts';
 
@@ -19,16 +19,16 @@ const noSettings: TracingContent = {};
 
 export class Tracing {
   private readonly proxy: ProxyTracing;
-  private readonly kit: ExportKit;
+  private readonly deps: ExportDeps;
   private readonly exports: SpanExports;
   /** For owners without settings; null if they are not traced. */
   private readonly usual: Policy | null;
   private readonly policies = new WeakMap<TracingContent, Policy | null>();
 
-  constructor(proxy: ProxyTracing | undefined, kit: ExportKit) {
+  constructor(proxy: ProxyTracing | undefined, deps: ExportDeps) {
     this.proxy = proxy ?? { tracesAll: false, instance: 'proxy' };
-    this.kit = kit;
-    this.exports = new SpanExports(kit);
+    this.deps = deps;
+    this.exports = new SpanExports(deps);
     if (this.proxy.collectors !== undefined) this.exports.prepare();
     this.usual = this.proxy.tracesAll ? policyOf(noSettings, this.proxy) : null;
   }
@@ -69,7 +69,7 @@ export class Tracing {
     if (policy === null) {
       const remedy =
         'set `--tracing-endpoint` (chart: `proxy.tracing.endpoint`), or `tracing.exporter` in an HTTPServer';
-      this.kit.log.warn({ unit: owner, remedy }, 'a route asks for tracing, but there is no collector');
+      this.deps.log.warn({ unit: owner, remedy }, 'a route asks for tracing, but there is no collector');
     }
     this.policies.set(own, policy);
     return policy;

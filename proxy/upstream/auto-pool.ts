@@ -4,7 +4,7 @@
 // always use HTTP/1.1.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
-import { type ConnectKit, type ConnectTarget, notAgreed } from './connect.ts';
+import { type ConnectDeps, type ConnectTarget, notAgreed } from './connect.ts';
 import { Http2Pool } from './http2-pool.ts';
 import type { IdleBudget } from './idle.ts';
 import { type ConnectionWaiter, EndpointPool, type OriginConnection, type Pool } from './pool.ts';
@@ -21,9 +21,9 @@ export class AutoPool implements Pool {
   /** Until this time, HTTP/1.1 is used without negotiation; 0 = the origin is not known to lack HTTP/2. */
   private plainUntil = 0;
 
-  constructor(target: ConnectTarget, kit: ConnectKit, budget: IdleBudget, now: () => number) {
-    this.http1 = new EndpointPool({ ...target, protocol: 'http1' }, kit, budget);
-    this.http2 = new Http2Pool({ ...target, protocol: 'auto' }, kit, budget);
+  constructor(target: ConnectTarget, deps: ConnectDeps, budget: IdleBudget, now: () => number) {
+    this.http1 = new EndpointPool({ ...target, protocol: 'http1' }, deps, budget);
+    this.http2 = new Http2Pool({ ...target, protocol: 'auto' }, deps, budget);
     this.endpoint = this.http1.endpoint;
     this.now = now;
   }
@@ -53,9 +53,9 @@ export class AutoPool implements Pool {
     return () => attempt.giveUp();
   }
 
-  move(kit: ConnectKit, budget: IdleBudget): void {
-    this.http1.move(kit, budget);
-    this.http2.move(kit, budget);
+  move(deps: ConnectDeps, budget: IdleBudget): void {
+    this.http1.move(deps, budget);
+    this.http2.move(deps, budget);
   }
 
   doubt(since: number): void {

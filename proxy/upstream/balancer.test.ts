@@ -102,16 +102,16 @@ describe('least requests', () => {
     const [set, random] = [loaded(1000), seeded()];
     const balancer = createBalancer('leastRequest', set, { random, position: 0 });
     const inProgress: (typeof set)[number][] = [];
-    let longest = 0;
+    let maxActive = 0;
     for (let i = 0; i < 10_000; i++) {
       const target = balancer.pick(request);
       if (target === null) throw new Error('no target');
-      longest = Math.max(longest, ++target.load.active);
+      maxActive = Math.max(maxActive, ++target.load.active);
       if (inProgress.push(target) < set.length) continue;
       for (const { load } of inProgress.splice(Math.floor(random() * set.length), 1)) load.active--;
     }
     // Two choices give ln ln N / ln 2, which is 2.8.
-    expect(longest).toBeLessThanOrEqual(3);
+    expect(maxActive).toBeLessThanOrEqual(3);
   });
 
   it('gives a server that is ten times slower at most 15 % of its fair share', () => {

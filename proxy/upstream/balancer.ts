@@ -140,7 +140,7 @@ function createWeightedRoundRobin<T extends BalancerTarget>(
 }
 
 /** Larger pools are sampled, so that a pick takes constant time. */
-const mostCompared = 16;
+const maxCompared = 16;
 
 /** Fewest requests in progress per weight. The target whose turn it is wins a tie, so idle pools follow the weights. */
 function createLeastRequest<T extends BalancerTarget>(targets: readonly T[], options: BalancerOptions): Balancer<T> {
@@ -154,7 +154,7 @@ function createLeastRequest<T extends BalancerTarget>(targets: readonly T[], opt
       if (best !== null && passed?.has(best) === true) best = null;
       let lowest = best === null ? Number.POSITIVE_INFINITY : loadOf(best);
       const start = Math.floor(options.random() * rivals.length);
-      for (let i = 0; lowest > 0 && i < Math.min(rivals.length, mostCompared); i++) {
+      for (let i = 0; lowest > 0 && i < Math.min(rivals.length, maxCompared); i++) {
         const rival = rivals[(start + i) % rivals.length] as T;
         const load = loadOf(rival);
         if (load >= lowest || passed?.has(rival) === true) continue;

@@ -15,7 +15,7 @@ import { repeatable } from '#proxy/exchange/repeatable-body.ts';
 import { takeUndelivered } from '#proxy/exchange/undelivered.ts';
 import { asksUpgrade, type ExchangeObserver } from '#proxy/http/client-exchange.ts';
 import type { AwaitedCalls, AwaitingCall, Withdrawal } from './awaited.ts';
-import { type Clock, type Deadline, type DeadlineQueue, longestTimerMs } from './deadlines.ts';
+import { type Clock, type Deadline, type DeadlineQueue, maxTimerMs } from './deadlines.ts';
 import type { FailureTally } from './failure-tally.ts';
 import type { ConnectionWaiter, OriginConnection, OriginExchange, Pool } from './pool.ts';
 import type { Selector } from './selector.ts';
@@ -278,7 +278,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   private timeBody(): void {
     const due = Math.min(this.due || Infinity, this.callbacks.dueAt || Infinity);
     const left = Math.ceil(due - this.owner.now());
-    if (left > longestTimerMs) return;
+    if (left > maxTimerMs) return;
     this.cancelBodyTimer = this.owner.clock.timer(Math.max(1, left), () => {
       this.exchange?.breakOff(new ProxyError('UpstreamTimeout', 'the response was not complete within its timeout'));
     });

@@ -31,9 +31,9 @@ const word = {
 } as const;
 const bucketWords = 4;
 /** In longer windows, a bucket covers more than a second. */
-const mostBuckets = 1024;
+const maxBuckets = 1024;
 /** The lock expires after this long, in case its holder has died. */
-const lockPatienceMs = 100;
+const lockTimeoutMs = 100;
 
 /** The low bits of the id. The other bits change with every state transition. */
 const state = { closed: 0, open: 1, halfOpen: 2 } as const;
@@ -45,7 +45,7 @@ const oneChange = 4;
 export const notPermitted = -1;
 
 export function breakerWords({ window, size }: BreakerPolicy): number {
-  return word.window + (window === 'calls' ? Math.ceil(size / 16) : Math.min(size, mostBuckets) * bucketWords);
+  return word.window + (window === 'calls' ? Math.ceil(size / 16) : Math.min(size, maxBuckets) * bucketWords);
 }
 
 /** The key contains the policy, so the state survives all other changes of the upstream. */
@@ -74,7 +74,7 @@ export class CircuitBreaker {
     this.policy = policy;
     this.words = words;
     this.minimum = policy.window === 'calls' ? Math.min(policy.minimum, policy.size) : policy.minimum;
-    this.buckets = Math.min(policy.size, mostBuckets);
+    this.buckets = Math.min(policy.size, maxBuckets);
     this.bucketMs = (policy.size / this.buckets) * 1000;
   }
 
@@ -241,7 +241,7 @@ export class CircuitBreaker {
   }
 
   private waitForLock(): void {
-    const deadline = performance.now() + lockPatienceMs;
+    const deadline = performance.now() + lockTimeoutMs;
     while (Atomics.compareExchange(this.words, word.lock, 0, 1) !== 0) {
       if (performance.now() > deadline) return;
     }

@@ -3,14 +3,14 @@
 
 const word = { active: 0, refused: 1, threads: 2 } as const;
 /** The highest value of `--threads`. */
-const mostThreads = 256;
+const maxThreads = 256;
 
 export class Concurrency {
   private readonly words: Int32Array;
 
   /** Without `shared`, only this object sees the counts. */
   constructor(upstream: string, shared?: { counters(key: string, slots: number): Int32Array }) {
-    const slots = word.threads + mostThreads;
+    const slots = word.threads + maxThreads;
     this.words = shared?.counters(`concurrency ${upstream}`, slots) ?? new Int32Array(slots);
   }
 

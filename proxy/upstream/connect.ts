@@ -67,7 +67,7 @@ export interface ConnectTarget {
   readonly relay?: Buffer;
 }
 
-export interface ConnectKit {
+export interface ConnectDeps {
   readonly policy: ConnectPolicy;
   readonly deadlines: DeadlineQueue;
 }
@@ -111,10 +111,10 @@ function checkClient(certificate: string, key: string): string {
 export function connect(
   target: ConnectTarget,
   onread: OnReadOpts | null,
-  kit: ConnectKit,
+  deps: ConnectDeps,
   callbacks: ConnectCallbacks,
 ): () => void {
-  if (!kit.policy.allows(target.address, target.outside)) {
+  if (!deps.policy.allows(target.address, target.outside)) {
     let cancelled = false;
     queueMicrotask(() => {
       if (cancelled) return;
@@ -127,7 +127,7 @@ export function connect(
     });
     return () => (cancelled = true);
   }
-  const attempt = new ConnectAttempt(target, onread, kit, callbacks);
+  const attempt = new ConnectAttempt(target, onread, deps, callbacks);
   return () => attempt.cancel();
 }
 
@@ -143,9 +143,9 @@ class ConnectAttempt implements Deadline {
   private tcpDone = false;
   private settled = false;
 
-  constructor(target: ConnectTarget, onread: OnReadOpts | null, kit: ConnectKit, callbacks: ConnectCallbacks) {
+  constructor(target: ConnectTarget, onread: OnReadOpts | null, deps: ConnectDeps, callbacks: ConnectCallbacks) {
     this.target = target;
-    this.deadlines = kit.deadlines;
+    this.deadlines = deps.deadlines;
     this.callbacks = callbacks;
     this.onread = onread;
     const { tls, relay } = target;

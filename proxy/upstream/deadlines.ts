@@ -19,7 +19,7 @@ export interface Clock {
 }
 
 /** Node fires a longer timer immediately. */
-export const longestTimerMs = 2 ** 31 - 1;
+export const maxTimerMs = 2 ** 31 - 1;
 
 export class DeadlineQueue {
   readonly ms: number;
@@ -68,7 +68,7 @@ export class DeadlineQueue {
   }
 
   private arm(ms: number): void {
-    this.cancelTimer = this.clock.timer(Math.min(ms, longestTimerMs), () => {
+    this.cancelTimer = this.clock.timer(Math.min(ms, maxTimerMs), () => {
       this.cancelTimer = null;
       this.sweep();
     });

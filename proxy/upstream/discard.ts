@@ -5,7 +5,7 @@ import type { Body } from '#proxy/exchange/exchange.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import type { UpstreamCall, UpstreamRequest } from './upstream.ts';
 
-const mostRead = 64 * 1024;
+const maxDiscardedBytes = 64 * 1024;
 const unwanted = new ProxyError('UpstreamCancelled', 'the request is being retried');
 
 /**
@@ -13,7 +13,7 @@ const unwanted = new ProxyError('UpstreamCancelled', 'the request is being retri
  * attempt needs it.
  */
 export function discardAnswer(call: UpstreamCall, request: UpstreamRequest, body: Body | null): void {
-  if (request.body !== null || (body !== null && body.length > mostRead)) {
+  if (request.body !== null || (body !== null && body.length > maxDiscardedBytes)) {
     call.cancel(unwanted);
     return;
   }
@@ -21,7 +21,7 @@ export function discardAnswer(call: UpstreamCall, request: UpstreamRequest, body
   body?.start({
     chunk(data) {
       read += data.length;
-      if (read > mostRead) call.cancel(unwanted);
+      if (read > maxDiscardedBytes) call.cancel(unwanted);
     },
     end() {},
     error() {},

@@ -5,7 +5,7 @@ import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Clock } from './deadlines.ts';
 
 /** Failures of servers beyond this number are not counted. */
-export const mostFailingServers = 1000;
+export const maxFailingServers = 1000;
 const reportMs = 1000;
 /** A server is forgotten after this many reports without a failure. */
 const quietReports = 60;
@@ -53,7 +53,7 @@ export class FailureTally {
   private add(upstream: string, endpoint: string, reason: string): void {
     let count = this.counts.get(upstream)?.get(endpoint);
     if (count === undefined) {
-      if (this.size === mostFailingServers || this.disposed) return;
+      if (this.size === maxFailingServers || this.disposed) return;
       count = { failed: 0, requests: 0, reason, quiet: 0 };
       this.counts.set(upstream, (this.counts.get(upstream) ?? new Map<string, Count>()).set(endpoint, count));
       if (this.size++ === 0) this.schedule();

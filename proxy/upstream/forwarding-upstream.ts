@@ -6,18 +6,18 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { connect } from './connect.ts';
-import { longestTimerMs } from './deadlines.ts';
+import { maxTimerMs } from './deadlines.ts';
 import { TcpTunnel } from './tcp-tunnel.ts';
 import type { Forwarder, ForwarderSettings, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
-import type { UpstreamKit, UpstreamQueues } from './kit.ts';
+import type { UpstreamDeps, UpstreamQueues } from './kit.ts';
 import { createUpstream, type UpstreamInstance } from './upstream-instance.ts';
 
 /** Upstreams beyond this number are closed, least recently used first. Requests in progress still complete. */
-const mostServers = 1000;
+const maxServers = 1000;
 /** How long the addresses of a name are used. */
 const freshMs = 10_000;
 /** Maximum concurrent lookups. More would delay everything else that waits for the disk or for DNS. */
-const mostLookups = 100;
+const maxLookups = 100;
 
 interface Names {
   readonly addresses: readonly string[];
@@ -28,16 +28,16 @@ export class ForwardingUpstream implements Forwarder {
   readonly name: string;
   readonly title: string;
   private readonly settings: ForwarderSettings & { readonly outside: boolean };
-  private readonly kit: UpstreamKit & { readonly shared: UpstreamQueues };
+  private readonly deps: UpstreamDeps & { readonly shared: UpstreamQueues };
   private readonly servers = new Map<string, UpstreamInstance>();
   private readonly names = new Map<string, Names>();
   private readonly lookups = new Map<string, Promise<readonly string[]>>();
 
-  constructor(name: string, settings: ForwardingUpstream['settings'], kit: ForwardingUpstream['kit']) {
+  constructor(name: string, settings: ForwardingUpstream['settings'], deps: ForwardingUpstream['deps']) {
     this.name = name;
     this.title = settings.title;
     this.settings = settings;
-    this.kit = kit;
+    this.deps = deps;
   }
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
@@ -58,7 +58,7 @@ export class ForwardingUpstream implements Forwarder {
       };
       const { timeout } = this.settings;
       const late = (): void => fail(new ProxyError('UpstreamTimeout', `${host} was not resolved within ${timeout} ms`));
-      const stopTimer = timeout > 0 ? this.kit.timer(Math.min(timeout, longestTimerMs), late) : undefined;
+      const stopTimer = timeout > 0 ? this.deps.timer(Math.min(timeout, maxTimerMs), late) : undefined;
       this.resolve(host)
         .finally(stopTimer)
         .then(go, (error: unknown) => {
@@ -76,18 +76,18 @@ export class ForwardingUpstream implements Forwarder {
 
   private known(host: string): readonly string[] | null {
     const found = this.names.get(host);
-    return found === undefined || found.until < this.kit.now() ? null : found.addresses;
+    return found === undefined || found.until < this.deps.now() ? null : found.addresses;
   }
 
   private resolve(host: string): Promise<readonly string[]> {
     const under = this.lookups.get(host);
     if (under !== undefined) return under;
-    if (this.lookups.size >= mostLookups) return Promise.reject(new Error('too many names are being resolved'));
+    if (this.lookups.size >= maxLookups) return Promise.reject(new Error('too many names are being resolved'));
     const looking = lookup(host, { all: true })
       .then((found) => {
         const addresses = found.map(({ address }) => address);
-        this.names.set(host, { addresses, until: this.kit.now() + freshMs });
-        if (this.names.size > mostServers)
+        this.names.set(host, { addresses, until: this.deps.now() + freshMs });
+        if (this.names.size > maxServers)
           for (const oldest of this.names.keys()) {
             this.names.delete(oldest);
             break;
@@ -125,14 +125,14 @@ export class ForwardingUpstream implements Forwarder {
           setUpstreamHost: false,
           tls: { verify: true, ca: '', certificate: '', key: '' },
         },
-        this.kit,
+        this.deps,
       );
     // Move it to the end, as the most recently used.
     this.servers.delete(key);
     this.servers.set(key, server);
     if (isIP(host) === 0) server.setResolved({ [host]: addresses });
     for (const [oldest, unused] of this.servers) {
-      if (this.servers.size <= mostServers) break;
+      if (this.servers.size <= maxServers) break;
       this.servers.delete(oldest);
       unused.dispose();
     }
@@ -148,13 +148,18 @@ export class ForwardingUpstream implements Forwarder {
     let stop = (): void => {};
     const attempt = (index: number): void => {
       const address = to.addresses[index] ?? '';
-      stop = connect({ address, port: to.port, tls: null, protocol: 'http1', outside }, null, this.kit.shared.connect, {
-        connected: (socket) => new TcpTunnel(socket, request.tunnel).open(callbacks),
-        failed: (error) => {
-          if (index + 1 < to.addresses.length) attempt(index + 1);
-          else callbacks.error(error);
+      stop = connect(
+        { address, port: to.port, tls: null, protocol: 'http1', outside },
+        null,
+        this.deps.shared.connect,
+        {
+          connected: (socket) => new TcpTunnel(socket, request.tunnel).open(callbacks),
+          failed: (error) => {
+            if (index + 1 < to.addresses.length) attempt(index + 1);
+            else callbacks.error(error);
+          },
         },
-      });
+      );
     };
     attempt(0);
     return { cancel: () => stop() };

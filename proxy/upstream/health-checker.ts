@@ -7,7 +7,7 @@ import type { EndpointsContent, UpstreamContent } from '#proxy/contract/units.ts
 import { canonicalJson } from '#proxy/primitives/canonical.ts';
 import { endpointServers } from './endpoint-servers.ts';
 import { runProbe } from './health-probe.ts';
-import type { UpstreamKit } from './kit.ts';
+import type { UpstreamDeps } from './kit.ts';
 import { endpointOf } from './pool.ts';
 import type { Addresses } from '#proxy/primitives/resolver.ts';
 import { createUpstream } from './upstream-instance.ts';
@@ -15,7 +15,7 @@ import { createUpstream } from './upstream-instance.ts';
 /** Per pool. Further checks wait for their turn. */
 export const concurrentChecks = 32;
 /** Longer timers would fire at once. */
-const longestTimerMs = 2 ** 31 - 1;
+const maxTimerMs = 2 ** 31 - 1;
 
 type Server = UpstreamContent['servers'][number];
 type CheckedContent = UpstreamContent & { readonly health: HealthContent };
@@ -35,7 +35,7 @@ export class HealthChecker implements Disposable {
   /** Reasons by endpoint. */
   readonly unhealthy = new Map<string, string>();
   readonly results = { passed: 0, failed: 0 };
-  private readonly kit: UpstreamKit;
+  private readonly deps: UpstreamDeps;
   private readonly changed: (endpoint: string, reason: string | null) => void;
   private readonly members = new Map<string, Member>();
   private readonly due = new Set<Member>();
@@ -43,8 +43,8 @@ export class HealthChecker implements Disposable {
   private running = 0;
 
   /** `changed` gets each new verdict, with null for healthy. */
-  constructor(kit: UpstreamKit, changed: (endpoint: string, reason: string | null) => void) {
-    this.kit = kit;
+  constructor(deps: UpstreamDeps, changed: (endpoint: string, reason: string | null) => void) {
+    this.deps = deps;
     this.changed = changed;
   }
 
@@ -78,7 +78,7 @@ export class HealthChecker implements Disposable {
   }
 
   private schedule(member: Member, ms: number): void {
-    member.cancelTimer = this.kit.timer(Math.min(ms, longestTimerMs), () => {
+    member.cancelTimer = this.deps.timer(Math.min(ms, maxTimerMs), () => {
       this.due.add(member);
       if (this.running < concurrentChecks) void this.work();
     });
@@ -101,7 +101,7 @@ export class HealthChecker implements Disposable {
       if (member.stopped.signal.aborted) return;
     }
     // Jitter keeps pools and proxies from checking in lockstep.
-    this.schedule(member, interval * (1 - this.kit.random() / 10));
+    this.schedule(member, interval * (1 - this.deps.random() / 10));
     this.record(member, failure);
   }
 
@@ -124,12 +124,12 @@ export class HealthChecker implements Disposable {
         maxIdleConns: 1,
         maxIdleConnsPerHost: 1,
       },
-      this.kit,
+      this.deps,
     );
     try {
       upstream.setResolved({ [server.host]: [address] });
-      const timeout = Math.min(health.timeout, longestTimerMs);
-      return await runProbe(upstream, probe, { timeout, path: server.path, clock: this.kit, signal: stopped.signal });
+      const timeout = Math.min(health.timeout, maxTimerMs);
+      return await runProbe(upstream, probe, { timeout, path: server.path, clock: this.deps, signal: stopped.signal });
     } finally {
       upstream.dispose();
     }

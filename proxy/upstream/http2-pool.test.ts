@@ -473,10 +473,10 @@ describe('an upstream that speaks HTTP/2', () => {
       request.pipe(response);
     });
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    await using kit = await startHttp1();
+    await using harness = await startHttp1();
     using upstreams = new TestUpstreams();
     const text = 'long '.repeat(60_000);
-    for (const port of [(server.address() as AddressInfo).port, kit.listener.port]) {
+    for (const port of [(server.address() as AddressInfo).port, harness.listener.port]) {
       const upstream = upstreams.create(http2(port));
       const asked = [1, 2, 3].map(() => ask(upstream, makeRequest({ method: 'POST', body: textBody(text) })));
       for (const answer of await Promise.all(asked)) expect([answer.status, answer.text === text]).toEqual([200, true]);

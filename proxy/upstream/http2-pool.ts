@@ -4,7 +4,7 @@
 
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { Http2ClientConnection, type Http2ClientOwner } from '#proxy/http2/client.ts';
-import { connect, type ConnectKit, type ConnectTarget } from './connect.ts';
+import { connect, type ConnectDeps, type ConnectTarget } from './connect.ts';
 import type { Deadline } from './deadlines.ts';
 import { unwatchMemory, watchMemory } from './origin-memory.ts';
 import type { IdleBudget, IdleEntry } from './idle.ts';
@@ -25,22 +25,22 @@ export class Http2Pool implements Pool {
   readonly endpoint: string;
   open = 0;
   idleCount = 0;
-  private kit: ConnectKit;
+  private deps: ConnectDeps;
   budget: IdleBudget;
   private closing = false;
   private readonly usable: PooledHttp2[] = [];
   /** Connecting, or waiting for the origin's SETTINGS. */
   private readonly attempts: PooledHttp2[] = [];
 
-  constructor(target: ConnectTarget, kit: ConnectKit, budget: IdleBudget) {
+  constructor(target: ConnectTarget, deps: ConnectDeps, budget: IdleBudget) {
     this.target = target;
     this.endpoint = endpointOf(target);
-    this.kit = kit;
+    this.deps = deps;
     this.budget = budget;
   }
 
   apart(): Http2Pool {
-    return new Http2Pool(this.target, this.kit, this.budget);
+    return new Http2Pool(this.target, this.deps, this.budget);
   }
 
   take(): OriginConnection | null {
@@ -60,8 +60,8 @@ export class Http2Pool implements Pool {
     };
   }
 
-  move(kit: ConnectKit, budget: IdleBudget): void {
-    this.kit = kit;
+  move(deps: ConnectDeps, budget: IdleBudget): void {
+    this.deps = deps;
     for (const pooled of this.usable) pooled.leaveIdle();
     this.closing = false;
     this.budget = budget;
@@ -125,7 +125,7 @@ export class Http2Pool implements Pool {
     const pooled = new PooledHttp2(this);
     pooled.tickets.push(ticket);
     this.attempts.push(pooled);
-    connect(this.target, null, this.kit, {
+    connect(this.target, null, this.deps, {
       connected: (socket) => {
         this.open++;
         pooled.counted = true;

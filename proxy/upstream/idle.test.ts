@@ -3,7 +3,7 @@ import { FakeClock } from '#test/support/fake-clock.ts';
 import { DeadlineQueue } from './deadlines.ts';
 import { IdleBudget, IdleConnections, type IdleEntry } from './idle.ts';
 
-function world(bounds: { freely: number; most: number }): {
+function world(bounds: { freely: number; maxIdle: number }): {
   clock: FakeClock;
   thread: IdleConnections;
   upstream: () => IdleBudget;
@@ -36,7 +36,7 @@ function world(bounds: { freely: number; most: number }): {
 
 describe('idle connections of a thread', () => {
   it('are closed when there are many and they have been idle for a while, least recently used upstream first', () => {
-    const { clock, thread, upstream, rest, closed, counted } = world({ freely: 2, most: 100 });
+    const { clock, thread, upstream, rest, closed, counted } = world({ freely: 2, maxIdle: 100 });
     const [a, b, c] = [upstream(), upstream(), upstream()];
     rest(a, 'a1');
     rest(b, 'b1');
@@ -49,7 +49,7 @@ describe('idle connections of a thread', () => {
   });
 
   it('stay open if they are used occasionally, but are closed at any age above the hard limit', () => {
-    const { upstream, rest, closed } = world({ freely: 1, most: 3 });
+    const { upstream, rest, closed } = world({ freely: 1, maxIdle: 3 });
     const budgets = [upstream(), upstream(), upstream(), upstream()];
     for (const [index, budget] of budgets.slice(0, 3).entries()) rest(budget, `c${index}`);
     expect(closed).toEqual([]);

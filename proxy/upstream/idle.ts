@@ -8,10 +8,10 @@ import type { Deadline, DeadlineQueue } from './deadlines.ts';
 /** The soft limit, below which nothing is evicted. A connection takes about 8 KB. */
 export const freelyKept = 1024;
 /** The hard limit, equal to a single upstream's default. */
-export const mostKept = 10_240;
+export const maxIdleConnections = 10_240;
 const restMs = 1000;
 /** Evictions per newly idle connection. Two, so that a surplus shrinks. */
-const mostClosed = 2;
+const maxEvictions = 2;
 
 /** An idle connection. The fields belong to its budget. */
 export interface IdleEntry extends Deadline {
@@ -21,7 +21,7 @@ export interface IdleEntry extends Deadline {
 
 export interface IdleBounds {
   readonly freely: number;
-  readonly most: number;
+  readonly maxIdle: number;
 }
 
 /** Called with +1 when a connection becomes idle and with -1 when it stops being idle. */
@@ -36,7 +36,7 @@ export class IdleConnections {
   private first: IdleBudget | null = null;
   private last: IdleBudget | null = null;
 
-  constructor(counted: IdleCount, bounds: IdleBounds = { freely: freelyKept, most: mostKept }) {
+  constructor(counted: IdleCount, bounds: IdleBounds = { freely: freelyKept, maxIdle: maxIdleConnections }) {
     this.counted = counted;
     this.bounds = bounds;
   }
@@ -48,9 +48,9 @@ export class IdleConnections {
       this.unlink(budget);
       this.link(budget);
     }
-    for (let closed = 0; closed < mostClosed && this.total > this.bounds.freely; closed++) {
+    for (let closed = 0; closed < maxEvictions && this.total > this.bounds.freely; closed++) {
       const oldest = this.first?.oldest ?? null;
-      if (oldest === null || (this.total <= this.bounds.most && entry.due - oldest.due < restMs)) return;
+      if (oldest === null || (this.total <= this.bounds.maxIdle && entry.due - oldest.due < restMs)) return;
       oldest.expire();
     }
   }

@@ -163,11 +163,11 @@ describe('a connection whose server announces a request limit', () => {
   it.each([
     ['states the whole', () => 3, 3],
     ['counts down', (served: number) => 3 - served, 2],
-  ])('takes no more requests when the server %s', async (_, max, most) => {
+  ])('takes no more requests when the server %s', async (_, max, limit) => {
     await using origin = await startOrigin((served) => `\r\nKeep-Alive: timeout=5, max=${max(served)}`);
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(upstreamContentOf({ port: origin.port }));
-    for (let i = 0; i < 2 * most; i++) expect((await ask(upstream, post())).text).toBe('ok');
+    for (let i = 0; i < 2 * limit; i++) expect((await ask(upstream, post())).text).toBe('ok');
     expect(origin.connections).toHaveLength(2);
   });
 });

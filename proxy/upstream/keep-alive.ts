@@ -40,13 +40,13 @@ export class LearntTimeout {
   }
 
   /**
-   * Whether the server may be about to close a connection that has been idle for `idleMs`. `longestMs` is the idle time
+   * Whether the server may be about to close a connection that has been idle for `idleMs`. `maxIdleMs` is the idle time
    * of its oldest connection. If that has outlived the learnt timeout, the timeout is discarded: the server had another
    * reason to close, such as a restart.
    */
-  isNear(idleMs: number, longestMs: number): boolean {
+  isNear(idleMs: number, maxIdleMs: number): boolean {
     if (idleMs < usableMs(this.timeoutMs)) return false;
-    if (longestMs <= 2 * this.timeoutMs) return true;
+    if (maxIdleMs <= 2 * this.timeoutMs) return true;
     this.timeoutMs = Infinity;
     return false;
   }

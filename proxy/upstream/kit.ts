@@ -2,7 +2,7 @@
 
 import { withdrawalMs } from './awaited.ts';
 import { looksUntilStalled } from './call.ts';
-import { type ConnectKit, connectTimeoutMs } from './connect.ts';
+import { type ConnectDeps, connectTimeoutMs } from './connect.ts';
 import type { ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { type Clock, DeadlineQueue } from './deadlines.ts';
 import { FailureTally, type ServerFailures } from './failure-tally.ts';
@@ -14,7 +14,7 @@ import { SilentEndpoints } from './silent.ts';
 import type { Ejection } from './outliers.ts';
 
 /** What an upstream uses besides its content. Nothing is global. */
-export interface UpstreamKit extends Clock {
+export interface UpstreamDeps extends Clock {
   /** [0, 1). */
   random(): number;
   readonly connectPolicy: ConnectPolicy;
@@ -42,7 +42,7 @@ export interface UpstreamKit extends Clock {
 
 /** Shared by the upstreams of a thread. Each queue holds deadlines of one duration. */
 export interface UpstreamQueues {
-  readonly connect: ConnectKit;
+  readonly connect: ConnectDeps;
   readonly stalls: DeadlineQueue | null;
   readonly withdrawals: DeadlineQueue | null;
   readonly idle: DeadlineQueue;
@@ -52,16 +52,16 @@ export interface UpstreamQueues {
   readonly failures: FailureTally | null;
 }
 
-export function createQueues(kit: UpstreamKit): UpstreamQueues {
-  const { bodyIdleMs = 0, withdrawnMs = 30_000 } = kit;
+export function createQueues(deps: UpstreamDeps): UpstreamQueues {
+  const { bodyIdleMs = 0, withdrawnMs = 30_000 } = deps;
   return {
-    connect: { policy: kit.connectPolicy, deadlines: new DeadlineQueue(connectTimeoutMs, kit) },
-    stalls: bodyIdleMs > 0 ? new DeadlineQueue(bodyIdleMs / looksUntilStalled, kit) : null,
-    withdrawals: withdrawnMs > 0 ? new DeadlineQueue(withdrawalMs(withdrawnMs), kit) : null,
-    idle: new DeadlineQueue(idleTimeoutMs, kit),
+    connect: { policy: deps.connectPolicy, deadlines: new DeadlineQueue(connectTimeoutMs, deps) },
+    stalls: bodyIdleMs > 0 ? new DeadlineQueue(bodyIdleMs / looksUntilStalled, deps) : null,
+    withdrawals: withdrawnMs > 0 ? new DeadlineQueue(withdrawalMs(withdrawnMs), deps) : null,
+    idle: new DeadlineQueue(idleTimeoutMs, deps),
     byLength: new Map(),
     silent: new SilentEndpoints(),
-    failures: kit.onFailures === undefined ? null : new FailureTally(kit, kit.onFailures),
+    failures: deps.onFailures === undefined ? null : new FailureTally(deps, deps.onFailures),
   };
 }
 

@@ -11,8 +11,8 @@ import { contentDecoders, isGzip } from '#proxy/primitives/content-codings.ts';
 import { explained, statusError } from '#proxy/primitives/outbound-errors.ts';
 
 /** Bytes. Key sets and verdicts are a few KB. */
-const longestBody = 1024 * 1024;
-const longestReadMs = 10_000;
+const maxBodyBytes = 1024 * 1024;
+const maxReadMs = 10_000;
 const maxRedirects = 5;
 /** Idle connections are kept for the next call. */
 const idleConnections = { keepAlive: true, maxSockets: 32, maxFreeSockets: 4, timeout: 30_000 };
@@ -91,7 +91,7 @@ export class Outbound {
     signal.addEventListener('abort', () => this.reading.delete(url), { once: true });
     const same = this.reading.get(url);
     if (same !== undefined) return same;
-    const reading = this.fetch({ url, signal: AbortSignal.timeout(longestReadMs) }).finally(() => {
+    const reading = this.fetch({ url, signal: AbortSignal.timeout(maxReadMs) }).finally(() => {
       if (this.reading.get(url) === reading) this.reading.delete(url);
     });
     this.reading.set(url, reading);
@@ -131,7 +131,7 @@ export class Outbound {
   async ask(call: OutboundCall): Promise<OutboundAnswer> {
     const response = await this.send(call);
     const { statusCode: status = 0, headers: fields } = response;
-    const body = decompressed(await readBody(response, longestBody), fields['content-encoding']);
+    const body = decompressed(await readBody(response, maxBodyBytes), fields['content-encoding']);
     return { status, type: fields['content-type'] ?? '', body: body.toString() };
   }
 
@@ -180,10 +180,10 @@ function decompressed(body: Buffer, stated = ''): Buffer {
   const decode = contentDecoders.get(coding.toLowerCase());
   if (decode === undefined || body.length === 0) return body;
   try {
-    return decode(body, { maxOutputLength: longestBody });
+    return decode(body, { maxOutputLength: maxBodyBytes });
   } catch (cause) {
     const fault =
-      cause instanceof RangeError ? `longer than ${longestBody} bytes when decompressed` : `not valid ${coding}`;
+      cause instanceof RangeError ? `longer than ${maxBodyBytes} bytes when decompressed` : `not valid ${coding}`;
     throw new Error(`the response is ${fault}`, { cause });
   }
 }

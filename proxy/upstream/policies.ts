@@ -10,7 +10,7 @@ import { breakerState } from './breaker-state.ts';
 import { mayBeClientsFault } from './call.ts';
 import { CallbackRelay } from './callback-relay.ts';
 import { type CircuitBreaker, notPermitted, sharedBreaker } from './circuit-breaker.ts';
-import { type Deadline, type DeadlineQueue, longestTimerMs } from './deadlines.ts';
+import { type Deadline, type DeadlineQueue, maxTimerMs } from './deadlines.ts';
 import { Redirects } from './redirects.ts';
 import { isFailure, RetriedCall, type RetryOwner } from './retry.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
@@ -40,18 +40,18 @@ export class Policies {
   constructor(
     name: string,
     content: UpstreamContent,
-    kit: { readonly owner: RetryOwner; readonly shared: SharedCounters; readonly limits: DeadlineQueue | null },
+    deps: { readonly owner: RetryOwner; readonly shared: SharedCounters; readonly limits: DeadlineQueue | null },
   ) {
     const { breaker, retry, title } = content;
-    this.owner = kit.owner;
-    this.shared = kit.shared;
-    this.limits = kit.limits;
+    this.owner = deps.owner;
+    this.shared = deps.shared;
+    this.limits = deps.limits;
     this.retry = retry;
     this.redirects = content.redirects === undefined ? null : new Redirects(content, this);
     this.title = title;
     this.codes = breaker?.codes ?? [];
     this.name = name;
-    this.breaker = breaker === undefined ? null : sharedBreaker(name, breaker, kit.shared);
+    this.breaker = breaker === undefined ? null : sharedBreaker(name, breaker, deps.shared);
     const circuit = this.breaker;
     if (circuit === null) return;
     circuit.onChange = (to) => {
@@ -137,7 +137,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
     this.startedAt = now;
     if (limits !== null && waited > 0) {
       const ms = limits.ms - waited;
-      const cancel = owner.clock.timer(Math.min(Math.ceil(ms), longestTimerMs), () => this.expire());
+      const cancel = owner.clock.timer(Math.min(Math.ceil(ms), maxTimerMs), () => this.expire());
       this.rest = { due: limits.now() + ms, isShort: ms < waited, cancel };
     } else limits?.add(this);
     this.call = this.policies.sendInside(request, this);

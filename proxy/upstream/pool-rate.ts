@@ -5,11 +5,11 @@ import type { LiveState } from '#proxy/contract/live-state.ts';
 import type { UpstreamRate } from '#proxy/contract/upstream-rate.ts';
 import { RateLimitError } from '#proxy/limits/limit-headers.ts';
 import { refused } from '#proxy/limits/meter.ts';
-import { type LimitKit, RateLimit } from '#proxy/limits/rate-limit.ts';
+import { type LimitDeps, RateLimit } from '#proxy/limits/rate-limit.ts';
 import { canonicalJson } from '#proxy/primitives/canonical.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 
-export interface PoolRateKit extends LimitKit {
+export interface PoolRateDeps extends LimitDeps {
   count(event: 'refused' | 'delayed' | 'crowded'): void;
 }
 
@@ -22,17 +22,17 @@ export interface Forwarding {
 
 export class PoolRate {
   private readonly limit: RateLimit;
-  private readonly kit: PoolRateKit;
+  private readonly deps: PoolRateDeps;
   /** Reused, because a stack trace for each refusal would be expensive under overload. */
   private error: RateLimitError | null = null;
 
-  constructor(unit: string, rate: UpstreamRate, kit: PoolRateKit) {
-    this.kit = kit;
-    this.limit = new RateLimit(rate, `pool limit ${unit} ${canonicalJson(rate)}`, kit);
+  constructor(unit: string, rate: UpstreamRate, deps: PoolRateDeps) {
+    this.deps = deps;
+    this.limit = new RateLimit(rate, `pool limit ${unit} ${canonicalJson(rate)}`, deps);
   }
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks, next: Forwarding, waited = 0): UpstreamCall {
-    const now = this.kit.now();
+    const now = this.deps.now();
     const wait = this.limit.take('', now);
     if (wait === 0) return next.forward(request, callbacks, waited);
     if (wait !== refused) {
@@ -41,7 +41,7 @@ export class PoolRate {
       const limit = next.timeLimit;
       return this.delay(ms, () => next.forward(request, callbacks, ms < wait ? limit : waited + wait));
     }
-    this.kit.count('refused');
+    this.deps.count('refused');
     this.error ??= new RateLimitError(this.limit.settings);
     this.error.retryAfterMs = this.limit.retryAfter(now);
     callbacks.error(this.error);
@@ -49,7 +49,7 @@ export class PoolRate {
   }
 
   states(): Iterable<LiveState> {
-    return this.limit.states(`rate limit ${this.limit.settings.name}`, this.kit.now());
+    return this.limit.states(`rate limit ${this.limit.settings.name}`, this.deps.now());
   }
 
   dispose(): void {
@@ -57,9 +57,9 @@ export class PoolRate {
   }
 
   private delay(ms: number, send: () => UpstreamCall): UpstreamCall {
-    this.kit.count('delayed');
+    this.deps.count('delayed');
     let call = noCall;
-    const cancelTimer = this.kit.timer(Math.min(Math.ceil(ms), longestTimer), () => (call = send()));
+    const cancelTimer = this.deps.timer(Math.min(Math.ceil(ms), maxTimerMs), () => (call = send()));
     return {
       get endpoint() {
         return call.endpoint;
@@ -72,5 +72,5 @@ export class PoolRate {
   }
 }
 
-const longestTimer = 2 ** 31 - 1;
+const maxTimerMs = 2 ** 31 - 1;
 const noCall: UpstreamCall = { endpoint: '', cancel() {} };

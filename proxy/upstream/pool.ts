@@ -10,7 +10,7 @@ import { ClientConnection, type ConnectionOwner } from '#proxy/http1/client.ts';
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body } from '#proxy/exchange/exchange.ts';
 import type { Destination, ExchangeObserver, OutgoingRequest } from '#proxy/http/client-exchange.ts';
-import { connect, type ConnectKit, type ConnectTarget } from './connect.ts';
+import { connect, type ConnectDeps, type ConnectTarget } from './connect.ts';
 import type { Deadline } from './deadlines.ts';
 import type { IdleBudget, IdleEntry } from './idle.ts';
 import { LearntTimeout, readKeepAlive } from './keep-alive.ts';
@@ -56,7 +56,7 @@ export interface Pool {
   /** Opens a connection for `waiter`. The returned function cancels the attempt. */
   connect(waiter: ConnectionWaiter, upgrade: boolean): () => void;
   /** Transfers the pool to another upstream and its limits. */
-  move(kit: ConnectKit, budget: IdleBudget): void;
+  move(deps: ConnectDeps, budget: IdleBudget): void;
   /** A reused connection timed out, so those idle since before `since` may be dead too. */
   doubt?(since: number): void;
   /** Closes idle connections. Connections in use close when they are done. */
@@ -70,16 +70,16 @@ export class EndpointPool implements Pool {
   readonly endpoint: string;
   /** Connected, idle or in use. */
   open = 0;
-  private kit: ConnectKit;
+  private deps: ConnectDeps;
   budget: IdleBudget;
   private readonly idle: PooledConnection[] = [];
   private readonly timeout = new LearntTimeout();
   private closing = false;
 
-  constructor(target: ConnectTarget, kit: ConnectKit, budget: IdleBudget) {
+  constructor(target: ConnectTarget, deps: ConnectDeps, budget: IdleBudget) {
     this.target = target;
     this.endpoint = endpointOf(target);
-    this.kit = kit;
+    this.deps = deps;
     this.budget = budget;
   }
 
@@ -88,7 +88,7 @@ export class EndpointPool implements Pool {
   }
 
   apart(): EndpointPool {
-    return new EndpointPool(this.target, this.kit, this.budget);
+    return new EndpointPool(this.target, this.deps, this.budget);
   }
 
   /** An idle connection, or null. */
@@ -110,7 +110,7 @@ export class EndpointPool implements Pool {
   connect(waiter: ConnectionWaiter): () => void {
     const pooled = new PooledConnection(this);
     const { connection } = pooled;
-    return connect(this.target, connection.onread, this.kit, {
+    return connect(this.target, connection.onread, this.deps, {
       connected: (socket: Socket) => {
         this.open++;
         connection.attach(socket);
@@ -122,8 +122,8 @@ export class EndpointPool implements Pool {
   }
 
   /** Transfers the pool to another upstream and its limits. */
-  move(kit: ConnectKit, budget: IdleBudget): void {
-    this.kit = kit;
+  move(deps: ConnectDeps, budget: IdleBudget): void {
+    this.deps = deps;
     const moved = this.idle.splice(0);
     for (const pooled of moved) this.leaveIdle(pooled);
     this.closing = false;

@@ -120,11 +120,11 @@ describe('connections that send a PROXY header to their origin', () => {
 
 it('forgets clients without connections', () => {
   const clock = { now: () => 0, timer: () => () => {} };
-  const kit = { policy: allowAll, deadlines: new DeadlineQueue(1000, clock) };
+  const deps = { policy: allowAll, deadlines: new DeadlineQueue(1000, clock) };
   const budget = new IdleBudget(10, 10, new DeadlineQueue(1000, clock));
   const target = { address: '127.0.0.1', port: 1, tls: null, protocol: 'http1' } as const;
   const create = (...[to, of, idle]: ConstructorParameters<typeof EndpointPool>) => new EndpointPool(to, of, idle);
-  const pool = new RelayedPool({ target, version: 'v1' }, create, kit, budget);
+  const pool = new RelayedPool({ target, version: 'v1' }, create, deps, budget);
   for (let port = 1; port <= 1000; port++) expect(pool.of({ ...a, port }).take(false)).toBeNull();
   expect(pool.size).toBeLessThanOrEqual(64);
 });

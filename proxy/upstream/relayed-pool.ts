@@ -1,7 +1,7 @@
 // Connections to one endpoint that uses the PROXY protocol. The header applies to the whole connection, so clients
 // cannot share one. Each client has its own pool for as long as it has connections.
 
-import type { ConnectKit, ConnectTarget } from './connect.ts';
+import type { ConnectDeps, ConnectTarget } from './connect.ts';
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { IdleBudget } from './idle.ts';
 import { type ConnectionWaiter, endpointOf, type OriginConnection, type Pool } from './pool.ts';
@@ -16,23 +16,23 @@ export class RelayedPool implements Pool {
   readonly upgrades: boolean;
   private readonly target: ConnectTarget;
   private readonly version: RelayVersion;
-  private readonly create: (target: ConnectTarget, kit: ConnectKit, budget: IdleBudget) => Pool;
+  private readonly create: (target: ConnectTarget, deps: ConnectDeps, budget: IdleBudget) => Pool;
   private readonly clients = new Map<string, ClientPool>();
-  private kit: ConnectKit;
+  private deps: ConnectDeps;
   private budget: IdleBudget;
   private sweepAt = firstSweep;
   private closing = false;
 
   constructor(
     { target, version }: { readonly target: ConnectTarget; readonly version: RelayVersion },
-    create: (target: ConnectTarget, kit: ConnectKit, budget: IdleBudget) => Pool,
-    kit: ConnectKit,
+    create: (target: ConnectTarget, deps: ConnectDeps, budget: IdleBudget) => Pool,
+    deps: ConnectDeps,
     budget: IdleBudget,
   ) {
     this.target = target;
     this.version = version;
     this.create = create;
-    this.kit = kit;
+    this.deps = deps;
     this.budget = budget;
     this.endpoint = endpointOf(target);
     this.upgrades = target.protocol !== 'http2';
@@ -45,7 +45,7 @@ export class RelayedPool implements Pool {
     if (pool === undefined) {
       if (this.clients.size >= this.sweepAt) this.forgetUnused();
       const relay = relayHeader(this.version, client);
-      pool = new ClientPool(this.create({ ...this.target, relay }, this.kit, this.budget));
+      pool = new ClientPool(this.create({ ...this.target, relay }, this.deps, this.budget));
       if (this.closing) pool.drain();
       this.clients.set(key, pool);
     }
@@ -71,8 +71,8 @@ export class RelayedPool implements Pool {
 
   apart(): RelayedPool {
     const { target, version } = this;
-    const create: typeof this.create = (to, kit, budget) => this.create(to, kit, budget).apart();
-    return new RelayedPool({ target, version }, create, this.kit, this.budget);
+    const create: typeof this.create = (to, deps, budget) => this.create(to, deps, budget).apart();
+    return new RelayedPool({ target, version }, create, this.deps, this.budget);
   }
 
   take(upgrade: boolean): OriginConnection | null {
@@ -83,11 +83,11 @@ export class RelayedPool implements Pool {
     return this.of(null).connect(waiter, upgrade);
   }
 
-  move(kit: ConnectKit, budget: IdleBudget): void {
-    this.kit = kit;
+  move(deps: ConnectDeps, budget: IdleBudget): void {
+    this.deps = deps;
     this.budget = budget;
     this.closing = false;
-    for (const pool of this.clients.values()) pool.move(kit, budget);
+    for (const pool of this.clients.values()) pool.move(deps, budget);
   }
 
   drain(): void {
@@ -161,8 +161,8 @@ class ClientPool implements Pool {
     };
   }
 
-  move(kit: ConnectKit, budget: IdleBudget): void {
-    this.pool.move(kit, budget);
+  move(deps: ConnectDeps, budget: IdleBudget): void {
+    this.pool.move(deps, budget);
   }
 
   drain(): void {

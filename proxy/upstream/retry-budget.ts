@@ -6,7 +6,7 @@ const usualReserve = 10;
 /** Per millisecond. */
 const refill = 1 / 1000;
 /** Retries that can be saved up for a burst of failures, in addition to one for each request in progress. */
-const most = 100;
+const max = 100;
 /** How long an exhausted budget is reported. */
 const reportMs = 15_000;
 
@@ -23,7 +23,7 @@ export class RetryBudget {
 
   /** Requests pile up at a server that hangs, and then time out together. */
   request(inProgress: number): void {
-    this.left = Math.min(this.left + share, most + inProgress);
+    this.left = Math.min(this.left + share, max + inProgress);
   }
 
   /** Returns false if the budget is exhausted. */

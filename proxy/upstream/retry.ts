@@ -28,19 +28,19 @@ export interface RetryOwner {
   attempt(request: UpstreamRequest, callbacks: UpstreamCallbacks, failed: ReadonlySet<string> | null): UpstreamCall;
 }
 
-interface RetryKit {
+interface RetryDeps {
   readonly owner: RetryOwner;
   count(event: UpstreamEvent): void;
 }
 
 /** Caps exponential delays, unless the base delay is longer. */
-const longestWaitMs = 60_000;
+const maxWaitMs = 60_000;
 
 /** Another attempt would end the same way. */
 const final: ReadonlySet<ProxyErrorCode> = new Set(['ConnectForbidden', 'UpstreamTooLarge', 'UpgradeRefused']);
 
 export class RetriedCall extends CallbackRelay implements UpstreamCall {
-  private readonly kit: RetryKit;
+  private readonly deps: RetryDeps;
   private readonly owner: RetryOwner;
   private readonly policy: RetryPolicy;
   private readonly request: UpstreamRequest;
@@ -48,10 +48,10 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
   private failed: Set<string> | null = null;
   private cancelWait: (() => void) | null = null;
 
-  constructor(kit: RetryKit, policy: RetryPolicy, request: UpstreamRequest, callbacks: UpstreamCallbacks) {
+  constructor(deps: RetryDeps, policy: RetryPolicy, request: UpstreamRequest, callbacks: UpstreamCallbacks) {
     super(callbacks);
-    this.kit = kit;
-    this.owner = kit.owner;
+    this.deps = deps;
+    this.owner = deps.owner;
     this.policy = policy;
     this.request = request;
   }
@@ -71,7 +71,7 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
   head(head: ResponseHead, body: Body | null): void {
     const { call } = this;
     const failed = isFailure(this.policy.codes, head.status);
-    if (!failed && this.attempts > 1) this.kit.count('retry_succeeded');
+    if (!failed && this.attempts > 1) this.deps.count('retry_succeeded');
     if (call === null || !failed || !this.mayRepeat(null)) {
       this.callbacks.head(head, body);
       return;
@@ -97,7 +97,7 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
     const unsent = cause !== null && (cause.retry === 'unsent' || cause.code === 'NoEndpoint');
     if (cause !== null && (final.has(cause.code) || (cause.source !== 'upstream' && !unsent))) return false;
     const decision = this.decide(unsent);
-    this.kit.count(decision);
+    this.deps.count(decision);
     return decision === 'retry';
   }
 
@@ -124,7 +124,7 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
 
 /** Milliseconds to wait after the given attempt, counted from 1. `random` is in [0, 1). */
 export function waitBefore({ wait, growth, jitter }: RetryPolicy, attempt: number, random: number): number {
-  const base = Math.min(wait * growth ** (attempt - 1), Math.max(wait, longestWaitMs));
+  const base = Math.min(wait * growth ** (attempt - 1), Math.max(wait, maxWaitMs));
   return Math.round(base * (1 + jitter * (2 * random - 1)));
 }
 

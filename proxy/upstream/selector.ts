@@ -15,7 +15,7 @@ import { StickySessions } from './sticky.ts';
 import type { Target } from './target.ts';
 import type { UpstreamRequest } from './upstream.ts';
 
-interface SelectorKit {
+interface SelectorDeps {
   now(): number;
   random(): number;
   readonly onEjected?: (upstream: string, ejection: Ejection) => void;
@@ -31,7 +31,7 @@ interface Members {
 
 /** The fraction of its normal traffic that a server gets at the beginning of a slow start. */
 const initialShare = 0.1;
-const mostSkips = 16;
+const maxSkips = 16;
 
 /** Errors that count against a server. */
 const failureKinds: Partial<Record<ProxyErrorCode, string>> = {
@@ -54,7 +54,7 @@ export class Selector implements Balancer<Target> {
   /** Targets that may get requests, each reduced to its usable addresses. */
   usable: readonly Target[] = [];
   private readonly name: string;
-  private readonly kit: SelectorKit;
+  private readonly deps: SelectorDeps;
   private readonly outliers = new Outliers();
   private members: Members;
   private unhealthy: ReadonlySet<string> = new Set();
@@ -67,9 +67,9 @@ export class Selector implements Balancer<Target> {
   /** Targets that exist before the first request need no slow start. */
   private used = false;
 
-  constructor(name: string, content: UpstreamContent, kit: SelectorKit) {
+  constructor(name: string, content: UpstreamContent, deps: SelectorDeps) {
     this.name = name;
-    this.kit = kit;
+    this.deps = deps;
     this.members = { content, targets: [], byClient: false, awaited: null };
     this.policy = this.createPolicy(0);
   }
@@ -98,13 +98,13 @@ export class Selector implements Balancer<Target> {
 
   pick(request: UpstreamRequest, choice?: Choice<Target>): Target | null {
     this.used = true;
-    if (this.nextReturn !== Number.POSITIVE_INFINITY && this.kit.now() >= this.nextReturn) this.refresh();
+    if (this.nextReturn !== Number.POSITIVE_INFINITY && this.deps.now() >= this.nextReturn) this.refresh();
     const assigned = this.sticky?.find(request, choice?.passed) ?? null;
     if (assigned !== null) return assigned;
     const first = this.policy.pick(request, choice);
     if (first === null || this.admits(first)) return first;
     const passed = new Set(choice?.passed).add(first);
-    for (let skips = 0; skips < mostSkips && passed.size < this.usable.length; skips++) {
+    for (let skips = 0; skips < maxSkips && passed.size < this.usable.length; skips++) {
       const target = this.policy.pick(request, { client: choice?.client, passed });
       if (target === null) break;
       if (this.admits(target)) return target;
@@ -122,7 +122,7 @@ export class Selector implements Balancer<Target> {
     if (spec.codes.length === 0 ? status >= 500 : spec.codes.includes(status))
       this.count(endpoint, `${status} responses`, false);
     else if (grpcFailures.has(headers.get('grpc-status') ?? '')) this.count(endpoint, 'gRPC errors', false);
-    else if (this.outliers.some) this.outliers.succeeded(endpoint, spec, this.kit.now());
+    else if (this.outliers.some) this.outliers.succeeded(endpoint, spec, this.deps.now());
   }
 
   failed(endpoint: string, { code }: ProxyError): void {
@@ -136,7 +136,7 @@ export class Selector implements Balancer<Target> {
   eject(ejection: Ejection): boolean {
     const { endpoint } = ejection;
     const { content, awaited } = this.members;
-    const now = this.kit.now();
+    const now = this.deps.now();
     if (now >= this.nextReturn) this.refresh();
     const target = this.usable.find(({ pools }) => pools.some((pool) => pool.endpoint === endpoint));
     if (content.outliers === undefined || target === undefined || this.outliers.isEjected(endpoint, now)) return false;
@@ -151,10 +151,10 @@ export class Selector implements Balancer<Target> {
 
   private count(endpoint: string, kind: string, hangs: boolean): void {
     const spec = this.members.content.outliers;
-    const due = spec === undefined ? null : this.outliers.failed(endpoint, kind, { spec, now: this.kit.now() });
+    const due = spec === undefined ? null : this.outliers.failed(endpoint, kind, { spec, now: this.deps.now() });
     if (due === null) return;
     const ejection = { ...due, hangs };
-    if (this.eject(ejection)) this.kit.onEjected?.(this.name, ejection);
+    if (this.eject(ejection)) this.deps.onEjected?.(this.name, ejection);
   }
 
   /** A server that is back from an ejection gets one request at a time. A server in slow start gets a growing share. */
@@ -164,14 +164,14 @@ export class Selector implements Balancer<Target> {
     if (busy && target.pools.every(({ endpoint }) => outliers.isSuspect(endpoint))) return false;
     const since = warming.size === 0 ? undefined : warming.get(target.id);
     if (since === undefined) return true;
-    const share = (this.kit.now() - since) / (this.members.content.slowStart ?? 1);
+    const share = (this.deps.now() - since) / (this.members.content.slowStart ?? 1);
     if (share >= 1) warming.delete(target.id);
-    return this.kit.random() < Math.max(initialShare, share);
+    return this.deps.random() < Math.max(initialShare, share);
   }
 
   private refresh(): void {
     const { content, targets } = this.members;
-    const now = this.kit.now();
+    const now = this.deps.now();
     const healthy = without(targets, (endpoint) => this.unhealthy.has(endpoint));
     const left = without(healthy, (endpoint) => this.outliers.isEjected(endpoint, now));
     // The other servers may have been removed since the ejection.
@@ -183,7 +183,7 @@ export class Selector implements Balancer<Target> {
     this.policy = this.createPolicy(this.policy.position);
     const { sticky } = content;
     this.sticky =
-      sticky === undefined ? null : new StickySessions(sticky, { all: targets, usable }, () => this.kit.random());
+      sticky === undefined ? null : new StickySessions(sticky, { all: targets, usable }, () => this.deps.random());
   }
 
   private trackSlowStarts(usable: readonly Target[], now: number): void {
@@ -201,7 +201,7 @@ export class Selector implements Balancer<Target> {
   private createPolicy(position: number): Balancer<Target> {
     const { usable, members } = this;
     if (members.byClient) return createClientAffinity(usable);
-    const options = { random: () => this.kit.random(), position };
+    const options = { random: () => this.deps.random(), position };
     const { policy, key } = members.content.selection ?? { policy: members.content.balancer, key: [] };
     if (policy === 'moduloHash') return createModuloHash(usable, key);
     if (policy !== 'consistentHash') return createBalancer(policy, usable, options);

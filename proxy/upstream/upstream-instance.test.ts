@@ -260,8 +260,8 @@ describe('TLS to servers', () => {
 
   it('is refused before it serves if a certificate is unreadable', () => {
     const content = upstreamContentOf({ port: 1, content: { tls: { ...tls, certificate: 'x', key: 'y' } } });
-    const kit = { now: () => 0, random: () => 0, timer: () => () => {}, connectPolicy: { allows: () => true } };
-    expect(() => createUpstream('u', content, kit)).toThrow();
+    const deps = { now: () => 0, random: () => 0, timer: () => () => {}, connectPolicy: { allows: () => true } };
+    expect(() => createUpstream('u', content, deps)).toThrow();
   });
 });
 

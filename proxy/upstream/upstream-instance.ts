@@ -16,14 +16,14 @@ import { AwaitedCalls } from './awaited.ts';
 import { type Balancer, createBalancer } from './balancer.ts';
 import { Call, type CallOwner, looksUntilStalled } from './call.ts';
 import { createClientAffinity } from './client-affinity.ts';
-import { type ConnectKit, type ConnectTarget, TlsTarget, tlsContext } from './connect.ts';
+import { type ConnectDeps, type ConnectTarget, TlsTarget, tlsContext } from './connect.ts';
 import { Concurrency } from './concurrency.ts';
 import type { DeadlineQueue } from './deadlines.ts';
 import { endpointServers, onlyTerminating, statedServers } from './endpoint-servers.ts';
 import type { FailureTally } from './failure-tally.ts';
 import { Http2Pool } from './http2-pool.ts';
 import { IdleBudget } from './idle.ts';
-import { createQueues, disposeQueues, queueOf, type UpstreamKit, type UpstreamQueues } from './kit.ts';
+import { createQueues, disposeQueues, queueOf, type UpstreamDeps, type UpstreamQueues } from './kit.ts';
 import { EndpointPool, type Pool } from './pool.ts';
 import { Logins, logsIn } from './logins.ts';
 import { noMeshCertificate } from './mesh-client.ts';
@@ -50,8 +50,8 @@ export interface UpstreamStats {
 type Server = UpstreamContent['servers'][number];
 
 /** Throws when the TLS settings cannot be used: the unit is rejected before it serves. */
-export function createUpstream(name: string, content: UpstreamContent, kit: UpstreamKit): UpstreamInstance {
-  return new UpstreamInstance(name, content, kit);
+export function createUpstream(name: string, content: UpstreamContent, deps: UpstreamDeps): UpstreamInstance {
+  return new UpstreamInstance(name, content, deps);
 }
 
 export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
@@ -60,7 +60,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   readonly deadlines: DeadlineQueue | null;
   private readonly queues: UpstreamQueues;
   readonly content: UpstreamContent;
-  private readonly kit: UpstreamKit;
+  private readonly deps: UpstreamDeps;
   private readonly budget: IdleBudget;
   /** An array, because most upstreams have few pools. Ten thousand Maps would be larger than their contents. */
   private pools: readonly KeyedPool[] = [];
@@ -90,22 +90,22 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   active = 0;
   private disposed = false;
 
-  constructor(name: string, content: UpstreamContent, kit: UpstreamKit) {
+  constructor(name: string, content: UpstreamContent, deps: UpstreamDeps) {
     this.name = name;
     this.title = content.title;
     this.content = content;
-    this.kit = kit;
-    this.queues = kit.shared ?? createQueues(kit);
-    this.deadlines = content.timeout > 0 ? queueOf(this.queues, content.timeout, kit) : null;
+    this.deps = deps;
+    this.queues = deps.shared ?? createQueues(deps);
+    this.deadlines = content.timeout > 0 ? queueOf(this.queues, content.timeout, deps) : null;
     this.policies = this.policiesOf(content);
-    this.budget = new IdleBudget(content.maxIdleConns, content.maxIdleConnsPerHost, this.queues.idle, kit.idle);
+    this.budget = new IdleBudget(content.maxIdleConns, content.maxIdleConnsPerHost, this.queues.idle, deps.idle);
     this.awaited = content.endpoints === null && content.outliers === undefined ? null : new AwaitedCalls();
-    this.selector = needsSelector(content) ? new Selector(name, content, kit) : null;
-    this.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, kit.common);
+    this.selector = needsSelector(content) ? new Selector(name, content, deps) : null;
+    this.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, deps.common);
     const { ca, certificate, key, mesh } = content.tls;
-    if (mesh === true) kit.mesh?.need();
+    if (mesh === true) deps.mesh?.need();
     if (ca !== '' || certificate !== '' || key !== '') this.secureContext = tlsContext(content.tls);
-    this.balancer = createBalancer(content.balancer, [], { random: () => kit.random(), position: 0 });
+    this.balancer = createBalancer(content.balancer, [], { random: () => deps.random(), position: 0 });
     this.rebuild();
   }
 
@@ -120,7 +120,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   get stalls(): DeadlineQueue | null {
     const { idleTimeout } = this.content;
     if (idleTimeout === undefined) return this.queues.stalls;
-    return idleTimeout === 0 ? null : queueOf(this.queues, idleTimeout / looksUntilStalled, this.kit);
+    return idleTimeout === 0 ? null : queueOf(this.queues, idleTimeout / looksUntilStalled, this.deps);
   }
 
   get limitsStreams(): boolean {
@@ -135,12 +135,12 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     return this.content.endpoints?.startsWith(sidecarEndpointsPrefix) === true;
   }
 
-  private get connectKit(): ConnectKit {
+  private get connectDeps(): ConnectDeps {
     const {
       queues,
       content: { connectTimeout: ms },
     } = this;
-    return ms === undefined ? queues.connect : { ...queues.connect, deadlines: queueOf(queues, ms, this.kit) };
+    return ms === undefined ? queues.connect : { ...queues.connect, deadlines: queueOf(queues, ms, this.deps) };
   }
 
   get readyServers(): readonly string[] {
@@ -158,14 +158,14 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   private policiesOf(content: UpstreamContent): Policies | null {
     const { retry, breaker, timeLimit } = content;
     if (retry === undefined && breaker === undefined && timeLimit === undefined && !content.redirects) return null;
-    const { kit } = this;
-    const limits = timeLimit === undefined ? null : queueOf(this.queues, timeLimit, kit);
-    const own: SharedCounters = { now: () => kit.now(), counters: (_, slots) => new Int32Array(slots) };
-    return new Policies(this.name, content, { owner: this, shared: kit.common ?? own, limits });
+    const { deps } = this;
+    const limits = timeLimit === undefined ? null : queueOf(this.queues, timeLimit, deps);
+    const own: SharedCounters = { now: () => deps.now(), counters: (_, slots) => new Int32Array(slots) };
+    return new Policies(this.name, content, { owner: this, shared: deps.common ?? own, limits });
   }
 
-  get clock(): UpstreamKit {
-    return this.kit;
+  get clock(): UpstreamDeps {
+    return this.deps;
   }
 
   states(): Iterable<LiveState> {
@@ -179,7 +179,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   attempt(request: UpstreamRequest, callbacks: UpstreamCallbacks, failed: ReadonlySet<string> | null): UpstreamCall {
     if (failed !== null && this.successor !== null) return this.successor.attempt(request, callbacks, failed);
     if (this.content.tls.mesh === true) {
-      const { mesh } = this.kit;
+      const { mesh } = this.deps;
       if (mesh === undefined || mesh.credentials === null) {
         callbacks.error(noMeshCertificate());
         return noCall;
@@ -208,7 +208,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
       callbacks.error(new ProxyError('BadRequest', "the path leads above that of the server's URL"));
       return noCall;
     }
-    if (this.concurrency?.acquire(this.content.maxConcurrent ?? 0, this.kit.thread) === false) {
+    if (this.concurrency?.acquire(this.content.maxConcurrent ?? 0, this.deps.thread) === false) {
       callbacks.error(new ProxyError('PoolFull', `${this.title} has reached \`maxConcurrentRequests\``));
       return noCall;
     }
@@ -248,7 +248,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     const passed = new Set<Target>();
     const now = silent.some ? this.now() : 0;
     let resting: Target | null = null;
-    for (let picks = Math.min(this.targets.length, mostPicks); picks > 0; picks--) {
+    for (let picks = Math.min(this.targets.length, maxPicks); picks > 0; picks--) {
       const target = this.balancer.pick(request, { client, passed });
       if (target === null) break;
       passed.add(target);
@@ -257,7 +257,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
       // A target with several addresses chooses a responsive address itself.
       if (!silent.some || pool === undefined || others.length > 0) return target;
       if (!silent.rests(pool.endpoint, now)) {
-        silent.asked(pool.endpoint, now, this.connectKit.deadlines.ms);
+        silent.asked(pool.endpoint, now, this.connectDeps.deadlines.ms);
         return target;
       }
       resting ??= target;
@@ -273,7 +273,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   /** For pools where only some servers speak HTTP/1.1; null = none does. */
   private upgradingTarget(): Target | null {
     const able = this.usable.filter(({ upgrades, weight }) => upgrades && weight !== 0);
-    return able[Math.floor(this.kit.random() * able.length)] ?? null;
+    return able[Math.floor(this.deps.random() * able.length)] ?? null;
   }
 
   private noUpgrade(): ProxyError {
@@ -346,13 +346,13 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
         const taken = former.get(own.key);
         if (taken === undefined) return own;
         former.delete(own.key);
-        taken.pool.move(this.connectKit, this.budget);
+        taken.pool.move(this.connectDeps, this.budget);
         return taken;
       });
       previous.pools = Array.from(former.values());
       this.logins = previous.logins;
       previous.logins = null;
-      for (const pool of this.logins?.pools ?? []) pool.move(this.connectKit, this.budget);
+      for (const pool of this.logins?.pools ?? []) pool.move(this.connectDeps, this.budget);
     }
     this.rebuild(position);
     if (sameEndpoints) this.tellAwaited(previous.endpoints);
@@ -380,26 +380,26 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   now(): number {
-    return this.kit.now();
+    return this.deps.now();
   }
 
   stalled(): void {
-    this.kit.onStalled?.();
+    this.deps.onStalled?.();
   }
 
   left(): void {
     this.active--;
-    this.concurrency?.release(this.kit.thread);
+    this.concurrency?.release(this.deps.thread);
     if (this.disposed) this.stopTimersWhenDone();
   }
 
   private stopTimersWhenDone(): void {
-    if (this.active === 0 && this.queues !== this.kit.shared) disposeQueues(this.queues);
+    if (this.active === 0 && this.queues !== this.deps.shared) disposeQueues(this.queues);
   }
 
   /** Rebuilds the targets, with pools for exactly their addresses. */
   private rebuild(position = this.balancer.position): void {
-    this.meshGeneration = this.kit.mesh?.generation ?? 0;
+    this.meshGeneration = this.deps.mesh?.generation ?? 0;
     const former = byKey(this.pools);
     const used = new Map<string, KeyedPool>();
     const poolOf = (server: Server, address: string): Pool => this.poolOf(server, address, { former, used });
@@ -425,7 +425,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     const { selector, content, awaited } = this;
     if (selector !== null) this.balancer = selector.update({ content, targets: this.targets, byClient, awaited });
     else if (byClient) this.balancer = createClientAffinity(this.targets);
-    else this.balancer = createBalancer(content.balancer, this.targets, { random: () => this.kit.random(), position });
+    else this.balancer = createBalancer(content.balancer, this.targets, { random: () => this.deps.random(), position });
   }
 
   private poolOf(
@@ -454,28 +454,28 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   private createPool(to: ConnectTarget): Pool {
-    const { budget, connectKit } = this;
+    const { budget, connectDeps } = this;
     const { proxyProtocol: version } = this.content;
-    if (version === undefined) return this.plainPool(to, connectKit, budget);
-    const create = (target: ConnectTarget, kit: ConnectKit, of: IdleBudget): Pool => this.plainPool(target, kit, of);
-    return new RelayedPool({ target: to, version }, create, connectKit, budget);
+    if (version === undefined) return this.plainPool(to, connectDeps, budget);
+    const create = (target: ConnectTarget, deps: ConnectDeps, of: IdleBudget): Pool => this.plainPool(target, deps, of);
+    return new RelayedPool({ target: to, version }, create, connectDeps, budget);
   }
 
-  private plainPool(to: ConnectTarget, connectKit: ConnectKit, budget: IdleBudget): Pool {
+  private plainPool(to: ConnectTarget, connectDeps: ConnectDeps, budget: IdleBudget): Pool {
     switch (to.protocol) {
       case 'http2':
-        return new Http2Pool(to, connectKit, budget);
+        return new Http2Pool(to, connectDeps, budget);
       case 'auto':
-        return new AutoPool(to, connectKit, budget, () => this.kit.now());
+        return new AutoPool(to, connectDeps, budget, () => this.deps.now());
       case 'http1':
-        return new EndpointPool(to, connectKit, budget);
+        return new EndpointPool(to, connectDeps, budget);
     }
   }
 
   private tlsTarget(servername: string): TlsTarget {
     const { tls } = this.content;
     // Without credentials, attempt() lets no request reach the pools of the mesh.
-    const ofMesh = tls.mesh === true ? this.kit.mesh?.context : null;
+    const ofMesh = tls.mesh === true ? this.deps.mesh?.context : null;
     const context = ofMesh ?? (this.secureContext ??= tlsContext(tls));
     return new TlsTarget(context, servername, tls.verify, tls.subjectAltNames);
   }
@@ -492,5 +492,5 @@ function pick(names: Addresses, servers: readonly Server[]): Map<string, readonl
   return picked;
 }
 
-const mostPicks = 16;
+const maxPicks = 16;
 const noCall: UpstreamCall = { endpoint: '', cancel() {} };

@@ -7,7 +7,7 @@ import { forPath, forQuery, forUrl, toBytes } from './bytes.ts';
 const variable = /\$(?:\$|([1-9]|[a-z_]\w*)|\{([^{}\s]+)\})/gi;
 
 /** A few assignments such as `$a$a` would otherwise fill the memory. */
-const longestValue = 256 * 1024;
+const maxValueLength = 256 * 1024;
 
 type Part = string | { readonly name: string };
 
@@ -99,7 +99,7 @@ function concatenation(parts: readonly (string | Getter)[]): Getter {
     let text = '';
     for (const part of parts) {
       text += typeof part === 'string' ? part : part(variables);
-      if (text.length > longestValue) throw new RangeError(`a text with variables exceeds ${longestValue} bytes`);
+      if (text.length > maxValueLength) throw new RangeError(`a text with variables exceeds ${maxValueLength} bytes`);
     }
     return text;
   };

@@ -84,10 +84,10 @@ function limitSizes(sections: Sections, { memories, tables }: Outline, maxPages:
   if (tables.length > maxTables || tables.some(({ initial }) => initial > maxTableEntries)) {
     throw new ModuleError(`the module may have at most ${maxTables} tables of ${maxTableEntries} entries`);
   }
-  const limited = ({ initial, maximum }: typeof memory, most: number): number[] => [
+  const limited = ({ initial, maximum }: typeof memory, max: number): number[] => [
     1,
     ...unsigned(initial),
-    ...unsigned(Math.min(maximum, most)),
+    ...unsigned(Math.min(maximum, max)),
   ];
   sections.replace(sectionIds.memory, Uint8Array.of(1, ...limited(memory, maxPages)));
   const entries = tables.flatMap((table) => [table.type, ...limited(table, maxTableEntries)]);

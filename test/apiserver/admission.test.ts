@@ -311,7 +311,7 @@ describe('a webhook behind a Service', () => {
       await startWebhook({
         address: { host: '127.0.0.1', port: 0 },
         certificate: () => authority.issue([`${service}.${namespace}.svc`]),
-        judge: (_, proven) => {
+        validateAdmission: (_, proven) => {
           asked.push(proven);
           return { errors: [{ field: '', message: 'asked by a Service', reason: 'InvalidField' }], warnings: [] };
         },

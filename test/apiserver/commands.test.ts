@@ -73,10 +73,14 @@ spec: ${JSON.stringify(server(port, 'gone'))}
     expect(after.out).toContain('503: the path matches, but its pipeline cannot be used');
     expect(after.out).toContain(`Pipeline ${namespace.name}/gone does not exist`);
     // The objects of the cluster are known, but only those in the file are validated.
-    const judged = await easegress(['validate', '--kubernetes', '-f', '-', ...release, '-o', 'json'], {
+    const validated = await easegress(['validate', '--kubernetes', '-f', '-', ...release, '-o', 'json'], {
       stdin: changed,
     });
-    expect(JSON.parse(judged.out)).toMatchObject({ objects: 1, errors: 1, findings: [{ code: 'PipelineNotFound' }] });
+    expect(JSON.parse(validated.out)).toMatchObject({
+      objects: 1,
+      errors: 1,
+      findings: [{ code: 'PipelineNotFound' }],
+    });
   });
 
   it('treats a file as newer than the objects in the cluster', async () => {

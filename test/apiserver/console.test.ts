@@ -115,7 +115,7 @@ it('shows a tenant nothing of another tenant, and no live requests without https
     objects: await tenant.get('/api/objects'),
     routes: await tenant.get('/api/routes'),
     graph: await tenant.get('/api/graph'),
-    figures: await tenant.get('/api/figures', { id: 'all' }),
+    stats: await tenant.get('/api/figures', { id: 'all' }),
     problems: await tenant.get('/api/problems'),
     why: await tenant.explain({ url: `theirs.test:${gateway.port}/` }),
   };
@@ -123,7 +123,7 @@ it('shows a tenant nothing of another tenant, and no live requests without https
     objects: { total: 3 },
     routes: { rows: [{ hosts: ['mine.test'] }] },
     graph: { omittedRoutes: 0 },
-    figures: { requests: 1 },
+    stats: { requests: 1 },
     problems: [{ label: expect.stringContaining('mine.test'), lastFailure: '' }],
     why: { answer: expect.stringContaining('may not get'), rules: [] },
   });

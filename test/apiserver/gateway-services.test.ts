@@ -30,9 +30,9 @@ afterEach(async () => {
 afterAll(() => namespace[Symbol.dispose]());
 
 function start(release: string, leadership: Leadership = soleLeadership): GatewayServices {
-  const kit = { client: namespace.client, clock: systemClock, random: () => 0.5, log: silent, leadership };
+  const deps = { client: namespace.client, clock: systemClock, random: () => 0.5, log: silent, leadership };
   const services = new GatewayServices({
-    ...kit,
+    ...deps,
     namespace: namespace.name,
     release,
     options,

@@ -9,7 +9,7 @@ import { installCrds, startApiServer, type OwnApiServer } from '#test/support/ap
 import { ClusterFleet, pushAudience } from '#test/support/cluster-fleet.ts';
 import { startCountingRelay } from '#test/support/counting-relay.ts';
 import { debugPage, until, type Member } from '#test/support/fleet.ts';
-import { isHere, longestAway, sessionOf } from '#test/support/operator-sessions.ts';
+import { isHere, maxDisconnectedMs, sessionOf } from '#test/support/operator-sessions.ts';
 import { PodServer } from '#test/support/pod-server.ts';
 import { PushClient } from '#test/support/push-client.ts';
 import { badAnswers } from '#test/support/steady-client.ts';
@@ -135,7 +135,7 @@ describe('replicas and a proxy in a cluster', () => {
         });
       }
     };
-    const away = await longestAway(
+    const away = await maxDisconnectedMs(
       () => operators,
       nameOf(fleet),
       async () => {

@@ -33,7 +33,7 @@ describe.each([
   ['a TokenReview', 'review'],
   ['the signature and the Pod', 'signed'],
 ])('a token validated by %s', (_, kind) => {
-  async function judge() {
+  async function startVerifier() {
     const made = await world();
     const check =
       kind === 'review' ? tokenReview(made.client) : signedTokens(made.client, made.clock.now, made.clock).check;
@@ -41,7 +41,7 @@ describe.each([
   }
 
   it('identifies its Pod, as stated by the API server', async () => {
-    const { tokens, verifier, namespace, uid } = await judge();
+    const { tokens, verifier, namespace, uid } = await startVerifier();
     const token = await tokens.token({ account: 'proxy', pod: 'proxy-1', audience });
     const identity = await verifier.verify(token, peer);
     expect(identity).toMatchObject({
@@ -54,7 +54,7 @@ describe.each([
   });
 
   it('is refused with another audience, another ServiceAccount, or a changed character', async () => {
-    const { tokens, verifier } = await judge();
+    const { tokens, verifier } = await startVerifier();
     const elsewhere = await tokens.token({ account: 'proxy', pod: 'proxy-1', audience: 'elsewhere' });
     const other = await tokens.token({ account: 'other', pod: 'other-1', audience });
     const good = await tokens.token({ account: 'proxy', pod: 'proxy-1', audience });
@@ -68,7 +68,7 @@ describe.each([
   });
 
   it('is refused once its Pod is gone, even if another Pod of that name exists', async () => {
-    const { tokens, verifier, clock } = await judge();
+    const { tokens, verifier, clock } = await startVerifier();
     const token = await tokens.token({ account: 'proxy', pod: 'proxy-1', audience });
     expect(await verifier.verify(token, peer)).not.toBe(null);
     await tokens.removePod('proxy-1');
@@ -84,14 +84,14 @@ describe.each([
   });
 
   it('is valid at once, although the clock of the API server is half a minute ahead', async () => {
-    const { tokens, verifier, clock } = await judge();
+    const { tokens, verifier, clock } = await startVerifier();
     clock.pass(-30_000);
     const token = await tokens.token({ account: 'proxy', pod: 'proxy-1', audience });
     expect(await verifier.verify(token, peer)).not.toBe(null);
   });
 
   it('is refused when it has expired', async () => {
-    const { tokens, verifier, clock } = await judge();
+    const { tokens, verifier, clock } = await startVerifier();
     const token = await tokens.token({ account: 'proxy', pod: 'proxy-1', audience, seconds: 600 });
     expect(await verifier.verify(token, peer)).not.toBe(null);
     clock.pass(601_000);
@@ -125,9 +125,9 @@ describe('a push session that is authenticated by a token', () => {
   it('ends when the token expires, unless a fresh token arrived first', async () => {
     const { tokens, operator, state, namespace } = await open();
     await using _operator = operator;
-    const wish = { account: 'proxy', pod: 'proxy-1', audience };
-    const token = await tokens.token({ ...wish, seconds: shortest });
-    const fresh = await tokens.token(wish);
+    const tokenOptions = { account: 'proxy', pod: 'proxy-1', audience };
+    const token = await tokens.token({ ...tokenOptions, seconds: shortest });
+    const fresh = await tokens.token(tokenOptions);
     state.ahead = shortest * 1000 - 3_000;
     await using renewed = new PushClient({ ...operator, token });
     await using left = new PushClient({ ...operator, token });

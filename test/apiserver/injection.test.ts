@@ -19,7 +19,7 @@ import { ClusterFleet, release } from '#test/support/cluster-fleet.ts';
 import { accessRules } from '#test/support/extensions.ts';
 import { until, type Member } from '#test/support/fleet.ts';
 import { grantRoles } from '#test/support/granted-roles.ts';
-import { judgesFigures, reportFigure } from '#test/support/judged.ts';
+import { isFullRun, reportMeasurement } from '#test/support/judged.ts';
 import { callPort } from '#test/support/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startTcpBalancer } from '#test/support/tcp-balancer.ts';
@@ -221,7 +221,7 @@ it('injects and signs after the leader is killed, and the sidecars call each oth
   if (killed === undefined) throw new Error(`the leader is ${former}`);
   await fleet.fleet.stop(killed, 'SIGKILL');
   const killedAt = Date.now();
-  if (!judgesFigures) {
+  if (!isFullRun) {
     const shorter = { contentType: 'application/merge-patch+json', body: { spec: { leaseDurationSeconds: 1 } } };
     await namespace.client.request({ method: 'PATCH', path: leasePath(), ...shorter });
   }
@@ -250,7 +250,7 @@ it('injects and signs after the leader is killed, and the sidecars call each oth
     expect((await tryOut(pod('a', 'orders'))).spec.initContainers).toHaveLength(1);
     return (await leader()) !== former;
   });
-  reportFigure('takeover in ms', Date.parse(await ofLease('acquireTime')) - killedAt, 17_000);
+  reportMeasurement('takeover in ms', Date.parse(await ofLease('acquireTime')) - killedAt, 17_000);
 }, 120_000);
 
 it('creates a Pod without a sidecar while no operator runs, unless the policy is Fail', async () => {

@@ -7,7 +7,7 @@ import { Gateway } from '#test/support/cluster-gateway.ts';
 import { reservePort } from '#test/support/ports.ts';
 
 const tokenAnswer = z.object({ status: z.object({ token: z.string() }) });
-const patience = { timeout: 30_000, interval: 200 };
+const pollOptions = { timeout: 30_000, interval: 200 };
 
 it('serves only users who may update the MQTTProxy', async () => {
   const [apiPort, port] = [await reservePort(), await reservePort()];
@@ -48,7 +48,7 @@ it('serves only users who may update the MQTTProxy', async () => {
   await gateway.fleet.startProxy(1);
   const client = await vi.waitFor(
     () => connectAsync(`mqtt://127.0.0.1:${port}`, { reconnectPeriod: 0 }, false),
-    patience,
+    pollOptions,
   );
   using _client = { [Symbol.dispose]: () => void client.end(true) };
   const got: string[] = [];
@@ -74,5 +74,5 @@ it('serves only users who may update the MQTTProxy', async () => {
   expect(await status(writer, 'POST others/topics/publish')).toBe(403);
   expect(await status(writer, publish, 'default')).toBe(403);
   expect(await status(writer, publish)).toBe(200);
-  await vi.waitFor(() => expect(got).toEqual(['on']), patience);
+  await vi.waitFor(() => expect(got).toEqual(['on']), pollOptions);
 });

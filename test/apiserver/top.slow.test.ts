@@ -54,8 +54,8 @@ it('shows the proxies of all replicas at any of them, and names a replica that i
   await deploy(['--debug-port=9094']);
 
   const whole = await top();
-  const figures = { proxies: 2, missing: [], rows: [{ totals: { requests: 3 } }] };
-  expect([whole.code, JSON.parse(whole.out)]).toMatchObject([0, figures]);
+  const stats = { proxies: 2, missing: [], rows: [{ totals: { requests: 3 } }] };
+  expect([whole.code, JSON.parse(whole.out)]).toMatchObject([0, stats]);
   expect(await readFile(join(dir, 'arguments'), 'utf8')).toBe(
     `port-forward --namespace=${namespace.name} --address=127.0.0.1 deployment/edge-operator :9094\n`,
   );

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { judge } from './bars.ts';
+import { checkBars } from './bars.ts';
 import type { Round, RowResult } from './contest.ts';
 import { rows } from './rows.ts';
 
@@ -14,8 +14,8 @@ function result(name: string, rounds: Record<string, readonly Round[]>): RowResu
   return { row, rounds: new Map(Object.entries(rounds)), memoryAfter: new Map(), faults: [] };
 }
 
-function verdicts(results: readonly RowResult[], loose = false): ReturnType<typeof judge> {
-  return judge({ results, idle: [], rest: null, lookups: [], filters: [], filterMemory: null }, { loose });
+function verdicts(results: readonly RowResult[], loose = false): ReturnType<typeof checkBars> {
+  return checkBars({ results, idle: [], rest: null, lookups: [], filters: [], filterMemory: null }, { loose });
 }
 
 const tls = (own: readonly number[], nginx: readonly number[]): RowResult =>
@@ -51,7 +51,7 @@ it('widens the CPU bars in a short run and does not check latency there', () => 
 it('checks memory in the same way in a short run', () => {
   const idle = [{ kind: 'plain', connections: 10_000, bare: 0, gateway: 11_000, above: 11_000 }] as const;
   const rest = { loadSeconds: 8, restSeconds: 8, freshMb: 100, warmMb: 100, afterMb: 121 };
-  const found = judge({ results: [], idle, rest, lookups: [], filters: [], filterMemory: null }, { loose: true });
+  const found = checkBars({ results: [], idle, rest, lookups: [], filters: [], filterMemory: null }, { loose: true });
   expect(found.map(({ row, bar, passed }) => [row, bar, passed])).toEqual([
     ['idle', 10, false],
     ['rest', 1.2, false],

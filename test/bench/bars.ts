@@ -7,9 +7,9 @@
 import type { Round, RowResult } from './contest.ts';
 import { idleBars, type IdleMemory } from './idle-memory.ts';
 import { filterMemoryBar } from './filter-memory.ts';
-import type { FilterFigures } from './filters.ts';
-import type { LookupFigures } from './lookup.ts';
-import type { RestFigures } from './rest.ts';
+import type { FilterStats } from './filters.ts';
+import type { LookupStats } from './lookup.ts';
+import type { RestStats } from './rest.ts';
 
 export interface Verdict {
   readonly row: string;
@@ -74,9 +74,9 @@ export function peersOfShortRun(row: string): readonly string[] {
 export interface Measured {
   readonly results: readonly RowResult[];
   readonly idle: readonly IdleMemory[];
-  readonly rest: RestFigures | null;
-  readonly lookups: readonly LookupFigures[];
-  readonly filters: readonly FilterFigures[];
+  readonly rest: RestStats | null;
+  readonly lookups: readonly LookupStats[];
+  readonly filters: readonly FilterStats[];
   /** MB; null = not measured. */
   readonly filterMemory: number | null;
   /** Median milliseconds; absent = not measured. */
@@ -85,7 +85,7 @@ export interface Measured {
   readonly kafka?: readonly number[];
 }
 
-export function judge(
+export function checkBars(
   { results, idle, rest, lookups, filters, kafka = [], filterMemory, aggregation }: Measured,
   options: { loose: boolean },
 ): Verdict[] {

@@ -8,8 +8,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { keepFigures } from '#test/support/figures.ts';
-import { judge, looseFactor, peersOfShortRun, type Measured } from './bars.ts';
+import { saveBenchResults } from '#test/support/figures.ts';
+import { checkBars, looseFactor, peersOfShortRun, type Measured } from './bars.ts';
 import { makeCertificates } from './certificates.ts';
 import { runRow, type RowResult } from './contest.ts';
 import { measureAggregation } from './aggregation.ts';
@@ -101,11 +101,11 @@ async function main(): Promise<number> {
       wanted('memory') && !short && base !== undefined
         ? await measureMemory({ dir, upstreamPort, peers: peersOf(base) })
         : [];
-    const verdicts = judge(measured, { loose: short });
+    const verdicts = checkBars(measured, { loose: short });
     const versions = versionsOf([...new Set(results.flatMap((result) => [...result.rounds.keys()]))]);
     for (const [section, text] of renderSections({ ...measured, memory, verdicts, rounds, seconds, versions })) {
       console.log(`\n${text}`);
-      if (values.write) keepFigures(section, text);
+      if (values.write) saveBenchResults(section, text);
     }
     console.log(`\n${verdictLines(verdicts, { loose: short })}`);
     const faults = results.flatMap((result) => result.faults);
@@ -121,7 +121,7 @@ async function main(): Promise<number> {
 async function measureAgain(results: RowResult[], dir: string, origin: Origin): Promise<void> {
   const missed = (result: RowResult): boolean =>
     result.faults.length > 0 ||
-    judge(
+    checkBars(
       { results: [result], idle: [], rest: null, lookups: [], filters: [], filterMemory: null },
       { loose: true },
     ).some(({ passed }) => !passed);
@@ -163,19 +163,19 @@ async function measureOwnTables(dir: string): Promise<boolean> {
     console.log(`row ${name}`);
     const { text, passed } = await measure(dir);
     console.log(`\n${text}\n\n${name}: ${passed ? 'PASS' : 'FAIL'}\n`);
-    if (values.write) keepFigures(name, text);
+    if (values.write) saveBenchResults(name, text);
     allPassed &&= passed;
   }
   return allPassed;
 }
 
 async function idleConnections(): Promise<IdleMemory[]> {
-  const figures: IdleMemory[] = [];
+  const stats: IdleMemory[] = [];
   for (const kind of idleKinds) {
     console.log(`row idle: ${kind} connections`);
-    figures.push(await idleMemory(kind, short && kind !== 'plain' ? 4000 : 10_000));
+    stats.push(await idleMemory(kind, short && kind !== 'plain' ? 4000 : 10_000));
   }
-  return figures;
+  return stats;
 }
 
 function afterRest(dir: string, upstreamPort: number): ReturnType<typeof measureRest> {
@@ -193,9 +193,9 @@ function wanted(name: string): boolean {
 }
 
 function peersOf(row: Row): readonly Peer[] {
-  const judged = peersOfShortRun(row.name);
+  const checkedPeers = peersOfShortRun(row.name);
   return row.peers.filter(({ name }) => {
     if (values.peers !== undefined) return values.peers.split(',').includes(name);
-    return !short || judged.includes(name);
+    return !short || checkedPeers.includes(name);
   });
 }

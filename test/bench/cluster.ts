@@ -11,7 +11,7 @@ import { loadavg, tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { clientFor, installCrds, startApiServer } from '#test/support/api-server.ts';
-import { keepFigures, measuredOn } from '#test/support/figures.ts';
+import { saveBenchResults, measuredOn } from '#test/support/figures.ts';
 import { annotations } from './cluster/annotations.ts';
 import { away } from './cluster/away.ts';
 import { change } from './cluster/change.ts';
@@ -108,7 +108,7 @@ async function runRows(dir: string, wanted: readonly string[]): Promise<number> 
     outcomes.push([name, outcome]);
     console.log(lines(name, outcome));
   }
-  if (values.write) keepFigures('cluster', `${preface()}\n\n${markdown(outcomes)}`);
+  if (values.write) saveBenchResults('cluster', `${preface()}\n\n${markdown(outcomes)}`);
   const missed = outcomes.flatMap(([, { verdicts }]) => verdicts).filter(({ passed }) => !passed);
   console.log(missed.length === 0 ? 'all bars are reached' : `${missed.length} bars are missed`);
   return isBroken || (values.check && missed.length > 0) ? 1 : 0;
@@ -118,7 +118,7 @@ async function runRows(dir: string, wanted: readonly string[]): Promise<number> 
 function broken(name: string, error: unknown): Outcome {
   console.log(error);
   const value = error instanceof Error ? error.message : String(error);
-  return { verdicts: [{ what: `row ${name}`, bar: 'runs', value, passed: false }], figures: [] };
+  return { verdicts: [{ what: `row ${name}`, bar: 'runs', value, passed: false }], measurements: [] };
 }
 
 /**

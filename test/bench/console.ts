@@ -51,14 +51,14 @@ export async function measureConsole(factor: number): Promise<{ text: string; pa
   ].map(({ times, ...row }) => ({
     ...row,
     median: times.toSorted((a, b) => a - b)[2] ?? NaN,
-    most: Math.max(...times),
+    maxMs: Math.max(...times),
   }));
   const text = [
     `Measured ${measuredOn()}, Chromium ${browser.version()}.`,
     '',
     '| | median, ms | slowest, ms | bar, ms |',
     '|---|---|---|---|',
-    ...rows.map(({ name, median, most, bar }) => `| ${name} | ${median.toFixed(0)} | ${most.toFixed(0)} | ${bar} |`),
+    ...rows.map(({ name, median, maxMs, bar }) => `| ${name} | ${median.toFixed(0)} | ${maxMs.toFixed(0)} | ${bar} |`),
   ].join('\n');
   return { text, passed: rows.every(({ median, bar }) => median <= bar * factor) };
 }

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { keepFigures, measuredOn } from '#test/support/figures.ts';
+import { saveBenchResults, measuredOn } from '#test/support/figures.ts';
 import { Fleet, until } from '#test/support/fleet.ts';
 import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -120,4 +120,4 @@ for (const { name, title, fault, signal, dyingPort, isMet } of cases) {
   console.log(lines.at(-1));
   if (flags.check === true && met === false) process.exitCode = 1;
 }
-if (flags.write === true) keepFigures('dying-server', `Measured on ${measuredOn()}.\n\n${lines.join('\n')}`);
+if (flags.write === true) saveBenchResults('dying-server', `Measured on ${measuredOn()}.\n\n${lines.join('\n')}`);

@@ -7,7 +7,7 @@ import { buildPipeline, type PipelineInstance } from '#proxy/pipeline/pipeline.t
 import { HostTable } from '#proxy/router/host-table.ts';
 import { compileOwner } from '#proxy/router/owner.ts';
 import { compileRule } from '#proxy/router/rule.ts';
-import { pipelineText, TestKit } from '#test/support/pipeline-kit.ts';
+import { pipelineText, TestDeps } from '#test/support/pipeline-kit.ts';
 import { hosts, ownerContent, path, rule } from '#test/support/routes.ts';
 import { answering } from './filters.ts';
 
@@ -33,25 +33,25 @@ function tenFilters(route: number): FilterText[] {
   ];
 }
 
-function pipelineOf(title: string, texts: readonly FilterText[], kit: TestKit): PipelineInstance {
+function pipelineOf(title: string, texts: readonly FilterText[], deps: TestDeps): PipelineInstance {
   const entries = texts.map(({ kind, ...spec }, index) => ({
     name: `f${index}`,
     kind,
     spec: filters.get(kind)?.schema.spec.parse(spec) ?? {},
     upstreams: 'pools' in spec ? { 'pools[0]': answering.name } : {},
   }));
-  return buildPipeline(pipelineText({ title, filters: entries }), kit);
+  return buildPipeline(pipelineText({ title, filters: entries }), deps);
 }
 
 /** Each host has a route and a pipeline of its own. */
 async function measure(routes: number): Promise<number> {
-  const kit = new TestKit(...filters.values());
-  kit.upstreams.set(answering.name, answering);
-  pipelineOf('first', tenFilters(routes), kit).release();
+  const deps = new TestDeps(...filters.values());
+  deps.upstreams.set(answering.name, answering);
+  pipelineOf('first', tenFilters(routes), deps).release();
   const before = await residentMemory();
   const table = new HostTable<PipelineInstance>();
   for (let i = 0; i < routes; i++) {
-    const pipeline = pipelineOf(`p${i}`, tenFilters(i), kit);
+    const pipeline = pipelineOf(`p${i}`, tenFilters(i), deps);
     const key = `default/r${i}`;
     const content = rule({ hosts: hosts(`h${i}.test`), paths: [path({ pathPrefix: '/' })] });
     const owner = ownerContent({ precedence: { rank: 0, createdAt: '', key } });

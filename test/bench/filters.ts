@@ -14,11 +14,11 @@ import { FilterTemplate } from '#proxy/filters/template-run.ts';
 import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
 import { buildPipeline, preparePipeline } from '#proxy/pipeline/pipeline.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
-import { pipelineText, scriptedFilter, testContext, TestKit, testRequest } from '#test/support/pipeline-kit.ts';
+import { pipelineText, scriptedFilter, testContext, TestDeps, testRequest } from '#test/support/pipeline-kit.ts';
 import { measurePolicies } from './policies.ts';
 import { measureSelection } from './selection.ts';
 
-export interface FilterFigures {
+export interface FilterStats {
   readonly what: string;
   readonly micros: number;
   /** The maximum allowed value. */
@@ -75,7 +75,7 @@ const light = [
 const threeFields =
   'headers:\n  X-User: [{{ .req.Header.Get "X-User" }}]\nmethod: {{ .req.Method }}\nurl: {{ .req.URL.Path }}\n';
 
-export async function measureFilters(): Promise<FilterFigures[]> {
+export async function measureFilters(): Promise<FilterStats[]> {
   const bearer = (user: number): [string, string] => ['Authorization', `Bearer ${token(user)}`];
   let user = 0;
   return [
@@ -149,15 +149,15 @@ async function measure(
   specs: readonly Spec[],
   field: (i: number) => readonly [name: string, value: string],
 ): Promise<number> {
-  const kit = new TestKit(...filters.values(), rendering);
-  kit.upstreams.set(answering.name, answering);
+  const deps = new TestDeps(...filters.values(), rendering);
+  deps.upstreams.set(answering.name, answering);
   const built = specs.map(({ kind, name: _name, ...spec }, i) => {
-    const schema = kit.filters.get(kind)?.schema.spec;
+    const schema = deps.filters.get(kind)?.schema.spec;
     const upstreams = 'pools' in spec ? { 'pools[0]': answering.name } : {};
     return { name: `f${i}`, kind, spec: schema?.parse(spec) as Record<string, unknown>, upstreams, values };
   });
-  const pipeline = await preparePipeline(pipelineText({ filters: built }), kit);
-  const empty = buildPipeline(pipelineText({}), kit);
+  const pipeline = await preparePipeline(pipelineText({ filters: built }), deps);
+  const empty = buildPipeline(pipelineText({}), deps);
   const runFrom = (through: typeof pipeline, first: number): number => {
     const contexts = Array.from({ length: inFlight }, (_, offset) => {
       const i = first + offset;

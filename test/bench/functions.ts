@@ -17,13 +17,13 @@ const hi = "export default () => { return new Response('hi'); }";
 const loop = 'export default () => { for (;;); }';
 const cli = path.join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
 
-export interface FunctionFigures {
+export interface FunctionStats {
   /** A table in Markdown. */
   readonly text: string;
   readonly passed: boolean;
 }
 
-export async function measureFunctions(dir: string, rounds: number, seconds: number): Promise<FunctionFigures> {
+export async function measureFunctions(dir: string, rounds: number, seconds: number): Promise<FunctionStats> {
   const folder = path.join(dir, 'functions');
   mkdirSync(folder);
   const write = (name: string, inline: string): void => {

@@ -9,7 +9,7 @@ import { RouteMatch } from '#proxy/router/route-match.ts';
 import { compileRule } from '#proxy/router/rule.ts';
 import { hosts, ownerContent, path, readySlot, rule } from '#test/support/routes.ts';
 
-export interface LookupFigures {
+export interface LookupStats {
   readonly what: string;
   readonly micros: number;
 }
@@ -17,7 +17,7 @@ export interface LookupFigures {
 const routes = 10_000;
 const batch = 20_000;
 
-export function measureLookups(): LookupFigures[] {
+export function measureLookups(): LookupStats[] {
   return [
     { what: '10,000 servers with a host each', micros: measure(manyOwners(), (i) => [`h${i}.test`, '/']) },
     { what: 'one host with 10,000 exact paths', micros: measure(manyPaths('path'), (i) => ['a.test', `/p${i}`]) },

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { trafficQuery } from '#proxy/contract/traffic.ts';
 import { openAccessLog } from '#proxy/data-plane/open-access-log.ts';
-import { mostFigureBytes, openFigures } from '#proxy/figures/open-figures.ts';
+import { maxStatsBytes, openStats } from '#proxy/figures/open-figures.ts';
 import { logTo } from '#proxy/process/log.ts';
 import { SeriesPages, threadCell } from '#proxy/process/series.ts';
 import { SeriesTable } from '#proxy/process/series-table.ts';
@@ -24,7 +24,7 @@ import { requestTo } from '#test/support/traffic.ts';
 interface Setup {
   readonly title: string;
   readonly routes: number;
-  readonly figures: boolean;
+  readonly stats: boolean;
   readonly log?: 'text' | 'json';
 }
 
@@ -37,16 +37,16 @@ const batches = 8;
 /** Requests between two turns of the event loop. */
 const perTurn = 100;
 /** Lines that fit into the queue of the access log, with room for another turn. */
-const mostWaiting = 900;
+const maxWaiting = 900;
 const mebibyte = 1024 * 1024;
 
 const setups: readonly Setup[] = [
-  { title: 'metrics', routes: 10, figures: false },
-  { title: 'metrics and figures', routes: 10, figures: true },
-  { title: 'metrics, figures and the access log as text', routes: 10, figures: true, log: 'text' },
-  { title: 'metrics, figures and the access log as JSON', routes: 10, figures: true, log: 'json' },
-  { title: 'metrics, 10,000 routes in turn', routes: manyRoutes, figures: false },
-  { title: 'metrics and figures, 10,000 routes in turn', routes: manyRoutes, figures: true },
+  { title: 'metrics', routes: 10, stats: false },
+  { title: 'metrics and figures', routes: 10, stats: true },
+  { title: 'metrics, figures and the access log as text', routes: 10, stats: true, log: 'text' },
+  { title: 'metrics, figures and the access log as JSON', routes: 10, stats: true, log: 'json' },
+  { title: 'metrics, 10,000 routes in turn', routes: manyRoutes, stats: false },
+  { title: 'metrics and figures, 10,000 routes in turn', routes: manyRoutes, stats: true },
 ];
 
 /** `slack` multiplies the time bar, for a noisy machine. */
@@ -55,9 +55,9 @@ export async function measureObserver(dir: string, slack = 1): Promise<{ text: s
   const lines: Line[] = [];
   for (const setup of setups) {
     const micros = await microsOf(setup, path.join(dir, 'observer.log'));
-    const isJudged = setup.log !== undefined;
-    const bar = isJudged ? `≤ ${barMicros * slack} µs` : '';
-    lines.push([setup.title, bar, `${micros.toFixed(2)} µs`, isJudged ? micros <= barMicros * slack : null]);
+    const isChecked = setup.log !== undefined;
+    const bar = isChecked ? `≤ ${barMicros * slack} µs` : '';
+    lines.push([setup.title, bar, `${micros.toFixed(2)} µs`, isChecked ? micros <= barMicros * slack : null]);
   }
   lines.push(...(await manyBusyRoutes()));
   const table = lines.map(([title, bar, value, passed]) => {
@@ -67,15 +67,15 @@ export async function measureObserver(dir: string, slack = 1): Promise<{ text: s
   return { text: [...head, ...table].join('\n'), passed: lines.every(([, , , passed]) => passed !== false) };
 }
 
-async function microsOf({ routes, figures, log }: Setup, file: string): Promise<number> {
+async function microsOf({ routes, stats, log }: Setup, file: string): Promise<number> {
   const records = recordsFor(routes);
   const series = seriesFor(records);
-  const { counter } = openFigures({ series, now: () => performance.now(), timer: () => undefined });
+  const { counter } = openStats({ series, now: () => performance.now(), timer: () => undefined });
   const accessLog = openAccessLog(
     { accessLog: log === undefined ? 'off' : file, accessLogFormat: log ?? 'text' },
     { cells: series.thread, arena: new SharedArena(createArena(), () => undefined), log: logTo(() => undefined) },
   );
-  const observer = createObserver(series, accessLog.lines, figures ? [counter] : []);
+  const observer = createObserver(series, accessLog.lines, stats ? [counter] : []);
   const { cells, base } = series.thread;
   const linesDone = (): number =>
     (cells[base + threadCell.logLines] ?? 0) + (cells[base + threadCell.logLinesDropped] ?? 0);
@@ -88,7 +88,7 @@ async function microsOf({ routes, figures, log }: Setup, file: string): Promise<
       await nextTurn();
       // A write that the scheduler delays must not make the log drop lines.
       if (log === undefined) continue;
-      while (round * batch + n - linesDone() > mostWaiting) await sleep(1);
+      while (round * batch + n - linesDone() > maxWaiting) await sleep(1);
     }
     const { user, system } = process.cpuUsage(before);
     least = Math.min(least, (user + system) / batch);
@@ -107,7 +107,7 @@ async function manyBusyRoutes(): Promise<Line[]> {
   const series = seriesFor(records);
   const clock = new FakeClock();
   const before = usedBytes();
-  const { counter, answer } = openFigures({ series, now: clock.now, timer: clock.timer });
+  const { counter, answer } = openStats({ series, now: clock.now, timer: clock.timer });
   for (let step = 0; step <= 60; step++) {
     for (let n = 0; n < manyRoutes; n++) counter.done(varied(records, step * manyRoutes + n));
     clock.advance(15_000);
@@ -125,12 +125,7 @@ async function manyBusyRoutes(): Promise<Line[]> {
   }
   const memory = `${(bytes / mebibyte).toFixed(0)} MiB${isPartial ? '; the quietest were dropped' : ''}`;
   return [
-    [
-      'memory of the figures, 10,000 busy routes',
-      `≤ ${mostFigureBytes / mebibyte} MiB`,
-      memory,
-      bytes <= mostFigureBytes,
-    ],
+    ['memory of the figures, 10,000 busy routes', `≤ ${maxStatsBytes / mebibyte} MiB`, memory, bytes <= maxStatsBytes],
     ['CPU for finding the 20 busiest of each kind among them', '', `${Math.min(...times).toFixed(0)} ms`, null],
   ];
 }

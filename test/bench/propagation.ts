@@ -6,7 +6,7 @@ import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { keepFigures, measuredOn } from '#test/support/figures.ts';
+import { saveBenchResults, measuredOn } from '#test/support/figures.ts';
 import { Fleet, until, type Member } from '#test/support/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { median } from './bars.ts';
@@ -15,7 +15,7 @@ import { startRelay } from './relay.ts';
 import { restartBytes } from './restart.ts';
 import { objects, paths, rules, type World } from './worlds.ts';
 
-interface Figures {
+interface PropagationStats {
   readonly title: string;
   readonly routes: number;
   readonly startSeconds: number;
@@ -38,20 +38,20 @@ export async function runPropagation({ short, check, write }: PropagationOptions
   const worlds = short
     ? [objects(100), objects(2000)]
     : [objects(100), objects(1000), objects(10_000), paths(10_000), rules(500)];
-  const figures: Figures[] = [];
+  const stats: PropagationStats[] = [];
   for (const world of worlds) {
     console.log(`propagation: ${world.title}`);
-    figures.push(await measure(world, short ? 20 : 50));
+    stats.push(await measure(world, short ? 20 : 50));
   }
   const restart = await restartBytes(short ? 1000 : 10_000, short ? 5 : 20);
-  const verdicts = judge(figures, restart, short);
-  const text = render(figures, restart, verdicts);
+  const verdicts = checkBars(stats, restart, short);
+  const text = render(stats, restart, verdicts);
   console.log(text);
-  if (write) keepFigures('propagation', `${measuredOn()}.\n\n${text}`);
+  if (write) saveBenchResults('propagation', `${measuredOn()}.\n\n${text}`);
   return check && verdicts.some(([, , , passed]) => !passed) ? 1 : 0;
 }
 
-async function measure(world: World, changes: number): Promise<Figures> {
+async function measure(world: World, changes: number): Promise<PropagationStats> {
   const dir = mkdtempSync(path.join(tmpdir(), 'propagation-'));
   try {
     await using fleet = new Fleet({ dir, threads: 1, core: null });
@@ -212,8 +212,12 @@ async function cpuOver(
 
 type Verdict = readonly [what: string, bar: string, value: string, passed: boolean];
 
-function judge(figures: readonly Figures[], restart: { full: number; again: number }, short: boolean): Verdict[] {
-  const objectWorlds = figures.filter(({ title }) => title.endsWith('objects'));
+function checkBars(
+  stats: readonly PropagationStats[],
+  restart: { full: number; again: number },
+  short: boolean,
+): Verdict[] {
+  const objectWorlds = stats.filter(({ title }) => title.endsWith('objects'));
   const small = objectWorlds[0];
   const large = objectWorlds.at(-1);
   if (small === undefined || large === undefined) return [];
@@ -234,11 +238,11 @@ function judge(figures: readonly Figures[], restart: { full: number; again: numb
 }
 
 function render(
-  figures: readonly Figures[],
+  stats: readonly PropagationStats[],
   restart: { full: number; again: number; sessions: number; routes: number },
   verdicts: readonly Verdict[],
 ): string {
-  const lines = figures.map((f) => {
+  const lines = stats.map((f) => {
     const cells = [
       f.title,
       `${f.startSeconds.toFixed(1)} s`,

@@ -10,7 +10,7 @@ import { plainTask } from './peers/peer.ts';
 import { residentMb } from './processes.ts';
 import { rows } from './rows.ts';
 
-export interface RestFigures {
+export interface RestStats {
   readonly loadSeconds: number;
   readonly restSeconds: number;
   readonly freshMb: number;
@@ -25,7 +25,7 @@ export interface RestOptions {
   readonly restSeconds: number;
 }
 
-export async function measureRest(options: RestOptions): Promise<RestFigures> {
+export async function measureRest(options: RestOptions): Promise<RestStats> {
   const { dir, upstreamPort, loadSeconds, restSeconds } = options;
   await using contestant = await startContestant(easegress, { task: plainTask, dir, upstreamPort, cores: '1' });
   const { pid, port } = contestant;

@@ -15,7 +15,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { startRelay } from './relay.ts';
 import { objects } from './worlds.ts';
 
-export interface RestartFigures {
+export interface RestartStats {
   readonly routes: number;
   readonly sessions: number;
   /** Bytes to all sessions on the first connection, and after the restart. */
@@ -23,7 +23,7 @@ export interface RestartFigures {
   readonly again: number;
 }
 
-export async function restartBytes(routes: number, sessions: number): Promise<RestartFigures> {
+export async function restartBytes(routes: number, sessions: number): Promise<RestartStats> {
   const dir = mkdtempSync(path.join(tmpdir(), 'restart-'));
   try {
     await using stack = new AsyncDisposableStack();

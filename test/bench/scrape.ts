@@ -62,7 +62,7 @@ export async function measureScrape(
   const shown = page.match(/^easegress_route_request_duration_seconds_count/gm)?.length ?? 0;
   await load(target, 2);
 
-  const figures = { idle: [] as number[], loaded: [] as number[], quiet: [] as number[], scraped: [] as number[] };
+  const stats = { idle: [] as number[], loaded: [] as number[], quiet: [] as number[], scraped: [] as number[] };
   let wireBytes = 0;
   let failed = 0;
   for (let round = 0; round < rounds; round++) {
@@ -71,27 +71,27 @@ export async function measureScrape(
       load(target, roundSeconds),
       sleep(1000).then(() => scrape(adminPort)),
     ]);
-    figures.quiet.push(quiet.p99Ms);
-    figures.scraped.push(scraped.p99Ms);
-    figures.loaded.push(during.seconds);
-    figures.idle.push((await scrape(adminPort)).seconds);
+    stats.quiet.push(quiet.p99Ms);
+    stats.scraped.push(scraped.p99Ms);
+    stats.loaded.push(during.seconds);
+    stats.idle.push((await scrape(adminPort)).seconds);
     wireBytes = during.bytes;
     failed += quiet.unexpected + quiet.socketErrors + scraped.unexpected + scraped.socketErrors;
   }
-  const ratios = figures.scraped.map((p99, round) => p99 / (figures.quiet[round] ?? 0));
+  const ratios = stats.scraped.map((p99, round) => p99 / (stats.quiet[round] ?? 0));
   const lines = [
     `${measuredOn()}. ${shown} routes in a page of ${(page.length / 1e6).toFixed(1)} MB, ${(wireBytes / 1e6).toFixed(1)} MB with gzip.`,
     `Medians of ${rounds} rounds (lowest–highest); ${failed} requests failed.`,
     '',
     '| Figure | Value | Bar |',
     '|---|---|---|',
-    `| seconds for a scrape, no traffic | ${spread(figures.idle)} | ${bars.seconds} |`,
-    `| seconds for a scrape, full load | ${spread(figures.loaded)} | ${bars.seconds} |`,
-    `| p99 in ms without a scrape | ${spread(figures.quiet)} | |`,
-    `| p99 in ms with a scrape every ${roundSeconds} s | ${spread(figures.scraped)} | |`,
+    `| seconds for a scrape, no traffic | ${spread(stats.idle)} | ${bars.seconds} |`,
+    `| seconds for a scrape, full load | ${spread(stats.loaded)} | ${bars.seconds} |`,
+    `| p99 in ms without a scrape | ${spread(stats.quiet)} | |`,
+    `| p99 in ms with a scrape every ${roundSeconds} s | ${spread(stats.scraped)} | |`,
     `| ratio of the two | ${spread(ratios)} | ${bars.p99Ratio} |`,
   ];
-  const isFast = Math.max(median(figures.idle), median(figures.loaded)) < bars.seconds * factor;
+  const isFast = Math.max(median(stats.idle), median(stats.loaded)) < bars.seconds * factor;
   return {
     text: lines.join('\n'),
     passed: shown === routes && failed === 0 && isFast && median(ratios) <= bars.p99Ratio * factor,

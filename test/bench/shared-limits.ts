@@ -10,13 +10,13 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { RateLimit } from '#proxy/limits/rate-limit.ts';
-import { keepFigures, measuredOn } from '#test/support/figures.ts';
+import { saveBenchResults, measuredOn } from '#test/support/figures.ts';
 import { debugPage, Fleet, type Member } from '#test/support/fleet.ts';
 import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
 
-type Row = readonly [what: string, figure: string, met: boolean];
+type Row = readonly [what: string, stat: string, met: boolean];
 
 const { values: flags } = parseArgs({ options: { check: { type: 'boolean' }, write: { type: 'boolean' } } });
 const port = await reservePort(3);
@@ -65,8 +65,8 @@ class Load implements Disposable {
     for (let start = from; start <= to; start += 100) {
       rates.push(this.admitted.reduce((sum, at) => sum + Number(at >= start && at < start + windowMs), 0) / 10);
     }
-    const [least, most] = [Math.min(...rates), Math.max(...rates)];
-    return [what, `${least.toFixed(0)} to ${most.toFixed(0)} a second`, least >= 950 && most <= 1050];
+    const [least, maxRate] = [Math.min(...rates), Math.max(...rates)];
+    return [what, `${least.toFixed(0)} to ${maxRate.toFixed(0)} a second`, least >= 950 && maxRate <= 1050];
   }
 
   [Symbol.dispose](): void {
@@ -111,14 +111,14 @@ async function memory(proxy: Member, scope: string): Promise<Row> {
   const before = await after(1);
   const heap = Math.max(0, (await after(10_000)) - before) / 1e6;
   const tables = tableBytes(scope) / 1e6;
-  const figure = `${tables.toFixed(1)} MB of tables, ${heap.toFixed(1)} MB of heap`;
-  return [`memory of 10,000 clients, \`scope: ${scope}\``, figure, tables + heap <= 10];
+  const stat = `${tables.toFixed(1)} MB of tables, ${heap.toFixed(1)} MB of heap`;
+  return [`memory of 10,000 clients, \`scope: ${scope}\``, stat, tables + heap <= 10];
 }
 
 /** The pages of shared memory that 10,000 clients write to; the others are never resident. */
 function tableBytes(scope: string): number {
   const pageWords = 1024;
-  const { now, timer, shared, blocks } = new TestKit();
+  const { now, timer, shared, blocks } = new TestDeps();
   const settings = { name: scope, timeout: 0, period: 3_600_000, perCycle: 10, per: 'key', fleet: scope === 'fleet' };
   const limit = new RateLimit(settings, scope, { now, timer, sharedByAll: shared, count() {} });
   for (let client = 0; client < 10_000; client++) limit.take(`${client}`, now());
@@ -140,10 +140,10 @@ try {
     await memory(first, 'fleet'),
     ...(await accuracy(fleet, operator, third)),
   ];
-  const lines = rows.map(([what, figure, met]) => `| ${what} | ${figure} | ${met ? 'met' : 'missed'} |`);
+  const lines = rows.map(([what, stat, met]) => `| ${what} | ${stat} | ${met ? 'met' : 'missed'} |`);
   const text = [`Measured on ${measuredOn()}.`, '', '| Case | Result | Target |', '|---|---|---|', ...lines].join('\n');
   console.log(text);
-  if (flags.write === true) keepFigures('shared-limits', text);
+  if (flags.write === true) saveBenchResults('shared-limits', text);
   if (flags.check === true && rows.some(([, , met]) => !met)) process.exitCode = 1;
 } finally {
   agent.destroy();

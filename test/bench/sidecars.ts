@@ -151,6 +151,6 @@ async function runLoad(command: readonly string[], port: number): Promise<string
   return (await promisify(execFile)('taskset', ['-c', '0', ...command, `http://127.0.0.1:${port}/`])).stdout;
 }
 
-function medianOf(rounds: readonly Round[], figure: keyof Round): number {
-  return rounds.map((round) => round[figure]).toSorted((a, b) => a - b)[Math.floor(rounds.length / 2)] ?? Number.NaN;
+function medianOf(rounds: readonly Round[], stat: keyof Round): number {
+  return rounds.map((round) => round[stat]).toSorted((a, b) => a - b)[Math.floor(rounds.length / 2)] ?? Number.NaN;
 }

@@ -2,11 +2,11 @@
 
 import { cpuRatios, looseFactor, median, type Measured, type Verdict } from './bars.ts';
 import type { Round, RowResult } from './contest.ts';
-import type { FilterFigures } from './filters.ts';
+import type { FilterStats } from './filters.ts';
 import type { IdleMemory } from './idle-memory.ts';
-import type { LookupFigures } from './lookup.ts';
+import type { LookupStats } from './lookup.ts';
 import type { MemoryResult } from './memory.ts';
-import type { RestFigures } from './rest.ts';
+import type { RestStats } from './rest.ts';
 import { measuredOn } from '#test/support/figures.ts';
 
 export interface TableInput extends Measured {
@@ -57,10 +57,10 @@ function renderTable(input: TableInput): string {
 export function verdictLines(verdicts: readonly Verdict[], { loose }: { loose: boolean }): string {
   const width = Math.max(...verdicts.map(({ what }) => what.length));
   const lines = verdicts.map(({ row, what, value, bar, spread, passed, note }) => {
-    const figures = `${value.toFixed(2).padStart(7)}  ≤ ${bar.toFixed(2).padEnd(6)}`;
+    const stats = `${value.toFixed(2).padStart(7)}  ≤ ${bar.toFixed(2).padEnd(6)}`;
     const range = spread[0] === spread[1] ? '' : `  (${spread.map((edge) => edge.toFixed(2)).join('–')})`;
     const verdict = `${passed ? 'PASS' : 'FAIL'}${range}${note === '' ? '' : `, ${note}`}`;
-    return `${row.padEnd(9)} ${what.padEnd(width)} ${figures} ${verdict}`;
+    return `${row.padEnd(9)} ${what.padEnd(width)} ${stats} ${verdict}`;
   });
   const slack = `short run: bars for CPU are ${looseFactor} times those of the whole run, missed when all rounds miss them; no latency is judged`;
   return [...lines, ...(loose ? [slack] : [])].join('\n');
@@ -114,12 +114,12 @@ function renderIdle(idle: readonly IdleMemory[]): string {
   return titled('An idle connection, KB of resident memory', heads, lines);
 }
 
-function renderRest({ loadSeconds, restSeconds, freshMb, warmMb, afterMb }: RestFigures): string {
+function renderRest({ loadSeconds, restSeconds, freshMb, warmMb, afterMb }: RestStats): string {
   const heads = ['just started', 'warm', `after ${loadSeconds} s of load and ${restSeconds} s of rest`];
   return titled('Our resident memory, MB', heads, [[freshMb, warmMb, afterMb].map((mb) => mb.toFixed(0))]);
 }
 
-function renderFilters(filters: readonly FilterFigures[]): string {
+function renderFilters(filters: readonly FilterStats[]): string {
   return titled(
     'What filters add to a request',
     ['filters', 'CPU us'],
@@ -127,7 +127,7 @@ function renderFilters(filters: readonly FilterFigures[]): string {
   );
 }
 
-function renderLookups(lookups: readonly LookupFigures[]): string {
+function renderLookups(lookups: readonly LookupStats[]): string {
   return titled(
     'One look-up',
     ['routes', 'us'],

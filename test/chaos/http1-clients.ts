@@ -10,7 +10,7 @@ import { isPattern, sendPattern } from './pattern.ts';
 import { one, type Tally } from './tally.ts';
 
 const never = (): boolean => false;
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 
 export interface Http1Target {
   readonly secure: boolean;
@@ -86,7 +86,7 @@ export function open(
   const sending = secure
     ? secureRequest({ ...options, port: load.secure, ca: load.ca, servername: host })
     : plainRequest({ ...options, port: load.plain });
-  sending.setTimeout(patienceMs, () => sending.destroy(new Error(`no byte for ${patienceMs} ms`)));
+  sending.setTimeout(timeoutMs, () => sending.destroy(new Error(`no byte for ${timeoutMs} ms`)));
   return sending;
 }
 

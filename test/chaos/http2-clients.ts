@@ -10,7 +10,7 @@ import { isPattern, sendPattern } from './pattern.ts';
 import { one, type Tally } from './tally.ts';
 
 const never = (): boolean => false;
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 export const { NGHTTP2_CANCEL: cancelCode, NGHTTP2_REFUSED_STREAM: refusedCode } = constants;
 
 /** Uses one connection at a time, and opens a new one after a GOAWAY. */
@@ -26,7 +26,7 @@ export class Http2Link {
 
   open(path: string, more: Record<string, string> = {}, endStream = false): ClientHttp2Stream {
     const stream = this.usable().request({ ':path': path, ':authority': host, ...more }, { endStream });
-    stream.setTimeout(patienceMs, () => stream.destroy(new Error(`no frame for ${patienceMs} ms`)));
+    stream.setTimeout(timeoutMs, () => stream.destroy(new Error(`no frame for ${timeoutMs} ms`)));
     return stream;
   }
 

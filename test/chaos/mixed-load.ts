@@ -29,7 +29,7 @@ type Kind = (typeof kinds)[number];
 type Tallies = Readonly<Record<Kind, Tally>>;
 
 /** A client that has not finished this long after the end is stuck. */
-const patienceSeconds = 120;
+const totalTimeoutSeconds = 120;
 
 export class MixedLoad {
   readonly plain: number;
@@ -130,7 +130,7 @@ export class MixedLoad {
     start(1, () => this.attacks());
     const all = Promise.all(clients);
     await this.pace.ended;
-    await within(patienceSeconds, all);
+    await within(totalTimeoutSeconds, all);
     for (const each of links) each.close();
     this.ownDelay.disable();
   }
@@ -140,7 +140,7 @@ export class MixedLoad {
    * early.
    */
   private async attacks(): Promise<void> {
-    const attacks = [...http2Attacks, ...http1Attacks].filter(({ patience }) => patience <= 30);
+    const attacks = [...http2Attacks, ...http1Attacks].filter(({ timeoutSeconds }) => timeoutSeconds <= 30);
     for (let n = 0; !this.pace.over; n++) {
       const attack = attacks[n % attacks.length];
       if (attack === undefined) return;

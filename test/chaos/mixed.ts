@@ -17,8 +17,8 @@ import { host, markerOf, writeMixed, type MixedWorld } from './mixed-manifests.t
 import { Leavers, MixedOrigin } from './mixed-origin.ts';
 import { probe, type Probe } from './probe.ts';
 import { Pace } from './tally.ts';
-import { figures, minuteLine, problemsOf, type MixedOutcome } from './verdict.ts';
-import { writeFigures } from './soak-table.ts';
+import { formatStats, minuteLine, problemsOf, type MixedOutcome } from './verdict.ts';
+import { writeStats } from './soak-table.ts';
 
 export interface MixedRun {
   readonly dir: string;
@@ -79,8 +79,8 @@ export async function runMixed({ dir, minutes, perSecond, threads, write }: Mixe
   await fleet.stop(operator);
   const outcome: MixedOutcome = { minutes, perSecond, load, swaps, before, early, late, rest, held, code };
   const problems = problemsOf(outcome);
-  console.log(figures(outcome, problems));
-  if (write) writeFigures(outcome, problems);
+  console.log(formatStats(outcome, problems));
+  if (write) writeStats(outcome, problems);
   return problems.length === 0 ? 0 : 1;
 }
 

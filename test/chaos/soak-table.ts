@@ -1,12 +1,12 @@
 // Writes the results of a long run into test/bench/README.md, between two markers.
 
-import { keepFigures, measuredOn } from '#test/support/figures.ts';
+import { saveBenchResults, measuredOn } from '#test/support/figures.ts';
 import { kinds } from './mixed-load.ts';
 import { mb, percentOf } from './probe.ts';
 import { growthOf, totalsOf, type MixedOutcome } from './verdict.ts';
 
-export function writeFigures(outcome: MixedOutcome, problems: readonly string[]): void {
-  keepFigures('soak', tableOf(outcome, problems));
+export function writeStats(outcome: MixedOutcome, problems: readonly string[]): void {
+  saveBenchResults('soak', tableOf(outcome, problems));
 }
 
 function tableOf(outcome: MixedOutcome, problems: readonly string[]): string {

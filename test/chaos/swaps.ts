@@ -126,8 +126,8 @@ function report({ swaps, tallies, before, early, late, rest, steps, code }: Outc
     // Idle connections to the two origins stay for a while, with a timer for each queue that they wait in; everything
     // else is as it was before the load.
     const spare = kind === 'Timeout' ? 8 : 2;
-    const most = kind === 'TCPSocketWrap' ? 600 : (before.resources[kind] ?? 0) + spare;
-    if (count > most) problems.push(`${count} ${kind} are open at rest, ${before.resources[kind] ?? 0} were before`);
+    const max = kind === 'TCPSocketWrap' ? 600 : (before.resources[kind] ?? 0) + spare;
+    if (count > max) problems.push(`${count} ${kind} are open at rest, ${before.resources[kind] ?? 0} were before`);
   }
   if (code !== 0) problems.push(`the proxy ended with ${code}`);
   console.log(

@@ -30,7 +30,7 @@ export interface Totals {
 
 /** A process grows for its first minutes because of code and garbage, so shorter runs only check the heap. */
 const warmMinutes = 10;
-const mostGrowth = 1.1;
+const maxGrowth = 1.1;
 
 /** Excludes aborts and attacks, which have their own criteria. */
 export function totalsOf({ tallies }: Pick<MixedLoad, 'tallies'>): Totals {
@@ -58,8 +58,8 @@ export function problemsOf(outcome: MixedOutcome): string[] {
   for (const client of load.unfinished) problems.push(`a client never finished: ${client}`);
   if (swaps.faults.length > 0) problems.push(`${swaps.faults.length} changes were not served`);
   const { rss, heap } = growthOf(outcome);
-  if (minutes >= warmMinutes && rss > mostGrowth) problems.push(`memory grew by ${percentOf(rss)} %`);
-  if (heap > mostGrowth) problems.push(`the heap grew by ${percentOf(heap)} %`);
+  if (minutes >= warmMinutes && rss > maxGrowth) problems.push(`memory grew by ${percentOf(rss)} %`);
+  if (heap > maxGrowth) problems.push(`the heap grew by ${percentOf(heap)} %`);
   for (const [kind, count] of Object.entries(rest.resources)) {
     const was = before.resources[kind] ?? 0;
     if (count > was) problems.push(`${count} ${kind} are open at rest, ${was} were before`);
@@ -83,7 +83,7 @@ export function minuteLine(minute: number, load: MixedLoad, now: Probe, swaps: M
   ].join('; ');
 }
 
-export function figures(outcome: MixedOutcome, problems: readonly string[]): string {
+export function formatStats(outcome: MixedOutcome, problems: readonly string[]): string {
   const { minutes, perSecond, load, swaps, early, late, before, rest, held } = outcome;
   const { aborts, attacks } = load.tallies;
   const { rss, heap } = growthOf(outcome);

@@ -63,7 +63,7 @@ type Address = { readonly ip?: string; readonly hostname?: string };
 async function addressOf(space: TestSpace): Promise<string> {
   using api = await clientFor(inject('cluster').kubeconfig);
   const end = new AbortController();
-  const patience = setTimeout(() => end.abort(new Error('the Ingress gets no address')), 60_000);
+  const timeoutTimer = setTimeout(() => end.abort(new Error('the Ingress gets no address')), 60_000);
   let rest = '';
   let address = '';
   const path = `/apis/networking.k8s.io/v1/namespaces/${space.name}/ingresses`;
@@ -82,7 +82,7 @@ async function addressOf(space: TestSpace): Promise<string> {
   } catch (error) {
     if (address === '') throw error;
   } finally {
-    clearTimeout(patience);
+    clearTimeout(timeoutTimer);
   }
   return address;
 }

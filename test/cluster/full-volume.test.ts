@@ -44,8 +44,8 @@ function isFull(error: NodeJS.ErrnoException): boolean {
 
 async function isBehind({ pod }: Proxy): Promise<boolean> {
   const { namespace } = inject('cluster');
-  const figures = await kubectl('get', '--raw', `/api/v1/namespaces/${namespace}/pods/${pod}:9090/proxy/metrics`);
-  const [, value = ''] = /^easegress_proxy_state_behind (\d)$/m.exec(figures) ?? [];
+  const metricsText = await kubectl('get', '--raw', `/api/v1/namespaces/${namespace}/pods/${pod}:9090/proxy/metrics`);
+  const [, value = ''] = /^easegress_proxy_state_behind (\d)$/m.exec(metricsText) ?? [];
   expect(value).not.toBe('');
   return value === '1';
 }

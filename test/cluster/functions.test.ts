@@ -9,7 +9,7 @@ import { systemClock } from '#proxy/process/clock.ts';
 import { clientFor } from '#test/support/api-server.ts';
 import { askAt, command, kubectl, proxyAddress, TestSpace, untilReplaced } from '#test/support/cluster.ts';
 import { until } from '#test/support/fleet.ts';
-import { reportFigure } from '#test/support/judged.ts';
+import { reportMeasurement } from '#test/support/judged.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const sample = (name: string): Promise<string> => readFile(join(root, 'config', 'samples', 'functions', name), 'utf8');
@@ -78,7 +78,7 @@ describe('functions in a cluster', () => {
     await until('it answers', async () => (await askAt(address, 'greet.localhost')).body === 'Hello, world\n');
     const ms = Math.round(performance.now() - applied);
     console.log(`inline function: first answer ${ms} ms after kubectl apply`);
-    reportFigure('first answer in ms', ms, 1000);
+    reportMeasurement('first answer in ms', ms, 1000);
     await waitFor('greet', 'condition=Ready');
     await waitFor('greet', 'jsonpath={.status.readyReplicas}=1');
     expect(await space.kubectl('get', 'functions')).toMatch(/greet +http:\/\/greet\.localhost\/ +True/);
@@ -118,7 +118,7 @@ describe('functions in a cluster', () => {
     const podStart = (await started.at) - (await scaled.at);
     const [totalMs, podMs, overheadMs] = [total, podStart, total - podStart].map(Math.round);
     console.log(`cold start: ${totalMs} ms, of which ${podMs} ms to start the Pod and ${overheadMs} ms overhead`);
-    reportFigure('overhead in ms', total - podStart, 200);
+    reportMeasurement('overhead in ms', total - podStart, 200);
 
     await space.apply(text.replace(/image: .*/, 'image: easegress.test/missing:1\n  imagePullPolicy: Never'));
     await waitFor('sleepy', 'jsonpath={.status.conditions[?(@.type=="Ready")].reason}=ImagePullFailed');

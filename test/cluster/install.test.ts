@@ -64,13 +64,13 @@ describe('a chart that was installed by helm', () => {
       await kubectl('rollout', 'status', 'deployment', '-l', of);
       await until('no Pod is ending', async () => (await listed('metadata.deletionTimestamp')) === '', 100);
       for (const pod of (await listed('metadata.name')).split(' ')) {
-        const figures = await kubectl(
+        const metricsText = await kubectl(
           'get',
           '--raw',
           `/api/v1/namespaces/${namespace}/pods/${pod}:${port}/proxy/metrics`,
         );
-        expect(figures).toContain('\nprocess_resident_memory_bytes ');
-        expect(figures).toContain('\neasegress_');
+        expect(metricsText).toContain('\nprocess_resident_memory_bytes ');
+        expect(metricsText).toContain('\neasegress_');
       }
     }
   });

@@ -7,7 +7,7 @@ import { meshServiceLabel } from '#operator/resources/pod.ts';
 import { askAt, command, kubectl, proxyAddress, TestSpace } from '#test/support/cluster.ts';
 
 const chart = join(import.meta.dirname, '..', '..', 'charts', 'easegress');
-const patience = { timeout: 90_000, interval: 1000 };
+const pollOptions = { timeout: 90_000, interval: 1000 };
 const securityContext = {
   runAsNonRoot: true,
   runAsUser: 1000,
@@ -130,7 +130,7 @@ it('loses no call when a Pod without preStop is deleted, whose own port is close
     })()`,
   );
   const log = (): Promise<string> => space.kubectl('logs', 'job/load', '-c', 'client').catch(String);
-  await expect.poll(log, patience).toContain(`200 ${pod}`);
+  await expect.poll(log, pollOptions).toContain(`200 ${pod}`);
   await expect(fetch(`http://${address}:3000/`)).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED' } });
   await space.kubectl('delete', 'pod', pod, '--wait=false');
   await waitFor('Complete', 'job/load');
@@ -146,7 +146,7 @@ it('routes from an Ingress through the sidecar to the service', async () => {
   const annotation = '--annotation=easegress.ingress.kubernetes.io/mesh=true';
   await space.kubectl('create', 'ingress', 'shop', '--class=easegress', '--rule=mesh.test/*=stock:80', annotation);
   const address = await proxyAddress();
-  await expect.poll(async () => (await askAt(address, 'mesh.test')).status, patience).toBe(200);
+  await expect.poll(async () => (await askAt(address, 'mesh.test')).status, pollOptions).toBe(200);
   const pod = await space.kubectl('get', 'pods', '-l', `${meshServiceLabel}=stock`, '-o', 'jsonpath={..podIP}');
   const metrics = await fetch(`http://${pod}:13000/metrics`);
   expect(await metrics.text()).toMatch(/^easegress_mesh_requests_total\{.*source_service="ingress"/m);

@@ -8,7 +8,7 @@ import { command, kubectl, proxyAddress, TestSpace } from '#test/support/cluster
 import { runCommand } from '#test/support/run-command.ts';
 
 const chart = join(import.meta.dirname, '..', '..', 'charts', 'easegress');
-const patience = { timeout: 60_000, interval: 500 };
+const pollOptions = { timeout: 60_000, interval: 500 };
 let space: TestSpace;
 
 function helm(...args: string[]): Promise<string> {
@@ -45,7 +45,7 @@ it('delivers the messages of a client and of a service through the Services', as
   const url = `mqtt://${await proxyAddress()}:1883`;
   const client = await vi.waitFor(
     () => connectAsync(url, { reconnectPeriod: 0, connectTimeout: 5000 }, false),
-    patience,
+    pollOptions,
   );
   onTestFinished(() => client.endAsync(true));
   const received = new Set<string>();
@@ -67,7 +67,7 @@ it('delivers the messages of a client and of a service through the Services', as
       signal: AbortSignal.timeout(10_000),
     });
     expect(await response.json()).toEqual({ subscribed: true });
-  }, patience);
+  }, pollOptions);
   await expect.poll(() => [...received]).toEqual(['21.5', 'on']);
 });
 
@@ -77,5 +77,5 @@ it('reports in its status that the proxies have no shared store', async () => {
     const { out } = await runCommand(statusCommand, flags);
     expect(out).toMatch(/MQTTProxy +\S+\/devices +True +True +True/);
     expect(out).toContain('without a common store');
-  }, patience);
+  }, pollOptions);
 });

@@ -36,7 +36,7 @@ beforeAll(async () => {
 
 afterAll(() => rest.disposeAsync());
 
-async function judge(attack: Attack): Promise<void> {
+async function checkAttack(attack: Attack): Promise<void> {
   await second.span();
   // Requests of the previous attack may still be on their way to the backend, like those of the second client.
   for (let seen = -1; seen !== honest.hostile;) {
@@ -54,13 +54,13 @@ async function judge(attack: Attack): Promise<void> {
 const named = (attacks: readonly Attack[]): [string, Attack][] => attacks.map((attack) => [attack.id, attack]);
 
 describe('a hostile HTTP/2 client', () => {
-  it.each(named(http2Attacks))('%s', (_, attack) => judge(attack));
+  it.each(named(http2Attacks))('%s', (_, attack) => checkAttack(attack));
 });
 
 describe('a hostile HTTP/1.1 client', () => {
-  it.each(named(http1Attacks))('%s', (_, attack) => judge(attack));
+  it.each(named(http1Attacks))('%s', (_, attack) => checkAttack(attack));
 });
 
 describe('a hostile backend', () => {
-  it.each(named(originAttacks))('%s', (_, attack) => judge(attack));
+  it.each(named(originAttacks))('%s', (_, attack) => checkAttack(attack));
 });

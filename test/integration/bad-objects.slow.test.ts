@@ -26,15 +26,15 @@ describe.each<Via>(['stream', 'in-process'])('bad objects, by %s', (via) => {
   });
 
   /**
-   * Writes the file, runs `judge` and removes the file. Checks after each step that the healthy object still serves.
+   * Writes the file, runs `check` and removes the file. Checks after each step that the healthy object still serves.
    */
-  async function withFile(text: (own: number) => string, judge: (name: string) => Promise<void>): Promise<void> {
+  async function withFile(text: (own: number) => string, check: (name: string) => Promise<void>): Promise<void> {
     own = await reservePort();
     const name = `bad-${files++}.yaml`;
     await world.write(name, text(own));
     try {
       expect((await world.get(port, '/')).body).toBe('good');
-      await judge(name);
+      await check(name);
       expect((await world.get(port, '/')).body).toBe('good');
     } finally {
       await world.remove(name);

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { Agent, createServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { judgesFigures } from '#test/support/judged.ts';
+import { isFullRun } from '#test/support/judged.ts';
 import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld } from '#test/support/world.ts';
@@ -12,7 +12,7 @@ import { startWorld } from '#test/support/world.ts';
 const clients = 16;
 const before = 300;
 /** Requests only fail until the ejection, so a short run has as many failures as a long one. */
-const after = judgesFigures ? 30_000 : 1000;
+const after = isFullRun ? 30_000 : 1000;
 
 describe.each([
   { name: 'with Retry', pool: { retryPolicy: 'again' }, allowed: 0 },

@@ -299,12 +299,12 @@ describe('a refusal by the gateway itself', () => {
 
   async function place(scheme: Scheme): Promise<number> {
     const content = { keepAlive: false };
-    const kit =
+    const harness =
       scheme === 'http'
         ? await startHttp1({ handler: refusal, content })
         : await startTls(certificates, { defaultCertificate: 'own' }, { handler: refusal });
-    open.use(kit);
-    return kit.listener.port;
+    open.use(harness);
+    return harness.listener.port;
   }
 
   it.each(['http', 'https'] as const)(

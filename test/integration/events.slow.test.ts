@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { get } from '#test/support/answers.ts';
 import { get as request, Http2Peer } from '#test/support/http2-peer.ts';
-import { reportFigure } from '#test/support/judged.ts';
+import { reportMeasurement } from '#test/support/judged.ts';
 import { manifest, proxying, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { RawClient } from '#test/support/raw-client.ts';
@@ -241,7 +241,7 @@ describe('a thousand idle streams', () => {
     for (const peer of peers) await peer.until(() => ids.every((id) => peer.status(id) === 200));
     expect(origin.streams).toHaveLength(1000);
     // Clients, gateway and origin together.
-    reportFigure('growth of memory in MiB', (process.memoryUsage().rss - before) / 2 ** 20, 200);
+    reportMeasurement('growth of memory in MiB', (process.memoryUsage().rss - before) / 2 ** 20, 200);
     for (const { response } of origin.streams) response.write('data: hello\n\n');
     await Promise.all(raw.map((client) => client.untilReceived('data: hello')));
     for (const peer of peers) await peer.until(() => ids.every((id) => peer.text(id).includes('data: hello')));

@@ -21,16 +21,16 @@ beforeAll(async () => {
 
 afterAll(() => rest.disposeAsync());
 
-/** Creates objects for a host of their own, lets `judge` check the host's responses, and then removes the objects. */
+/** Creates objects for a host of their own, lets `check` check the host's responses, and then removes the objects. */
 async function guarded(
   make: (host: string) => readonly Fields[],
-  judge: (host: string) => Promise<void>,
+  check: (host: string) => Promise<void>,
 ): Promise<void> {
   const name = `guarded-${cases++}.yaml`;
   const host = `guarded-${cases}.test`;
   await world.write(name, manifest(...make(host)));
   try {
-    await judge(host);
+    await check(host);
     expect((await world.get(port, '/', 'other.test')).body).toBe('open');
   } finally {
     await world.remove(name);

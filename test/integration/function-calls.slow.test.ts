@@ -24,7 +24,7 @@ import type { RawObject } from '#operator/resources/object.ts';
 import { localSource } from '#operator/startup/local-source.ts';
 import { ask, get, KeptConnection, post, type Answer } from '#test/support/answers.ts';
 import { createCompiler } from '#test/support/extensions.ts';
-import { reportFigure } from '#test/support/judged.ts';
+import { reportMeasurement } from '#test/support/judged.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
 
@@ -110,9 +110,9 @@ async function listen(handle: RequestListener, at = 0): Promise<number> {
 
 /** A Pod that takes `ms` per request, and records its peak number of concurrent requests. */
 async function slowPod(ms: number) {
-  const seen = { active: 0, most: 0 };
+  const seen = { active: 0, peak: 0 };
   const at = await listen((_, response) => {
-    seen.most = Math.max(seen.most, ++seen.active);
+    seen.peak = Math.max(seen.peak, ++seen.active);
     setTimeout(() => {
       seen.active--;
       response.end();
@@ -136,7 +136,7 @@ it('limits the requests that wait for a Pod that never becomes ready, and explai
   for (const { status, headers, ms } of answers) {
     if (status === 503) expect(headers.get('retry-after')).toEqual(['1']);
     else expect(ms).toBeGreaterThan(1950);
-    reportFigure(`time to ${status} in ms`, ms, status === 503 ? 300 : 2300);
+    reportMeasurement(`time to ${status} in ms`, ms, status === 503 ? 300 : 2300);
   }
   const page = await metrics();
   expect(page).toContain('easegress_function_requests_total{function="default/never",code_class="5xx"} 20\n');
@@ -174,10 +174,10 @@ it('scales from zero for a burst, and gives each Pod one request at a time', asy
   expect(statuses(await times(6, () => call('single')))).toEqual(all(6, 200));
   const ms = performance.now() - began;
   scaling.plan('single', []);
-  expect(pods.map(({ seen }) => seen.most)).toEqual([1, 1, 1]);
+  expect(pods.map(({ seen }) => seen.peak)).toEqual([1, 1, 1]);
   expect(ms).toBeGreaterThan(1990);
-  reportFigure('time to ask for Pods in ms', askedAt - began, 100);
-  reportFigure('time for all calls in ms', ms, 3000);
+  reportMeasurement('time to ask for Pods in ms', askedAt - began, 100);
+  reportMeasurement('time for all calls in ms', ms, 3000);
 });
 
 it('splits traffic by percent, and routes a tag by host and by header', async () => {
@@ -277,5 +277,5 @@ it('keeps serving a long queue while Pods come and go (knative/serving#14200)', 
     await sleep(30);
   }
   expect(statuses((await clients).flat())).toEqual(all(600, 200));
-  expect(Math.max(...pods.map(({ seen }) => seen.most))).toBe(2);
+  expect(Math.max(...pods.map(({ seen }) => seen.peak))).toBe(2);
 });

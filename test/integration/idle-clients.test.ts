@@ -35,9 +35,9 @@ it.each([
 ])('an idle connection to a port of %s outlives the idle timeouts of load balancers', async (_, compile) => {
   const units = [...compile().units().values()].map(({ unit }) => unit);
   const content = units.find(({ kind }) => kind === 'listener')?.content as ListenerContent;
-  await using kit = await startHttp1({ content: { ...content, address: '127.0.0.1', port: 0, protocol: 'http' } });
-  const client = kit.client().send(request);
-  const other = kit.http2().hello();
+  await using harness = await startHttp1({ content: { ...content, address: '127.0.0.1', port: 0, protocol: 'http' } });
+  const client = harness.client().send(request);
+  const other = harness.http2().hello();
   await client.untilReceived('\r\n\r\n');
   await other.headers(1, get).untilDone(1);
   vi.advanceTimersByTime(awsIdle + 10_000);

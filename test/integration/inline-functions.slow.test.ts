@@ -1,7 +1,7 @@
 // Inline functions from a folder, through a proxy and the runner that the operator starts as its child.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { reportFigure } from '#test/support/judged.ts';
+import { reportMeasurement } from '#test/support/judged.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
@@ -90,7 +90,7 @@ it('returns 504 at the time limit, and replaces a looping worker while others re
     expect((await late).status).toBe(504);
     expect(performance.now() - began).toBeGreaterThan(800);
     expect(performance.now() - began).toBeLessThan(20_000);
-    reportFigure('time to 504 in ms', performance.now() - began, 1200);
+    reportMeasurement('time to 504 in ms', performance.now() - began, 1200);
     await expect.poll(() => text('slow')).toBe('up');
   }
   const ended = (): unknown[] => world.logs.filter(({ message }) => message === 'ended a worker of the function');

@@ -21,8 +21,8 @@ type Version = (typeof versions)[number];
 const cookie = `session-part=; Path=/; Expires=Thu, 01 Jan 1970 00:00:00 GMT; Max-Age=0; Secure; HttpOnly; SameSite=Lax`;
 
 /** A gateway in front of an origin whose responses have this many fields. */
-async function gatewayTo(version: Version, fields: number, most?: number): Promise<Gateway> {
-  const content = most === undefined ? {} : { serverMaxHeaderFields: most };
+async function gatewayTo(version: Version, fields: number, max?: number): Promise<Gateway> {
+  const content = max === undefined ? {} : { serverMaxHeaderFields: max };
   if (version === '2') {
     const list = Array.from({ length: fields }, () => ['set-cookie', cookie] as const);
     const origin = open.use(await Http2Origin.start());
@@ -64,8 +64,8 @@ describe.each(versions)('an HTTP/%s response', (to) => {
   it.each([
     [4000, 200],
     [3999, 502],
-  ])('follows the limit of its Proxy filter: 4000 fields with a limit of %i give %i', async (most, status) => {
-    const { port } = await gatewayTo(to, 4000, most);
+  ])('follows the limit of its Proxy filter: 4000 fields with a limit of %i give %i', async (max, status) => {
+    const { port } = await gatewayTo(to, 4000, max);
     expect((await ask('1.1', port)).status).toBe(status);
   });
 });

@@ -53,26 +53,26 @@ async function shed(what: string): Promise<number> {
 }
 
 /** Returns the steady client's bad responses, and the peak memory held during the attack. */
-async function duringAttack(attack: () => Promise<void>): Promise<{ bad: string[]; most: number }> {
-  let most = 0;
-  const watch = setInterval(() => (most = Math.max(most, memoryBudget.connections + memoryBudget.bodies)), 1);
+async function duringAttack(attack: () => Promise<void>): Promise<{ bad: string[]; peak: number }> {
+  let peak = 0;
+  const watch = setInterval(() => (peak = Math.max(peak, memoryBudget.connections + memoryBudget.bodies)), 1);
   const bad = await badAnswers(port, attack, '/good');
   clearInterval(watch);
-  return { bad, most };
+  return { bad, peak };
 }
 
 describe('a hostile address', () => {
   it('is refused when it parks mebibytes of request heads, and other addresses are not', async () => {
     const large = (path: string): Fields => [...to(getFields, path), ['x-a', 'x'.repeat(15_000)]];
     const clients = Array.from({ length: 16 }, () => Http2Peer.client(port, hostile).hello());
-    const { bad, most } = await duringAttack(async () => {
+    const { bad, peak } = await duringAttack(async () => {
       for (let stream = 1; stream < 40; stream += 2) {
         for (const client of clients) client.headers(stream, large('/silent'));
         await new Promise((resolve) => setTimeout(resolve, 25));
       }
     });
     expect(bad).toEqual([]);
-    expect(most).toBeLessThan(3 * mebibyte);
+    expect(peak).toBeLessThan(3 * mebibyte);
     expect(await shed('address')).toBeGreaterThan(0);
     expect(await shed('request')).toBe(0);
     expect(await shed('greedy')).toBe(0);
@@ -90,7 +90,7 @@ describe('a hostile address', () => {
   it('loses the bodies that it sends and nobody reads, and other addresses lose nothing', async () => {
     const fields = to(postFields, '/silent');
     const clients = Array.from({ length: 24 }, () => Http2Peer.client(port, hostile).hello());
-    const { bad, most } = await duringAttack(async () => {
+    const { bad, peak } = await duringAttack(async () => {
       for (const client of clients) for (const stream of [1, 3, 5, 7]) client.headers(stream, fields, 0);
       for (let i = 0; i < 16; i++) {
         for (const client of clients) for (const stream of [1, 3, 5, 7]) client.data(stream, 'x'.repeat(16_000));
@@ -98,7 +98,7 @@ describe('a hostile address', () => {
       }
     });
     expect(bad).toEqual([]);
-    expect(most).toBeLessThan(3 * mebibyte);
+    expect(peak).toBeLessThan(3 * mebibyte);
     await Promise.all(clients.map((client) => client[Symbol.asyncDispose]()));
   });
 

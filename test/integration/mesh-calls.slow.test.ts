@@ -7,7 +7,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import { reportFigure } from '#test/support/judged.ts';
+import { reportMeasurement } from '#test/support/judged.ts';
 import { type Mesh, type MeshAnswer, type MeshInstance, startMesh } from '#test/support/mesh.ts';
 
 const manifests = (auditPolicy = 'roundRobin'): string => `
@@ -178,7 +178,7 @@ describe('calls in the mesh', () => {
   it('returns 503 for a service without instances, and still calls other services', async () => {
     const begun = performance.now();
     expect(await repeat(3, () => orders.call('down'))).toEqual({ 503: 3 });
-    reportFigure('time for three calls in ms', performance.now() - begun, 100);
+    reportMeasurement('time for three calls in ms', performance.now() - begun, 100);
     expect(await statusOf(orders.call('audit'))).toBe(200);
   });
 

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { encodeFrame, FrameReader, type Payload } from '#proxy/primitives/nacos-payload.ts';
 import { readSidecarSettings } from '#proxy/sidecar/settings.ts';
-import { judgesFigures, reportFigure } from '../support/judged.ts';
+import { isFullRun, reportMeasurement } from '../support/judged.ts';
 import { callPort, startMesh, type CallOptions, type Mesh, type MeshInstance } from '../support/mesh.ts';
 
 const manifests = (stockTenant = 't1'): string => `
@@ -183,12 +183,12 @@ describe('Consul', () => {
     expect(JSON.parse(first.body)).toMatchObject([
       { Service: { Address: '127.0.0.1' }, Checks: [{ Status: 'passing' }] },
     ]);
-    const waitMs = judgesFigures ? 5000 : 100;
+    const waitMs = isFullRun ? 5000 : 100;
     const begun = performance.now();
     expect(indexOf(await ask(`${health}&index=${indexOf(first)}&wait=${waitMs}ms`))).toBe(indexOf(first));
     const tookMs = performance.now() - begun;
     expect(tookMs).toBeGreaterThan(waitMs - 5);
-    reportFigure('wait in ms', tookMs, (waitMs * 17) / 16);
+    reportMeasurement('wait in ms', tookMs, (waitMs * 17) / 16);
   });
 
   it('ends a blocking query when the service becomes invisible', async () => {
@@ -197,7 +197,7 @@ describe('Consul', () => {
     expect(await Promise.race([blocking, sleep(50, 'blocked')])).toBe('blocked');
     const begun = performance.now();
     const [blocked] = await Promise.all([blocking, hideStock()]);
-    reportFigure('wait in ms', performance.now() - begun, 1000);
+    reportMeasurement('wait in ms', performance.now() - begun, 1000);
     expect(blocked.body).toBe('[]');
     expect(indexOf(blocked)).toBeGreaterThan(index);
   });

@@ -8,7 +8,7 @@ import { expect, it } from 'vitest';
 import type { StoredIdentity } from '#proxy/identity/stored-identity.ts';
 import { pemBlocks } from '#proxy/primitives/pem-blocks.ts';
 import { until } from '#test/support/fleet.ts';
-import { judgesFigures } from '#test/support/judged.ts';
+import { isFullRun } from '#test/support/judged.ts';
 import { startMesh, type Mesh, type MeshInstance } from '#test/support/mesh.ts';
 
 const manifests = `
@@ -59,7 +59,7 @@ it('renews with a new key between 60 and 80 percent of the lifetime', async () =
   expect((await identityOf(mesh, 'stock')).expiresAt - 1000).toBeGreaterThanOrEqual(first.renewAt);
 });
 
-it.runIf(judgesFigures)(
+it.runIf(isFullRun)(
   'renews two-minute certificates in time and moves to a new root, at 100 requests per second',
   { timeout: 300_000 },
   async () => {

@@ -7,7 +7,7 @@ import { GatewayProcess } from '#test/support/gateway-process.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { runCommand } from '#test/support/run-command.ts';
 
-const patience = { timeout: 30_000, interval: 200 };
+const pollOptions = { timeout: 30_000, interval: 200 };
 
 it('publishes, lists and ends sessions, and shows what happened', async () => {
   const [port, apiPort, debugPort] = [await reservePort(), await reservePort(), await reservePort()];
@@ -19,7 +19,7 @@ it('publishes, lists and ends sessions, and shows what happened', async () => {
     reconnectPeriod: 0,
     properties: { maximumPacketSize: 1000 },
   } as const;
-  const client = await vi.waitFor(() => connectAsync(`mqtt://127.0.0.1:${port}`, options, false), patience);
+  const client = await vi.waitFor(() => connectAsync(`mqtt://127.0.0.1:${port}`, options, false), pollOptions);
   using _client = { [Symbol.dispose]: () => void client.end(true) };
   const base = `http://127.0.0.1:${apiPort}/apis/v2`;
   const api = async (method: string, path: string, body?: object): Promise<unknown> =>

@@ -3,12 +3,12 @@
 import { connect, type IClientOptions, type MqttClient } from 'mqtt';
 import { expect, it, onTestFinished } from 'vitest';
 import { GatewayProcess } from '#test/support/gateway-process.ts';
-import { judgesFigures } from '#test/support/judged.ts';
+import { isFullRun } from '#test/support/judged.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startValkey, valkeyIsMissing } from '#test/support/valkey-server.ts';
 
 /** Per publisher. */
-const messages = judgesFigures ? 3000 : 500;
+const messages = isFullRun ? 3000 : 500;
 const atOnce = 20;
 
 function startGateway(port: number, store: string): Promise<GatewayProcess> {
@@ -99,5 +99,5 @@ it.skipIf(missing !== '')(`a proxy that is killed under load loses no acknowledg
   const moved = [...subscribers.slice(0, 2), ...publishers.slice(0, 2)];
   expect(moved.map(({ resumed }) => resumed)).toEqual(moved.map(() => [false, true]));
   // The will waits 10 s for the lease. The store's own tests shorten that.
-  if (judgesFigures) await expect.poll(() => watcher.got).toEqual(['stranded']);
+  if (isFullRun) await expect.poll(() => watcher.got).toEqual(['stranded']);
 });

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { connectAsync } from 'mqtt';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { GatewayProcess } from '#test/support/gateway-process.ts';
-import { judgesFigures } from '#test/support/judged.ts';
+import { isFullRun } from '#test/support/judged.ts';
 import { installKafka, type KafkaServer, startKafka } from '#test/support/kafka-server.ts';
 import { reservePort } from '#test/support/ports.ts';
 
@@ -13,7 +13,7 @@ import { reservePort } from '#test/support/ports.ts';
 
 const root = path.join(import.meta.dirname, '../..');
 
-describe.runIf(judgesFigures)('config/mqtt-sample (only with EASEGRESS_JUDGE=figures)', () => {
+describe.runIf(isFullRun)('config/mqtt-sample (only with EASEGRESS_JUDGE=figures)', () => {
   const rest = new AsyncDisposableStack();
   let kafka: KafkaServer;
   let sample = '';

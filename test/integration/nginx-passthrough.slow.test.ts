@@ -18,7 +18,7 @@ const echo = createServer({ ...pair(authority.server('argo')), allowHalfOpen: tr
   socket.on('error', () => socket.destroy()).pipe(socket);
 });
 const argo = { 'ssl-passthrough': 'true', 'force-ssl-redirect': 'true', 'backend-protocol': 'HTTPS' };
-const patience = { timeout: 20_000 };
+const pollOptions = { timeout: 20_000 };
 
 beforeAll(() => once(echo.listen(0, '127.0.0.1'), 'listening'));
 afterAll(() => void echo.close());
@@ -63,7 +63,7 @@ describe('ssl-passthrough', () => {
       const sent = Buffer.alloc(size, 'abcdefg');
       expect((await buffer((await gateway.open()).end(sent))).equals(sent)).toBe(true);
     }
-    await expect.poll(() => gateway.log().match(/TLS passthrough to 127/g), patience).toHaveLength(6);
+    await expect.poll(() => gateway.log().match(/TLS passthrough to 127/g), pollOptions).toHaveLength(6);
     expect((await gateway.world.ask(gateway.http, get('/', 'argo'))).status).toBe(308);
   });
 
@@ -73,7 +73,7 @@ describe('ssl-passthrough', () => {
     const send = get('/', 'guarded', 'Connection: close');
     expect((await askTls({ port, servername: 'guarded', send })).text).toContain(' 403 ');
     expect((await askTls({ port, servername: 'down' })).error).toBe('ECONNRESET');
-    await expect.poll(gateway.log, patience).toContain('ConnectFailed');
+    await expect.poll(gateway.log, pollOptions).toContain('ConnectFailed');
     expect((await gateway.world.ask(port, get('/'))).body).toContain('This port uses HTTPS');
   });
 
@@ -81,7 +81,7 @@ describe('ssl-passthrough', () => {
     await using gateway = await start({ flags: { 'proxy-protocol-from': '127.0.0.0/8' } });
     const socket = await gateway.open('PROXY TCP4 192.0.2.7 192.0.2.1 1000 443\r\n');
     expect(String(await buffer(socket.end('a')))).toBe('a');
-    await expect.poll(gateway.log, patience).toContain('192.0.2.7');
+    await expect.poll(gateway.log, pollOptions).toContain('192.0.2.7');
   });
 
   it('closes a connection whose ClientHello stays incomplete', async () => {
@@ -96,7 +96,7 @@ describe('ssl-passthrough', () => {
     await using gateway = await start({ limits: { writeTimeout: 200 } });
     const socket = await gateway.open();
     socket.on('error', () => socket.destroy()).write(Buffer.alloc(64_000_000));
-    await expect.poll(gateway.log, patience).toContain('ClientAbort');
+    await expect.poll(gateway.log, pollOptions).toContain('ClientAbort');
     socket.destroy();
   });
 
@@ -117,6 +117,6 @@ describe('ssl-passthrough', () => {
     const socket = await gateway.open();
     socket.on('error', () => socket.destroy()).resume();
     await gateway.world.stopProxy(0);
-    await expect.poll(() => socket.closed, patience).toBe(true);
+    await expect.poll(() => socket.closed, pollOptions).toBe(true);
   });
 });

@@ -45,7 +45,7 @@ describe('a flood of connections without a token', () => {
       await there.until(() => there.applied.length === 1);
       for (let n = 0; n < batches; n++) {
         const sockets = await Promise.all(Array.from({ length: batch }, () => attack(operator, act)));
-        expect(operator.server.newcomers.held).toBeLessThanOrEqual(256);
+        expect(operator.server.unverifiedSockets.held).toBeLessThanOrEqual(256);
         if (n % 2 === 0) {
           const late = new FakeSink();
           await using other = sourceFor(operator);
@@ -58,7 +58,7 @@ describe('a flood of connections without a token', () => {
         }
         for (const socket of sockets) socket.destroy();
       }
-      expect(operator.server.newcomers.turnedOut + operator.server.counts.handshake).toBeGreaterThan(100);
+      expect(operator.server.unverifiedSockets.turnedOut + operator.server.counts.handshake).toBeGreaterThan(100);
     },
   );
 });

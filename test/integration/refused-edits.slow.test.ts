@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { mostRules } from '#operator/resources/http-server.ts';
+import { maxRules } from '#operator/resources/http-server.ts';
 import { manifest, mock, object, pipeline, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/world.ts';
@@ -34,7 +34,7 @@ async function answer(): Promise<string> {
 
 describe('an edit that makes an object invalid', () => {
   const addresses = Array.from({ length: 10_001 }, (_, n) => `10.1.${n >> 8}.${n & 255}`);
-  const rules = Array.from({ length: mostRules + 1 }, (_, n) => ({ host: `h${n}.test`, paths: [route('/', 'hello')] }));
+  const rules = Array.from({ length: maxRules + 1 }, (_, n) => ({ host: `h${n}.test`, paths: [route('/', 'hello')] }));
 
   it.each<[title: string, file: string, text: () => string, finding: string]>([
     ['a rule too many', 'web.yaml', () => web({ rules }), 'InvalidField spec.rules'],

@@ -20,7 +20,7 @@ const installed = spawnSync('bash', [path.join(import.meta.dirname, '../../hack/
 });
 const reason = installed.status === 0 ? '' : skippedBecause(installed.stderr.trim().split('\n').at(-1) ?? '');
 const offerOpa = (): void => void vi.stubEnv('PATH', path.dirname(installed.stdout.trim()));
-const patiently = { timeout: 30_000 };
+const pollOptions = { timeout: 30_000 };
 
 const denying = (name: string): string =>
   `package http\ndefault allow = false\nallow { input.request.path != "/${name}" }\n`;
@@ -54,9 +54,9 @@ describe.skipIf(reason !== '')(`Rego source${reason}`, () => {
       expect(await statuses()).toEqual([403, 200]);
       const bad = await badAnswers(port, async () => {
         await world.write(file, content(denying('b').replace('allow {', 'allow if {'), port));
-        await expect.poll(statuses, patiently).toEqual([200, 403]);
+        await expect.poll(statuses, pollOptions).toEqual([200, 403]);
         await world.write(file, content(`${denying('c')}allow { canary(1) }\n`, port));
-        await expect.poll(finding, patiently).toContain('line 4 of the policy has an error');
+        await expect.poll(finding, pollOptions).toContain('line 4 of the policy has an error');
         expect(finding().includes('undefined function canary')).toBe(place !== 'a Secret');
         expect(await statuses()).toEqual([200, 403]);
       });
@@ -70,7 +70,7 @@ describe.skipIf(reason !== '')(`Rego source${reason}`, () => {
     await using world = await startWorld({ manifests: { 'web.yaml': web(port, denying('a')) }, threads: 1 });
     expect((await world.get(port, '/')).status).toBe(503);
     offerOpa();
-    await expect.poll(async () => (await world.get(port, '/')).status, patiently).toBe(200);
+    await expect.poll(async () => (await world.get(port, '/')).status, pollOptions).toBe(200);
   });
 
   it('delays no other object of a cluster, and does not bring back a deleted object', async () => {
@@ -88,7 +88,7 @@ describe.skipIf(reason !== '')(`Rego source${reason}`, () => {
     send([guarded('a'), guarded('gone'), rawObject('Pipeline', 'b', {})].map((object) => ({ type: 'upsert', object })));
     send([{ type: 'delete', key: guarded('gone') }]);
     expect(seen).toEqual(['b']);
-    await expect.poll(() => seen, patiently).toEqual(['b', 'a', 'Rego']);
+    await expect.poll(() => seen, pollOptions).toEqual(['b', 'a', 'Rego']);
   });
 
   it('can use the functions that the gateway adds', async () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { until } from '#test/support/fleet.ts';
-import { judgesFigures, reportFigure } from '#test/support/judged.ts';
+import { isFullRun, reportMeasurement } from '#test/support/judged.ts';
 import { callPort, startMesh, type Mesh, type MeshInstance } from '#test/support/mesh.ts';
 
 function manifest(...services: string[]): string {
@@ -78,7 +78,7 @@ describe('a sidecar', { timeout: 60_000 }, () => {
   it('loses no request when an instance shuts down under load', async () => {
     const handler = (_: unknown, response: { end(): void }): void => void setTimeout(() => response.end(), 20);
     const [leaving, staying] = await Promise.all([
-      mesh.instance('leaving', { name: 'a', handler, flags: [`--grace=${judgesFigures ? 3 : 1}s`] }),
+      mesh.instance('leaving', { name: 'a', handler, flags: [`--grace=${isFullRun ? 3 : 1}s`] }),
       mesh.instance('leaving', { name: 'b', handler }),
     ]);
     await mesh.settled();
@@ -89,7 +89,7 @@ describe('a sidecar', { timeout: 60_000 }, () => {
     let lastMs = 0;
     leaving.application.on('request', () => (lastMs = performance.now() - begun));
     await leaving.stop();
-    reportFigure('time of the last request in ms', lastMs, 1000);
+    reportMeasurement('time of the last request in ms', lastMs, 1000);
     const [left, stayed] = [leaving.seen.length, staying.seen.length];
     await until('the load has gone on', () => staying.seen.length > stayed + 5);
     clearInterval(load);
@@ -101,12 +101,12 @@ describe('a sidecar', { timeout: 60_000 }, () => {
     let health = 200;
     await using _probed = await mesh.instance('probed', {
       handler: ({ url }, response) => response.writeHead(url === '/health' ? health : 200).end(),
-      flags: ['--alive-probe=/health', `--heartbeat=${judgesFigures ? '5s' : '50ms'}`],
+      flags: ['--alive-probe=/health', `--heartbeat=${isFullRun ? '5s' : '50ms'}`],
     });
     const answers = (status: number) => async () => (await orders.call('probed')).status === status;
     await until('it is up', answers(200));
     // The application fails between two probes.
-    if (judgesFigures) await sleep(2000);
+    if (isFullRun) await sleep(2000);
     health = 500;
     const failedAt = performance.now();
     await until('it is out of service', answers(503));
@@ -114,10 +114,10 @@ describe('a sidecar', { timeout: 60_000 }, () => {
     expect(mesh.lines.join('\n')).toContain('/health answers 500');
     health = 200;
     await until('it is up again', answers(200));
-    if (!judgesFigures) return;
+    if (!isFullRun) return;
     expect(outAt - failedAt).toBeGreaterThan(10_000);
-    reportFigure('time to leave in ms', outAt - failedAt, 15_000);
-    reportFigure('time to return in ms', performance.now() - outAt, 5000);
+    reportMeasurement('time to leave in ms', outAt - failedAt, 15_000);
+    reportMeasurement('time to return in ms', performance.now() - outAt, 5000);
   });
 
   it('reports why it is not ready, and becomes ready when its service is added', async () => {

@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { get, KeptConnection } from '#test/support/answers.ts';
 import { startEchoSocket } from '#test/support/echo-socket.ts';
-import { reportFigure } from '#test/support/judged.ts';
+import { reportMeasurement } from '#test/support/judged.ts';
 import { manifest, mock, proxying, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { RawClient } from '#test/support/raw-client.ts';
@@ -117,7 +117,7 @@ describe('a client that does not read', () => {
     const held = await settled(origin.poured);
     expect(held).toBeGreaterThan(0);
     expect(held).toBeLessThan(32 * mib);
-    reportFigure('growth of memory in MiB', (process.memoryUsage().rss - rss) / mib, 48);
+    reportMeasurement('growth of memory in MiB', (process.memoryUsage().rss - rss) / mib, 48);
     expect((await world.get(port, '/good')).body).toBe('good');
 
     let bytes = 0;
@@ -157,7 +157,7 @@ describe('an origin that does not read', () => {
     client.socket.on('drain', pour);
     pour();
     expect(await settled(() => taken)).toBeLessThan(32 * mib);
-    reportFigure('growth of memory in MiB', (process.memoryUsage().rss - rss) / mib, 48);
+    reportMeasurement('growth of memory in MiB', (process.memoryUsage().rss - rss) / mib, 48);
     await using other = new KeptConnection(port);
     expect((await other.ask(get('/good'))).body).toBe('good');
   });

@@ -132,20 +132,20 @@ describe('an https server', () => {
   });
 
   it('counts failed handshakes by reason, and logs them once', async () => {
-    const figure = async (line: string): Promise<number> =>
+    const readMetric = async (line: string): Promise<number> =>
       Number((await world.metrics()).find((each) => each.startsWith(line))?.split(' ')[1]);
     const alpn = 'easegress_tls_handshake_failures_total{reason="alpn"}';
-    const before = await figure(alpn);
+    const before = await readMetric(alpn);
     for (let i = 0; i < 6; i++) {
       expect((await askTls({ port, ALPNProtocols: ['ftp'] })).error).toMatch(/NO_APPLICATION_PROTOCOL/);
     }
-    while ((await figure(alpn)) < before + 6) await new Promise((resolve) => setTimeout(resolve, 10));
+    while ((await readMetric(alpn)) < before + 6) await new Promise((resolve) => setTimeout(resolve, 10));
     const lines = world.logs.filter(({ message }) => message.startsWith('a TLS handshake failed'));
     // At most one line per thread.
     expect(lines.length).toBeGreaterThan(0);
     expect(lines.length).toBeLessThanOrEqual(2);
     expect(lines[0]?.fields).toMatchObject({ client: '127.0.0.1', reason: expect.any(String) });
-    expect(await figure('easegress_tls_contexts')).toBeGreaterThan(0);
+    expect(await readMetric('easegress_tls_contexts')).toBeGreaterThan(0);
   });
 
   it('keeps keys out of logs, pages, findings and files that others can read', async () => {

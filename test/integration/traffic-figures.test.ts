@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { edgesOf } from '#operator/figures/graph.ts';
-import { readFigures } from '#operator/figures/read-figures.ts';
+import { readStats } from '#operator/figures/read-figures.ts';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
 import { manifest, mock, pipeline, proxying, route, server } from '#test/support/manifests.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
@@ -21,7 +21,7 @@ it('merges the stats of two proxies, from the listener to the server', async () 
   await world.get(port + portStep, '/unknown');
   const { askFleet } = world.control;
 
-  const all = await readFigures(askFleet, { history: true });
+  const all = await readStats(askFleet, { history: true });
   expect(all).toMatchObject({ proxies: 2, missing: [], isCut: false, isPartial: false });
   const ofKind = (kind: string) => all.rows.filter((row) => row.kind === kind);
   expect(ofKind('listener')).toMatchObject([{ codes: { 200: 3, 404: 1, 503: 1 }, totals: { requests: 5, errors: 2 } }]);
@@ -38,7 +38,7 @@ it('merges the stats of two proxies, from the listener to the server', async () 
   expect(shop?.latency?.p50).toBeGreaterThan(0);
   expect(ofKind('pool')[0]?.totals.bytesOut).toBe(shop?.totals.bytesOut);
 
-  const worst = await readFigures(askFleet, { sort: 'failures', limit: 1 });
+  const worst = await readStats(askFleet, { sort: 'failures', limit: 1 });
   const edges = edgesOf(worst.rows.filter(({ kind }) => kind !== 'owner' && kind !== 'filter'));
   expect(edges.map(({ to }) => to).toSorted()).toEqual([
     'pipeline/default/down',
@@ -47,7 +47,7 @@ it('merges the stats of two proxies, from the listener to the server', async () 
     expect.stringMatching(new RegExp(`#127.0.0.1:${closed}$`)),
   ]);
 
-  const idle = await readFigures(askFleet, { names: ['pipeline/default/idle', 'pipeline/default/absent'] });
+  const idle = await readStats(askFleet, { names: ['pipeline/default/idle', 'pipeline/default/absent'] });
   expect(idle.rows).toMatchObject([{ id: 'pipeline/default/idle', latency: null, totals: { requests: 0 } }]);
 });
 
@@ -62,7 +62,7 @@ it('counts a refused connection for its server, although another server takes th
   await using world = await startWorld({ manifests: { 'web.yaml': web } });
   for (let i = 0; i < 4; i++) await world.get(port, '/');
 
-  const { rows } = await readFigures(world.control.askFleet, { kinds: ['route', 'endpoint'] });
+  const { rows } = await readStats(world.control.askFleet, { kinds: ['route', 'endpoint'] });
   const codesOf = (part: string) => rows.find((row) => row.part === part)?.codes;
   expect(codesOf('0')).toEqual({ 200: 4 });
   expect(codesOf(`127.0.0.1:${origin.port}`)).toEqual({ 200: 4 });

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { get, KeptConnection } from '#test/support/answers.ts';
 import { startEchoSocket } from '#test/support/echo-socket.ts';
-import { reportFigure } from '#test/support/judged.ts';
+import { reportMeasurement } from '#test/support/judged.ts';
 import { manifest, mock, proxying, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { RawClient } from '#test/support/raw-client.ts';
@@ -138,7 +138,7 @@ describe('a 64 MB message', () => {
     to.removeAllListeners('data');
     to.pause();
     expect(await poured(from)).toBeLessThan(32 * mib);
-    reportFigure('growth of memory in MiB', (process.memoryUsage().rss - rss) / mib, 48);
+    reportMeasurement('growth of memory in MiB', (process.memoryUsage().rss - rss) / mib, 48);
     let read = 0;
     const whole = Promise.withResolvers<void>();
     to.on('data', (data: Buffer) => {

@@ -18,7 +18,7 @@ const port = await reservePort();
 
 /** Includes the first build of a collector. */
 const timeout = 600_000;
-const patience = { timeout: 30_000, interval: 100 };
+const pollOptions = { timeout: 30_000, interval: 100 };
 const parentId = 'f0f067aa0ba902b7';
 const agent = '"<b>\\ é';
 let traces = 0;
@@ -45,7 +45,7 @@ it('exports over OTLP with gRPC, protobuf and JSON, with and without gzip', { ti
     for (const compression of ['none', 'gzip']) {
       const endpoint = `127.0.0.1:${protocol === 'grpc' ? receiver.grpcPort : receiver.httpPort}`;
       const traceId = await traced({ exporter: { otlp: { protocol, endpoint, insecure: true, compression } } });
-      const batch = await vi.waitUntil(() => receiver.batches.find((line) => line.includes(traceId)), patience);
+      const batch = await vi.waitUntil(() => receiver.batches.find((line) => line.includes(traceId)), pollOptions);
       expect(spansIn(batch).filter(({ kind }) => kind !== 1)).toMatchObject([
         {
           traceId,
@@ -70,7 +70,7 @@ it("exports to Zipkin, including with Easegress's older fields", { timeout }, as
     { zipkin: { serverURL: `${url}/api/v2/spans` } },
   ]) {
     const page = `/api/v2/trace/${await traced(tracing)}`;
-    const spans = await vi.waitFor(() => jsonAt<{ kind?: string }[]>(zipkin.port, page), patience);
+    const spans = await vi.waitFor(() => jsonAt<{ kind?: string }[]>(zipkin.port, page), pollOptions);
     expect(spans.find(({ kind }) => kind === 'SERVER')).toMatchObject({
       parentId,
       name: 'get /api*',
@@ -98,7 +98,7 @@ it("exports to Jaeger's collector and agent", { timeout }, async () => {
       const names = trace.spans.map(({ operationName }) => operationName);
       expect(names).toEqual(expect.arrayContaining(['GET /api*', 'GET proxy#main']));
       return trace;
-    }, patience);
+    }, pollOptions);
     const root = spans.find(({ operationName }) => operationName === 'GET /api*');
     expect(processes).toMatchObject({ p1: { serviceName: 'shop' } });
     expect(root).toMatchObject({ references: [{ spanID: parentId }] });

@@ -46,7 +46,7 @@ export interface OwnApiServer extends ApiServer {
 }
 
 const root = join(import.meta.dirname, '..', '..');
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 
 /** If `KUBECONFIG` is set, that cluster is used, and is left unchanged except for the CRDs. */
 export async function openApiServer(env: NodeJS.ProcessEnv = process.env): Promise<ApiServer> {
@@ -161,7 +161,7 @@ function startEtcd(command: string, dir: string, port: number, peerPort: number)
 
 /** The API server waits a second if its first dial is refused, so it is only started once etcd is listening. */
 async function listening(etcd: Program, port: number): Promise<void> {
-  const end = performance.now() + patienceMs;
+  const end = performance.now() + timeoutMs;
   while (performance.now() < end) {
     await etcd.check();
     const socket = connect({ host: '127.0.0.1', port });
@@ -259,7 +259,7 @@ export function kubeconfigText(server: string, ca: string, token: string): strin
 
 async function ready(server: Program, kubeconfig: string): Promise<void> {
   using client = await clientFor(kubeconfig);
-  const end = performance.now() + patienceMs;
+  const end = performance.now() + timeoutMs;
   let last: unknown;
   while (performance.now() < end) {
     await server.check();
@@ -303,7 +303,7 @@ export async function installCrds(kubeconfig: string): Promise<void> {
 
 /** A CRD becomes Established before its path stops returning 404. */
 async function served(client: ApiClient, path: string): Promise<void> {
-  for (const end = performance.now() + patienceMs; ; await sleep(50)) {
+  for (const end = performance.now() + timeoutMs; ; await sleep(50)) {
     try {
       await client.request({ path, query: { limit: '1' } });
       return;

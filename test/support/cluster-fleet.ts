@@ -22,7 +22,7 @@ const peerAudience = 'easegress-peer';
 /** How Node is started. Default: from the sources, with debug pages. */
 type ProcessOptions = Pick<FleetOptions, 'command' | 'debug' | 'nodeFlags'>;
 
-interface FleetWish {
+interface ClusterFleetOptions {
   readonly pods?: boolean;
   readonly account?: string;
   readonly processes?: ProcessOptions;
@@ -47,7 +47,7 @@ export class ClusterFleet implements AsyncDisposable {
   readonly flags: string[];
   private readonly mount: AsyncDisposable;
 
-  private constructor(kit: {
+  private constructor(deps: {
     readonly namespace: TestNamespace;
     readonly kubeconfig: string;
     readonly dir: string;
@@ -58,21 +58,27 @@ export class ClusterFleet implements AsyncDisposable {
     readonly account: string;
     readonly processes: ProcessOptions;
   }) {
-    this.namespace = kit.namespace;
-    this.kubeconfig = kit.kubeconfig;
-    this.dir = kit.dir;
-    this.ports = kit.ports;
-    this.addresses = kit.addresses;
-    this.account = kit.account;
-    [this.port, this.tlsPort] = kit.fleetPorts;
+    this.namespace = deps.namespace;
+    this.kubeconfig = deps.kubeconfig;
+    this.dir = deps.dir;
+    this.ports = deps.ports;
+    this.addresses = deps.addresses;
+    this.account = deps.account;
+    [this.port, this.tlsPort] = deps.fleetPorts;
     const fleetPorts = [
       { name: 'http', port: this.port },
       { name: 'https', port: this.tlsPort, https: true },
     ];
-    this.flags = ['--ingress-ports', kit.fleetPorts.join(), '--fleet-ports', JSON.stringify(fleetPorts), ...kit.flags];
-    this.tokens = new PodTokens(kit.namespace);
-    this.fleet = new Fleet({ dir: kit.dir, threads: 1, core: null, ...kit.processes });
-    this.mount = mountKey(kit.namespace, `${release}-ca`, this.caFile);
+    this.flags = [
+      '--ingress-ports',
+      deps.fleetPorts.join(),
+      '--fleet-ports',
+      JSON.stringify(fleetPorts),
+      ...deps.flags,
+    ];
+    this.tokens = new PodTokens(deps.namespace);
+    this.fleet = new Fleet({ dir: deps.dir, threads: 1, core: null, ...deps.processes });
+    this.mount = mountKey(deps.namespace, `${release}-ca`, this.caFile);
   }
 
   /**
@@ -83,7 +89,7 @@ export class ClusterFleet implements AsyncDisposable {
     kubeconfig: string,
     replicas: number,
     flags: readonly string[] = [],
-    { pods = false, account = `${release}-operator`, processes = {} }: FleetWish = {},
+    { pods = false, account = `${release}-operator`, processes = {} }: ClusterFleetOptions = {},
   ): Promise<ClusterFleet> {
     const namespace = await TestNamespace.create(kubeconfig);
     const dir = await mkdtemp(join(tmpdir(), 'easegress-fleet-'));

@@ -9,7 +9,7 @@ import path from 'node:path';
 const page = path.join(import.meta.dirname, '..', 'bench', 'README.md');
 
 /** Puts `text` between the markers `NAME:begin` and `NAME:end`. */
-export function keepFigures(name: string, text: string): void {
+export function saveBenchResults(name: string, text: string): void {
   writeFileSync(page, withSection(readFileSync(page, 'utf8'), name, text));
 }
 

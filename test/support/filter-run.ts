@@ -5,7 +5,7 @@ import { type FilterDefinition } from '#proxy/pipeline/filter.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { type PipelineInstance, buildPipeline, preparePipeline } from '#proxy/pipeline/pipeline.ts';
 import type { Context, FlowEnd } from '#proxy/pipeline/context.ts';
-import { TestKit, pipelineText, testContext, testRequest } from './pipeline-kit.ts';
+import { TestDeps, pipelineText, testContext, testRequest } from './pipeline-kit.ts';
 
 export interface FilterRun {
   readonly ctx: Context;
@@ -18,7 +18,7 @@ export interface FilterRun {
 }
 
 export class FilterBench {
-  readonly kit: TestKit;
+  readonly deps: TestDeps;
   private readonly kind: string;
   private pipeline: PipelineInstance | null = null;
 
@@ -26,8 +26,12 @@ export class FilterBench {
    * `spec` is what a user would write; defaults are applied as in compile. If it is null, `prepared` builds the
    * pipeline.
    */
-  constructor(definition: FilterDefinition, spec: z.input<z.ZodObject> | null, kit: TestKit = new TestKit(definition)) {
-    this.kit = kit;
+  constructor(
+    definition: FilterDefinition,
+    spec: z.input<z.ZodObject> | null,
+    deps: TestDeps = new TestDeps(definition),
+  ) {
+    this.deps = deps;
     this.kind = definition.schema.kind;
     if (spec !== null) this.update(definition, spec);
   }
@@ -36,30 +40,30 @@ export class FilterBench {
   static async prepared(
     definition: FilterDefinition,
     spec: z.input<z.ZodObject>,
-    kit: TestKit = new TestKit(definition),
+    deps: TestDeps = new TestDeps(definition),
   ): Promise<FilterBench> {
-    const bench = new FilterBench(definition, null, kit);
+    const bench = new FilterBench(definition, null, deps);
     await bench.prepare(definition, spec);
     return bench;
   }
 
   /** Builds a new version of the pipeline, as after an edit. */
   update(definition: FilterDefinition, spec: z.input<z.ZodObject>): void {
-    this.replace(buildPipeline(this.unit(definition, spec), this.kit));
+    this.replace(buildPipeline(this.unit(definition, spec), this.deps));
   }
 
   /** Like `update`, for a filter that takes a while to prepare. */
   async prepare(definition: FilterDefinition, spec: z.input<z.ZodObject>): Promise<void> {
-    this.replace(await preparePipeline(this.unit(definition, spec), this.kit));
+    this.replace(await preparePipeline(this.unit(definition, spec), this.deps));
   }
 
   private unit(definition: FilterDefinition, spec: z.input<z.ZodObject>): ReturnType<typeof pipelineText> {
     const parsed = definition.schema.spec.parse(spec);
-    this.kit.previous = this.pipeline;
+    this.deps.previous = this.pipeline;
     const values = Object.fromEntries(
-      Object.entries(this.kit.values).map(([id, value]) => [id, Buffer.from(value).toString('base64')]),
+      Object.entries(this.deps.values).map(([id, value]) => [id, Buffer.from(value).toString('base64')]),
     );
-    return pipelineText({ title: this.kit.title, filters: [{ name: 'it', kind: this.kind, spec: parsed, values }] });
+    return pipelineText({ title: this.deps.title, filters: [{ name: 'it', kind: this.kind, spec: parsed, values }] });
   }
 
   private replace(pipeline: PipelineInstance): void {

@@ -16,7 +16,7 @@ import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
-import { pipelineText, testContext, TestKit, testRequest } from './pipeline-kit.ts';
+import { pipelineText, testContext, TestDeps, testRequest } from './pipeline-kit.ts';
 
 type Stated = z.input<typeof functionFilter.schema.spec>;
 export type BenchSpec = Omit<Stated, 'function' | 'revisions'> & {
@@ -70,7 +70,7 @@ export class InstanceCall implements UpstreamCall {
 }
 
 export class FunctionBench {
-  readonly kit = new TestKit(functionFilter);
+  readonly deps = new TestDeps(functionFilter);
   readonly calls: InstanceCall[] = [];
   readonly reports: { readonly thread: number; readonly topic: TopicName; readonly values: FleetValues }[] = [];
   readonly warnings: string[] = [];
@@ -83,7 +83,7 @@ export class FunctionBench {
 
   /** Without `revisions` there is one, `hello-1`. No revision has an instance yet. */
   constructor(spec: BenchSpec, count = 1, policy = allowAll) {
-    const { now, timer, shared } = this.kit;
+    const { now, timer, shared } = this.deps;
     const threads = Array.from({ length: count }, (_, index): DataThread => {
       const report = (topic: TopicName, values: FleetValues): void => {
         this.reports.push({ thread: index, topic, values });
@@ -97,7 +97,7 @@ export class FunctionBench {
       request: (status: number) => void this.statuses.push(status),
       add: (cell: number, amount: number) => void this.cells.set(cell, (this.cells.get(cell) ?? 0) + amount),
     });
-    const [{ filters }, outbound] = [this.kit, new Outbound(policy)];
+    const [{ filters }, outbound] = [this.deps, new Outbound(policy)];
     const common = { filters, outbound, now, timer, shared, meter, random: Math.random };
     this.threads = threads.map((thread) => new Pipelines({ ...common, thread, upstream: (name) => this.pool(name) }));
     this.update(spec);
@@ -143,7 +143,7 @@ export class FunctionBench {
   /** Lets threads react, moves the clock, and lets them react again. */
   async wait(ms: number): Promise<void> {
     await turns();
-    this.kit.clock.advance(ms);
+    this.deps.clock.advance(ms);
     await turns();
   }
 

@@ -93,8 +93,8 @@ export class EchoServer implements AsyncDisposable {
         call.on('end', () => respond(null, Buffer.concat(parts)));
       },
       count: (call) => {
-        const most = Number(call.request);
-        for (let i = 1; i <= most; i++) call.write(Buffer.from(String(i)));
+        const max = Number(call.request);
+        for (let i = 1; i <= max; i++) call.write(Buffer.from(String(i)));
         call.end();
       },
       chat: (call) => {
@@ -172,8 +172,8 @@ export class EchoClient extends Client {
     });
   }
 
-  count(most: number): Promise<CallEnd> {
-    return endOf(this.makeServerStreamRequest('/test.Echo/Count', bytes, bytes, Buffer.from(String(most))));
+  count(max: number): Promise<CallEnd> {
+    return endOf(this.makeServerStreamRequest('/test.Echo/Count', bytes, bytes, Buffer.from(String(max))));
   }
 
   chat(): ClientDuplexStream<Buffer, Buffer> {

@@ -7,14 +7,14 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 import type { ListenerContent } from '#proxy/contract/units.ts';
 import { connectionLimits, type ConnectionLimits } from '#proxy/http/limits.ts';
 import { http2Limits, type Http2Limits } from '#proxy/http2/limits.ts';
-import { figure, turnedAway, type TurnedAway } from '#proxy/listeners/figures.ts';
+import { statIndex, turnedAway, type TurnedAway } from '#proxy/listeners/figures.ts';
 import { openListener, type Listener } from '#proxy/listeners/listener.ts';
 import type { ListenerOptions } from '#proxy/listeners/listener-options.ts';
 import { Http2Peer } from './http2-peer.ts';
 import { listenerContent } from './listener-content.ts';
 import { RawClient } from './raw-client.ts';
 
-export interface Http1Kit extends AsyncDisposable {
+export interface Http1Harness extends AsyncDisposable {
   readonly listener: Listener;
   /** What reached the handler: `GET /a @a.test X-A=1`. */
   readonly requests: string[];
@@ -25,7 +25,7 @@ export interface Http1Kit extends AsyncDisposable {
   readonly refused: ProxyError[];
   readonly connections: Int32Array;
   /** As the main thread sees them (figures.ts). */
-  readonly figures: Int32Array;
+  readonly stats: Int32Array;
   /** Why connections were rejected. Each reason is listed once. */
   turnedAway(): TurnedAway[];
   /** Connects from 127.0.0.1 by default. */
@@ -43,13 +43,19 @@ export interface Http1Options {
   readonly listener?: Partial<
     Pick<
       ListenerOptions,
-      'relays' | 'trustedPeers' | 'places' | 'onHeadDropped' | 'onReaderDropped' | 'onGreedyEnded' | 'onTunnelEnded'
+      | 'relays'
+      | 'trustedPeers'
+      | 'addressSlots'
+      | 'onHeadDropped'
+      | 'onReaderDropped'
+      | 'onGreedyEnded'
+      | 'onTunnelEnded'
     >
   >;
 }
 
 /** The default handler reads the body and sends it back. */
-export async function startHttp1(options: Http1Options = {}): Promise<Http1Kit> {
+export async function startHttp1(options: Http1Options = {}): Promise<Http1Harness> {
   const requests: string[] = [];
   const bodies: string[] = [];
   const exchanges: Exchange[] = [];
@@ -58,7 +64,7 @@ export async function startHttp1(options: Http1Options = {}): Promise<Http1Kit> 
   const clients: RawClient[] = [];
   const peers: Http2Peer[] = [];
   const connections = new Int32Array(new SharedArrayBuffer(4));
-  const figures = new Int32Array(figure.perThread);
+  const stats = new Int32Array(statIndex.perThread);
   const handler = options.handler ?? ((exchange) => echo(exchange, bodies));
   let watchers: (() => void)[] = [];
   const changed = (): void => {
@@ -71,7 +77,7 @@ export async function startHttp1(options: Http1Options = {}): Promise<Http1Kit> 
     http2: { ...http2Limits, ...options.http2 },
     reusePort: false,
     connections,
-    figures,
+    stats,
     handler(exchange) {
       requests.push(describeRequest(exchange));
       exchanges.push(exchange);
@@ -95,8 +101,8 @@ export async function startHttp1(options: Http1Options = {}): Promise<Http1Kit> 
     outcomes,
     refused,
     connections,
-    figures,
-    turnedAway: () => turnedAway.filter((_, index) => (figures[figure.turnedAway + index] ?? 0) > 0),
+    stats,
+    turnedAway: () => turnedAway.filter((_, index) => (stats[statIndex.turnedAway + index] ?? 0) > 0),
     client(localAddress) {
       const client = new RawClient(listener.port, localAddress);
       clients.push(client);

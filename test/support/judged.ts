@@ -3,11 +3,11 @@
 
 import { expect } from 'vitest';
 
-export const judgesFigures = process.env['EASEGRESS_JUDGE'] === 'figures';
+export const isFullRun = process.env['EASEGRESS_JUDGE'] === 'figures';
 
 /** Reports a duration or a memory size that misses its target. Like a benchmark result, it fails no test. */
-export function reportFigure(what: string, value: number, target: number): void {
-  if (!judgesFigures || value < target) return;
+export function reportMeasurement(what: string, value: number, target: number): void {
+  if (!isFullRun || value < target) return;
   console.log(
     `missed target: ${expect.getState().currentTestName}: ${what} is ${Math.round(value)}, not below ${target}`,
   );
@@ -18,6 +18,6 @@ export function reportFigure(what: string, value: number, target: number): void 
  * instead.
  */
 export function skippedBecause(reason: string): string {
-  if (judgesFigures) throw new Error(reason);
+  if (isFullRun) throw new Error(reason);
   return ` (skipped: ${reason})`;
 }

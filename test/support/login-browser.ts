@@ -8,7 +8,7 @@ import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
 import { FilterBench, type FilterRun } from './filter-run.ts';
 import type { LoginServer } from './login-server.ts';
-import { TestKit } from './pipeline-kit.ts';
+import { TestDeps } from './pipeline-kit.ts';
 
 /** The gateway's URL. */
 export const site = 'https://shop.test';
@@ -23,7 +23,7 @@ export const specFor = ({ shop, issuer }: LoginServer) => ({
 export const locationOf = ({ response }: FilterRun): string => response?.headers.get('location') ?? '';
 
 export class LoginBrowser {
-  readonly kit = new TestKit(oidcAdaptor);
+  readonly deps = new TestDeps(oidcAdaptor);
   readonly warnings: string[] = [];
   readonly cookies = new Map<string, string>();
   /** Changes each request before the filter gets it. */
@@ -42,10 +42,10 @@ export class LoginBrowser {
     pipeline = 'line',
   ): Promise<LoginBrowser> {
     const browser = new LoginBrowser(login);
-    browser.kit.title = pipeline;
-    browser.kit.warn = (fields) => browser.warnings.push(String(fields['reason']));
-    if (outbound !== undefined) browser.kit.outbound = outbound;
-    browser.bench = await FilterBench.prepared(oidcAdaptor, spec, browser.kit);
+    browser.deps.title = pipeline;
+    browser.deps.warn = (fields) => browser.warnings.push(String(fields['reason']));
+    if (outbound !== undefined) browser.deps.outbound = outbound;
+    browser.bench = await FilterBench.prepared(oidcAdaptor, spec, browser.deps);
     return browser;
   }
 

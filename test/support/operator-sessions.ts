@@ -4,19 +4,19 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { debugPage, type Member } from './fleet.ts';
 
 /** The longest time, in milliseconds, for which no operator had a session with `identity` during the action. */
-export async function longestAway(
+export async function maxDisconnectedMs(
   operators: () => readonly Member[],
   identity: string,
   during: () => Promise<void>,
 ): Promise<number> {
-  let [longest, since, acting] = [0, 0, true];
+  let [maxMs, since, acting] = [0, 0, true];
   const looking = (async () => {
     while (acting) {
       const here = await isHere(operators(), identity);
       const now = performance.now();
       if (here) since = 0;
       else if (since === 0) since = now;
-      if (since !== 0) longest = Math.max(longest, now - since);
+      if (since !== 0) maxMs = Math.max(maxMs, now - since);
       await sleep(50);
     }
   })();
@@ -26,7 +26,7 @@ export async function longestAway(
     acting = false;
     await looking;
   }
-  return longest;
+  return maxMs;
 }
 
 export async function isHere(operators: readonly Member[], identity: string): Promise<boolean> {

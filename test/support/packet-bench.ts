@@ -4,7 +4,7 @@ import { filters as definitions } from './all-filters.ts';
 import type { Client, PacketHooks, Publication } from '#proxy/mqtt/broker-types.ts';
 import { packetHooks } from '#proxy/mqtt/packet-pipelines.ts';
 import { preparePipeline } from '#proxy/pipeline/pipeline.ts';
-import { pipelineText, type PipelineText, TestKit } from './pipeline-kit.ts';
+import { pipelineText, type PipelineText, TestDeps } from './pipeline-kit.ts';
 
 export function device(overrides: Partial<Client> = {}): Client {
   const peer = { address: '192.0.2.1', port: 4711, transport: 'tcp' } as const;
@@ -19,13 +19,13 @@ export function message(topic: string, overrides: Partial<Publication> = {}): Pu
 /** One pipeline for all packet types. A filter is written as in a manifest, and is named after its kind by default. */
 export async function hooksOf(
   filters: readonly { readonly kind: string; readonly name?: string; readonly [field: string]: unknown }[],
-  { flow = [], kit = new TestKit() }: Pick<PipelineText, 'flow'> & { readonly kit?: TestKit } = {},
+  { flow = [], deps = new TestDeps() }: Pick<PipelineText, 'flow'> & { readonly deps?: TestDeps } = {},
 ): Promise<Required<PacketHooks>> {
-  for (const [kind, definition] of definitions) kit.filters.set(kind, definition);
+  for (const [kind, definition] of definitions) deps.filters.set(kind, definition);
   const parsed = filters.map(({ kind, name = kind, ...fields }) => {
-    return { name, kind, spec: kit.filters.get(kind)?.schema.spec.parse(fields) ?? {} };
+    return { name, kind, spec: deps.filters.get(kind)?.schema.spec.parse(fields) ?? {} };
   });
-  const slot = { name: 'line', current: await preparePipeline(pipelineText({ filters: parsed, flow }), kit) };
+  const slot = { name: 'line', current: await preparePipeline(pipelineText({ filters: parsed, flow }), deps) };
   const slots = { Connect: slot, Publish: slot, Subscribe: slot, Unsubscribe: slot, Disconnect: slot };
   // Every type has a slot.
   return packetHooks(slots) as Required<PacketHooks>;

@@ -91,11 +91,11 @@ export class Replica {
   }
 
   async listen(run: AsyncDisposableStack, authority: Authority): Promise<void> {
-    const doors = new Map([[peerPath, this.peers.door]]);
+    const handlers = new Map([[peerPath, this.peers.handler]]);
     const certificate = () => authority.issue([]);
     const address = { host: this.host, port: this.port };
     const { sessions } = this;
-    run.use(await startPushServer({ address, certificate, verifier, sessions, doors, log: silent }));
+    run.use(await startPushServer({ address, certificate, verifier, sessions, handlers, log: silent }));
   }
 
   /** Connects a proxy and sends its hello. The returned function acknowledges everything sent so far. */

@@ -14,7 +14,7 @@ import {
   type RequestContext,
   defineFilter,
 } from '#proxy/pipeline/filter.ts';
-import { type PipelineKit, buildPipeline } from '#proxy/pipeline/pipeline.ts';
+import { type PipelineDeps, buildPipeline } from '#proxy/pipeline/pipeline.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import type { TableRequest } from '#proxy/contract/shared-data.ts';
 import { DataStores } from '#proxy/shared-data/stores.ts';
@@ -52,14 +52,14 @@ export function scriptedFilter(scripts: Readonly<Record<string, Script>>, life: 
   });
 }
 
-export class TestKit implements PipelineKit {
+export class TestDeps implements PipelineDeps {
   readonly clock = new FakeClock();
   readonly filters: Map<string, FilterDefinition>;
   readonly upstreams = new Map<string, Upstream>();
   readonly blocks = new Map<string, Int32Array>();
-  previous: PipelineKit['previous'] = null;
+  previous: PipelineDeps['previous'] = null;
   outbound = new Outbound(allowAll);
-  warn: NonNullable<PipelineKit['warn']> = () => {};
+  warn: NonNullable<PipelineDeps['warn']> = () => {};
 
   constructor(...definitions: FilterDefinition[]) {
     this.filters = new Map(definitions.map((definition) => [definition.schema.kind, definition]));
@@ -97,7 +97,7 @@ export class TestKit implements PipelineKit {
   };
   /** What user code has logged, as `level text`. */
   readonly logged: string[] = [];
-  readonly log: NonNullable<PipelineKit['log']> = (level, { text }) => void this.logged.push(`${level} ${text}`);
+  readonly log: NonNullable<PipelineDeps['log']> = (level, { text }) => void this.logged.push(`${level} ${text}`);
 
   upstream(name: string): Upstream {
     const upstream = this.upstreams.get(name);
@@ -107,7 +107,7 @@ export class TestKit implements PipelineKit {
 }
 
 /** For filters whose servers or libraries have their own clock. */
-export class RealTimeKit extends TestKit {
+export class RealTimeDeps extends TestDeps {
   override readonly now = (): number => performance.now();
   override readonly timer = (ms: number, fn: () => void): (() => void) => {
     const timer = setTimeout(fn, ms).unref();
@@ -177,7 +177,7 @@ export function startFlow(
   ctx: Context = testContext(),
 ): FlowRun {
   const ends: FlowEnd[] = [];
-  buildPipeline(pipelineText(text), new TestKit(scriptedFilter(scripts))).run(ctx, (end) => ends.push(end));
+  buildPipeline(pipelineText(text), new TestDeps(scriptedFilter(scripts))).run(ctx, (end) => ends.push(end));
   return { ctx, ends };
 }
 

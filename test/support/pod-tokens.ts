@@ -5,7 +5,7 @@ import { renameSync, writeFileSync } from 'node:fs';
 import { ApiError } from '#operator/kubernetes/client.ts';
 import type { TestNamespace } from './test-namespace.ts';
 
-export interface TokenWish {
+export interface TokenOptions {
   readonly account: string;
   readonly pod: string;
   readonly audience: string;
@@ -54,7 +54,7 @@ export class PodTokens {
     }
   }
 
-  async token({ account, pod, audience, seconds = 3600 }: TokenWish): Promise<string> {
+  async token({ account, pod, audience, seconds = 3600 }: TokenOptions): Promise<string> {
     const uid = await this.podUid(pod);
     const answer = await this.post(`serviceaccounts/${account}/token`, {
       apiVersion: 'authentication.k8s.io/v1',

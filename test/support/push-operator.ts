@@ -79,7 +79,7 @@ export function sourceFor(
     readToken: () => Promise.resolve(tokens.default),
     self: { name: 'proxy', build: 'test', unitKinds: [], filterKinds: [] },
     log: silent,
-    times: { ...streamTimes, firstWait: 2, longestWait: 20 },
+    times: { ...streamTimes, firstWait: 2, maxWait: 20 },
     ...options,
   });
 }

@@ -18,7 +18,7 @@ import type { Upstream } from '#proxy/upstream/upstream.ts';
 import type { ListenerRuntime, PortState } from '#proxy/requests/listener-runtime.ts';
 import { createRequestHandler } from '#proxy/requests/request.ts';
 import { ownerContent } from './units.ts';
-import { type PipelineText, type Script, TestKit, pipelineText, scriptedFilter, testPeer } from './pipeline-kit.ts';
+import { type PipelineText, type Script, TestDeps, pipelineText, scriptedFilter, testPeer } from './pipeline-kit.ts';
 import { ScriptedExchange } from './scripted-exchange.ts';
 
 /** A script that responds with `status`. */
@@ -54,7 +54,7 @@ export interface WorldText {
 }
 
 export class RequestWorld {
-  readonly kit: TestKit;
+  readonly deps: TestDeps;
   readonly records: RequestRecord[] = [];
   readonly slots = new Map<string, PipelineSlot<PipelineInstance>>();
   readonly handler: ReturnType<typeof createRequestHandler>;
@@ -62,11 +62,11 @@ export class RequestWorld {
   private readonly watchers: (() => void)[] = [];
 
   constructor(text: WorldText = {}) {
-    this.kit = new TestKit(scriptedFilter(text.scripts ?? {}), ...(text.kinds ?? []));
-    for (const [name, upstream] of Object.entries(text.upstreams ?? {})) this.kit.upstreams.set(name, upstream);
+    this.deps = new TestDeps(scriptedFilter(text.scripts ?? {}), ...(text.kinds ?? []));
+    for (const [name, upstream] of Object.entries(text.upstreams ?? {})) this.deps.upstreams.set(name, upstream);
     for (const [title, pipeline] of Object.entries(text.pipelines ?? { main: { filters: [{ name: 'main' }] } })) {
       const unit = pipelineText({ title, ...pipeline });
-      this.slots.set(unit.name, { name: unit.name, current: buildPipeline(unit, this.kit) });
+      this.slots.set(unit.name, { name: unit.name, current: buildPipeline(unit, this.deps) });
     }
     const hosts = new HostTable<PipelineInstance>();
     const rule = compileRule('rule/web/0', this.ruleContent(text), (name) => this.slotOf(name));
@@ -95,7 +95,7 @@ export class RequestWorld {
       port: this.port,
       requestIds: text.requestIds ?? false,
       onShed: (what) => text.onShed?.(what),
-      now: text.now ?? this.kit.now,
+      now: text.now ?? this.deps.now,
       wallClock: () => 1_700_000_000_000,
     };
     this.handler = createRequestHandler(listener);
@@ -113,7 +113,7 @@ export class RequestWorld {
       },
       body,
       peer: testPeer,
-      startedAt: this.kit.clock.now(),
+      startedAt: this.deps.clock.now(),
     });
     this.handler(exchange);
     return exchange;

@@ -61,7 +61,7 @@ export interface LogLine {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-const patienceMs = 20_000;
+const timeoutMs = 20_000;
 
 export async function startWorld(options: WorldOptions): Promise<World> {
   const world = new World(options);
@@ -247,7 +247,7 @@ export class World implements AsyncDisposable {
     const late = Promise.withResolvers<never>();
     const timer = setTimeout(
       () => late.reject(new Error(`waited until ${what}\n${this.printed.join('\n')}`)),
-      patienceMs,
+      timeoutMs,
     );
     try {
       while (!holds()) await Promise.race([new Promise<void>((resolve) => this.waiting.push(resolve)), late.promise]);
@@ -258,7 +258,7 @@ export class World implements AsyncDisposable {
 
   /** For changes without an event: repeats the request until the response matches. */
   async untilAnswer(what: string, request: () => Promise<Answer>, fits: (answer: Answer) => boolean): Promise<Answer> {
-    for (const end = performance.now() + patienceMs; performance.now() < end;) {
+    for (const end = performance.now() + timeoutMs; performance.now() < end;) {
       const answer = await request();
       if (fits(answer)) return answer;
       await new Promise((resolve) => setTimeout(resolve, 10));
@@ -301,7 +301,7 @@ export class World implements AsyncDisposable {
 
   /** The access log line for a path, as JSON. It is written within 100 ms of the response. */
   async logged(urlPath: string, index = 0): Promise<Readonly<Record<string, unknown>>> {
-    for (const end = performance.now() + patienceMs; performance.now() < end;) {
+    for (const end = performance.now() + timeoutMs; performance.now() < end;) {
       const text = existsSync(this.accessLog(index)) ? readFileSync(this.accessLog(index), 'utf8') : '';
       const lines = text.split('\n').slice(0, -1);
       const found = lines

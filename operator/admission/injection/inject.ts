@@ -6,7 +6,7 @@ import { sidecarPorts } from '#proxy/contract/sidecar.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { admitted, type AdmissionRequest, type PatchOperation, type Verdict } from '../review.ts';
 import type { SidecarOptions } from './options.ts';
-import { annotationPrefix, type Pod, podSchema, sidecarName, wishesOf } from './pod-wishes.ts';
+import { annotationPrefix, type Pod, podSchema, sidecarName, readInjectionOptions } from './pod-wishes.ts';
 import { caVariable, sidecarContainer, sidecarVolumes } from './sidecar-container.ts';
 
 export interface Injector {
@@ -27,16 +27,16 @@ export function inject(request: AdmissionRequest, { options, className, ca }: In
   const obstacle = obstacleOf(pod);
   if (obstacle !== null) return { errors: [], warnings: [`the Pod gets no sidecar, because ${obstacle}`] };
 
-  const wishes = wishesOf(pod);
-  const { errors, warnings } = wishes;
+  const injectionOptions = readInjectionOptions(pod);
+  const { errors, warnings } = injectionOptions;
   if (errors.length > 0) return { errors, warnings, code: 400 };
   const { metadata, spec } = pod;
   const pullSecrets = options.imagePullSecrets.map((name) => ({ name }));
   const patch = [
-    ...placed(pod, sidecarContainer(wishes, options, { namespace, ca }), ca),
+    ...placed(pod, sidecarContainer(injectionOptions, options, { namespace, ca }), ca),
     ...appended('/spec/volumes', spec.volumes, sidecarVolumes),
     ...appended('/spec/imagePullSecrets', spec.imagePullSecrets, pullSecrets),
-    ...(wishes.stated['http-proxy'] === 'true' ? proxyVariables(pod) : []),
+    ...(injectionOptions.stated['http-proxy'] === 'true' ? proxyVariables(pod) : []),
     ...marked('/metadata/labels', metadata.labels, [sidecarLabel, 'injected']),
     // The webhook of another release then leaves the Pod alone.
     ...marked('/metadata/annotations', metadata.annotations, [classAnnotation, className]),

@@ -35,7 +35,7 @@ export type Pod = z.infer<typeof podSchema>;
 
 export const sidecarName = 'easegress-sidecar';
 
-export interface Wishes {
+export interface InjectionOptions {
   readonly service: string;
   /** 0 if the application accepts no calls. */
   readonly port: number;
@@ -66,7 +66,7 @@ const annotations = {
   'memory-limit': memory,
 } as const;
 
-export function wishesOf(pod: Pod): Wishes {
+export function readInjectionOptions(pod: Pod): InjectionOptions {
   const errors: Cause[] = [];
   const warnings: string[] = [];
   const stated: Partial<Record<string, string>> = {};

@@ -5,7 +5,7 @@ import { parseQuantity } from '#operator/resources/quantity.ts';
 import { sidecarTokenAudience } from '#proxy/contract/mesh-identity.ts';
 import { sidecarPorts } from '#proxy/contract/sidecar.ts';
 import type { SidecarOptions } from './options.ts';
-import { sidecarName, type Wishes } from './pod-wishes.ts';
+import { sidecarName, type InjectionOptions } from './pod-wishes.ts';
 
 const token = { name: 'easegress-mesh-token', mountPath: '/var/run/easegress/mesh' };
 const state = { name: 'easegress-mesh-state', mountPath: '/var/lib/easegress' };
@@ -29,9 +29,13 @@ export interface SidecarPlace {
   readonly ca: string;
 }
 
-export function sidecarContainer(wishes: Wishes, options: SidecarOptions, { namespace, ca }: SidecarPlace) {
+export function sidecarContainer(
+  injectionOptions: InjectionOptions,
+  options: SidecarOptions,
+  { namespace, ca }: SidecarPlace,
+) {
   const probe = (path: string) => ({ httpGet: { path, port: sidecarPorts.admin }, timeoutSeconds: 5 });
-  const host = wishes.stated['application-host'];
+  const host = injectionOptions.stated['application-host'];
   return {
     name: sidecarName,
     image: options.image,
@@ -39,9 +43,9 @@ export function sidecarContainer(wishes: Wishes, options: SidecarOptions, { name
     restartPolicy: 'Always',
     args: [
       'sidecar',
-      `--service=${wishes.service}`,
+      `--service=${injectionOptions.service}`,
       `--namespace=${namespace}`,
-      `--port=${wishes.port}`,
+      `--port=${injectionOptions.port}`,
       ...(host === undefined ? [] : [`--application-host=${host === 'pod-ip' ? '$(POD_IP)' : host}`]),
       '--name=$(POD_NAME)',
       `--operator=${options.operator}`,
@@ -50,7 +54,7 @@ export function sidecarContainer(wishes: Wishes, options: SidecarOptions, { name
       // The application has exited by then, so there is no reason to keep accepting connections.
       '--grace=0s',
       '--deadline=5s',
-      `--log-level=${wishes.stated['log-level'] ?? options.logLevel}`,
+      `--log-level=${injectionOptions.stated['log-level'] ?? options.logLevel}`,
       ...options.args,
     ],
     env: [
@@ -64,7 +68,7 @@ export function sidecarContainer(wishes: Wishes, options: SidecarOptions, { name
       containerPort: sidecarPorts[side],
       protocol: 'TCP',
     })),
-    resources: resourcesOf(wishes, options),
+    resources: resourcesOf(injectionOptions, options),
     securityContext: options.securityContext,
     volumeMounts: [{ ...token, readOnly: true }, state],
     // A restart does not help a sidecar that waits for its operator or its ServiceMesh, so it gets an hour.
@@ -83,7 +87,7 @@ function podField(name: string, fieldPath: string) {
  * rejects containers that exceed the Pod's own `resources`, so in such a Pod the sidecar has no defaults and shares
  * that budget.
  */
-function resourcesOf({ stated, shared }: Wishes, { resources }: SidecarOptions) {
+function resourcesOf({ stated, shared }: InjectionOptions, { resources }: SidecarOptions) {
   const unshared = (amounts: typeof resources.limits) =>
     Object.fromEntries(Object.entries(amounts ?? {}).filter(([name]) => !shared.includes(name)));
   const requests = unshared(resources.requests);

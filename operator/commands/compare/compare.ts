@@ -27,11 +27,11 @@ const names = z.string().transform((text) =>
     .split(/[\s,]+/)
     .filter((name) => name !== ''),
 );
-const upTo = (most: number) =>
+const upTo = (max: number) =>
   z
     .string()
     .transform(Number)
-    .refine((count) => Number.isInteger(count) && count >= 1 && count <= most, `a whole number from 1 to ${most}`);
+    .refine((count) => Number.isInteger(count) && count >= 1 && count <= max, `a whole number from 1 to ${max}`);
 
 export const compareFields = {
   old: gateway.describe('URL of the current gateway'),

@@ -76,10 +76,10 @@ interface Ingress {
   readonly spec: IngressSpec;
 }
 
-function ingressesOf({ objects, judged, compiler }: Input): Ingress[] {
+function ingressesOf({ objects, checked, compiler }: Input): Ingress[] {
   const options = compiler.ingress?.nginx;
   return objects
-    .filter((one) => judged.has(keyOf(one)) && hasNginxClass(one, options))
+    .filter((one) => checked.has(keyOf(one)) && hasNginxClass(one, options))
     .flatMap(({ namespace, name, spec: stated, annotations }) => {
       const spec = readIngress(stated, annotations, options).value;
       return spec === null ? [] : [{ namespace, name, spec }];

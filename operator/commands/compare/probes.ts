@@ -22,7 +22,7 @@ export interface GroupedProbe extends Probe {
   readonly group: string;
 }
 
-const longestLog = 64 * 1024 * 1024;
+const maxLogBytes = 64 * 1024 * 1024;
 
 export async function selectProbes(
   selection: Selection,
@@ -65,17 +65,17 @@ export async function selectProbes(
 }
 
 async function readRequests(file: string, { stdin }: Terminal, notes: string[]): Promise<(LoggedRequest | null)[]> {
-  const whole = await (file === '-' ? stdin() : buffer(createReadStream(file, { end: longestLog }))).catch(
+  const whole = await (file === '-' ? stdin() : buffer(createReadStream(file, { end: maxLogBytes }))).catch(
     (error: NodeJS.ErrnoException) => {
       throw new SettingsError(`--requests: ${file} cannot be read (${error.code}); correct the path`, { cause: error });
     },
   );
-  const bytes = whole.subarray(0, longestLog);
+  const bytes = whole.subarray(0, maxLogBytes);
   const decoded = decodeText(bytes);
   const all = ('text' in decoded ? decoded.text : bytes.toString()).split(/\r\n?|\n/);
-  if (whole.length > longestLog) {
+  if (whole.length > maxLogBytes) {
     all.pop();
-    notes.push(`only the first ${longestLog / 1024 / 1024} MiB of --requests were read`);
+    notes.push(`only the first ${maxLogBytes / 1024 / 1024} MiB of --requests were read`);
   }
   return readRequestList(all, notes);
 }

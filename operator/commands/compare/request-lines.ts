@@ -13,7 +13,7 @@ export interface LoggedRequest {
 
 type Parts = Readonly<Partial<Record<keyof LoggedRequest, string | undefined>>>;
 
-export const longestLine = 32_768;
+export const maxLineLength = 32_768;
 const formats = [
   // A list: `[METHOD] [https://]host/path`.
   /^(?:(?<method>[A-Z]+|[Gg]et|[Hh]ead)\s+)?(?:(?:[Hh]ttps?|HTTPS?):\/\/)?(?<host>[\p{L}\w][\p{L}\p{M}\w.-]*(?::\d+)?)?(?<target>[/?#]\S*)?$/u,
@@ -25,7 +25,7 @@ const formats = [
 
 /** Null for other lines, such as those of the controller itself. */
 export function readRequestLine(line: string): LoggedRequest | null {
-  if (line === '' || line.length > longestLine) return null;
+  if (line === '' || line.length > maxLineLength) return null;
   const parts = partsOf(line);
   if (parts === undefined) return null;
   const method = (parts.method ?? 'GET').toUpperCase();

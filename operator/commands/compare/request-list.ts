@@ -1,7 +1,7 @@
 // Reads the text of `--requests`: a list, an access log, or a table as spreadsheets and crawlers export it. Commas and
 // semicolons are valid in URLs, so they only separate columns below a header row. Cells with line breaks are not supported.
 
-import { type LoggedRequest, longestLine, readRequestLine } from './request-lines.ts';
+import { type LoggedRequest, maxLineLength, readRequestLine } from './request-lines.ts';
 
 interface Columns {
   /** Matches one cell. */
@@ -55,7 +55,7 @@ function readRow(row: string, columns: Columns): LoggedRequest | null {
 }
 
 function cellsOf(line: string, cell: RegExp): string[] {
-  return line.length > longestLine ? [] : [...line.matchAll(cell)].map(([, text = '']) => unquoted(text));
+  return line.length > maxLineLength ? [] : [...line.matchAll(cell)].map(([, text = '']) => unquoted(text));
 }
 
 function unquoted(cell: string): string {

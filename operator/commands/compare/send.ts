@@ -21,7 +21,7 @@ export interface Sending {
 export interface Reply {
   readonly status: number;
   readonly headers: IncomingMessage['headersDistinct'];
-  /** At most `longestBody` bytes. */
+  /** At most `maxBodyBytes` bytes. */
   readonly body: Buffer;
   /** The body was cut off or timed out. */
   readonly unfinished: boolean;
@@ -31,7 +31,7 @@ export interface Reply {
 
 export type Result = Reply | { readonly failure: string };
 
-const longestBody = 4 * 1024 * 1024;
+const maxBodyBytes = 4 * 1024 * 1024;
 
 export async function send(
   gateway: URL,
@@ -79,10 +79,10 @@ async function bodyOf(response: AsyncIterable<Buffer>): Promise<Pick<Reply, 'bod
     for await (const chunk of response) {
       chunks.push(chunk);
       size += chunk.length;
-      if (size >= longestBody) break;
+      if (size >= maxBodyBytes) break;
     }
   } catch {
     unfinished = true;
   }
-  return { body: Buffer.concat(chunks, Math.min(size, longestBody)), unfinished };
+  return { body: Buffer.concat(chunks, Math.min(size, maxBodyBytes)), unfinished };
 }

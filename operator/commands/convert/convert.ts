@@ -50,7 +50,7 @@ export async function convertCommand(argv: readonly string[], terminal: Terminal
     ports: { http: ports[0], https: ports[1] },
   };
   const results = ingresses
-    .filter(({ raw }) => input.judged.has(keyOf(raw)))
+    .filter(({ raw }) => input.checked.has(keyOf(raw)))
     .map((ingress) => ({ place: placeOf(ingress.raw, ingress.raw.location), ...convertIngress(ingress, context) }));
   const items = results.flatMap(({ objects }) => objects);
   const list = { apiVersion: 'v1', kind: 'List', items };
@@ -94,7 +94,7 @@ function ingressesOf(input: Input, further: readonly string[]): { ingresses: Rea
     const name = statedClass(raw) ?? input.className;
     if (name === input.className || further.includes(name) || value.spec.nginx?.isNginxClass === true) {
       ingresses.push({ raw, spec: value.spec, diagnostics });
-    } else if (input.judged.has(keyOf(raw))) others.set(name, (others.get(name) ?? 0) + 1);
+    } else if (input.checked.has(keyOf(raw))) others.set(name, (others.get(name) ?? 0) + 1);
   }
   return {
     ingresses: ingresses.toSorted(

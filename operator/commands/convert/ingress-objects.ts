@@ -33,7 +33,7 @@ interface Site {
 
 const apiVersion = 'gateway.networking.k8s.io/v1';
 /** Limits of the Gateway API's CRDs. */
-const most = { rules: 16, hostnames: 16, listeners: 64 };
+const limits = { rules: 16, hostnames: 16, listeners: 64 };
 
 export function convertIngress(ingress: ReadIngress, context: Context): Conversion {
   const found = obstaclesOf(ingress, context.survey);
@@ -80,8 +80,8 @@ function tlsObstacles({ raw, spec }: ReadIngress, sites: readonly Site[], { surv
     if (tls.namespace === raw.namespace) return [];
     return [`the certificate for ${host} is in namespace ${tls.namespace}; use a Gateway there with --gateway`];
   });
-  if (gateway !== '' || sites.filter(({ tls }) => tls).length < most.listeners) return found;
-  return [...found, `it has more hosts with TLS than a Gateway has listeners (${most.listeners}); split it`];
+  if (gateway !== '' || sites.filter(({ tls }) => tls).length < limits.listeners) return found;
+  return [...found, `it has more hosts with TLS than a Gateway has listeners (${limits.listeners}); split it`];
 }
 
 function gatewayOf(
@@ -116,14 +116,14 @@ function routesOf({ raw }: ReadIngress, sites: readonly Site[], parent: Fields, 
   const groups = Map.groupBy(sites, ({ host, ...rest }) => JSON.stringify([host === anyHost, rest]));
   const requestRedirect = { scheme: 'https', statusCode: 308, ...(ports.https === 443 ? {} : { port: ports.https }) };
   const routes: Fields[] = [];
-  for (const group of [...groups.values()].flatMap((all) => pieces(all, most.hostnames))) {
+  for (const group of [...groups.values()].flatMap((all) => pieces(all, limits.hostnames))) {
     const [{ host, tls, redirects, rules: all }] = group;
     const hostnames = host === anyHost ? {} : { hostnames: group.map((site) => site.host) };
     const add = (suffix: string, port: number | null, rules: readonly Fields[]): void => {
       const spec = { parentRefs: [port === null ? parent : { ...parent, port }], ...hostnames, rules };
       routes.push({ apiVersion, kind: 'HTTPRoute', metadata: names.take('HTTPRoute', raw, suffix), spec });
     };
-    for (const rules of pieces(all, most.rules)) {
+    for (const rules of pieces(all, limits.rules)) {
       add('', redirects ? ports.https : tls ? null : ports.http, rules);
       if (!redirects) continue;
       // Match only these paths, because the host's other paths may belong to an object that serves plain HTTP.

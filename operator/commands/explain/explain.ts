@@ -24,7 +24,7 @@ import {
 } from './request.ts';
 import { callText } from './function-calls.ts';
 import { hostsOfListener, claimsByObject } from './host-claims.ts';
-import { judge, type Judgement } from '../judge.ts';
+import { checkInput, type CheckResult } from '../judge.ts';
 import type { PlacedFinding } from '../placed-finding.ts';
 import { findingLines, lines, printed, tellUnread } from '../print.ts';
 import { routeFindings } from './route-findings.ts';
@@ -62,8 +62,8 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   const input = await withAnnounced(await readInput(asked, terminal), asked.settings.debug);
   tellUnread(input, terminal);
   const live = await readLive(asked.settings.debug);
-  const judged = judge({ ...input, judged: new Set(input.keys) }, terminal.now);
-  const { units, findings } = judged;
+  const checked = checkInput({ ...input, checked: new Set(input.keys) }, terminal.now);
+  const { units, findings } = checked;
   const all = new Map([...units].map(([name, { unit }]) => [name, unit]));
   const request = { place, method, headers, ip, publicPorts: publicPortsOf(input.objects, input.compiler) };
   const answers =
@@ -87,7 +87,7 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   const where = `${place.scheme === null ? '' : ` for ${place.scheme}`}${place.port === null ? '' : ` on port ${place.port}`}`;
   const none = `nothing listens${where}; no object defines a listener for it`;
   const stated =
-    from !== '' || shown.some(({ owner }) => owner !== null) ? [] : claimsOf(hostOf(request), input, judged);
+    from !== '' || shown.some(({ owner }) => owner !== null) ? [] : claimsOf(hostOf(request), input, checked);
   const text = (): string => {
     const said = shown.length === 0 ? `${none}\n` : shown.map((one) => textOf(one, method, terminal.now())).join('\n');
     return stated.length === 0
@@ -209,7 +209,7 @@ function listed(title: string, entries: readonly string[]): string[] {
 }
 
 /** Explains why each object that declares the host does not serve it, as far as the objects show. */
-function claimsOf(host: string, input: Input, { findings, units, statuses }: Judgement): string[] {
+function claimsOf(host: string, input: Input, { findings, units, statuses }: CheckResult): string[] {
   return claimsByObject(host, { ...input, units, statuses }).flatMap(({ object, reason }) => {
     const title = `${object.kind} ${object.namespace}/${object.name}`;
     if (reason !== null) return [`${title}: ${reason}`];

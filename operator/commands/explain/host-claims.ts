@@ -10,7 +10,7 @@ import type { ObjectStatus } from '#operator/status/status.ts';
 import { whyNotOurs } from '../not-ours.ts';
 
 /** The maximum number of lines shown. */
-const most = 20;
+const max = 20;
 
 /** The kinds that claimsByObject() reads, sorted by name. */
 export function claimingKinds(kinds: Kinds): string[] {
@@ -36,7 +36,7 @@ export function claimsByObject(host: string, { objects, compiler, units, statuse
   const served = listenersByOrigin(units);
   const asked = hostName(host);
   const stating = objects.filter((object) => hostsOf(object, compiler.kinds).some((stated) => covers(stated, asked)));
-  return stating.slice(0, most).map((object) => {
+  return stating.slice(0, max).map((object) => {
     const reason = why(object);
     if (reason !== null) return { object, reason: `not served here: ${reason}` };
     // A refused object may still hold its hosts, which respond with 503.

@@ -5,7 +5,7 @@ import { nginxPrefix } from '#operator/nginx/catalogue.ts';
 import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { Diagnostic, DiagnosticCode } from '#proxy/contract/diagnostics.ts';
-import { judge } from '../judge.ts';
+import { checkInput } from '../judge.ts';
 import type { Input } from '../read-input.ts';
 
 /** From best to worst. `incomplete`: served without one of its annotations. `closed`: some or all paths are not served. */
@@ -34,11 +34,11 @@ const absentInFiles: readonly DiagnosticCode[] = [...absentInCluster, 'ValueNotF
 
 export function assess(input: Input, cluster: boolean, now: () => number): Assessment[] {
   const { ingress = ingressOfFiles } = input.compiler;
-  const objects = input.objects.filter((one) => input.judged.has(keyOf(one)) && hasNginxClass(one, ingress.nginx));
+  const objects = input.objects.filter((one) => input.checked.has(keyOf(one)) && hasNginxClass(one, ingress.nginx));
   const isAbsent = ({ code }: Diagnostic): boolean => (cluster ? absentInCluster : absentInFiles).includes(code);
   const findingsWith = (snippets: boolean) => {
     const compiler = { ...input.compiler, ingress: { ...ingress, nginx: { ...ingress.nginx, snippets } } };
-    return Map.groupBy(judge({ ...input, compiler }, now).findings, ({ object }) => keyOf(object));
+    return Map.groupBy(checkInput({ ...input, compiler }, now).findings, ({ object }) => keyOf(object));
   };
   const today = findingsWith(ingress.nginx.snippets);
   const later = !ingress.nginx.snippets && objects.some(hasSnippets) ? findingsWith(true) : null;

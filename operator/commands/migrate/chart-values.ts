@@ -137,19 +137,19 @@ function readProtocols(value: string, draft: Draft): KeyFacts {
 }
 
 /** OpenSSL's lists may have expressions such as `HIGH:!aNULL`; the chart only takes names. */
-function namesOf(field: string, unknownOf: (names: readonly string[]) => readonly string[], most: number): Reader {
+function namesOf(field: string, unknownOf: (names: readonly string[]) => readonly string[], limit: number): Reader {
   return (value, draft) => {
     if (value === 'auto') return works('needs no value');
     const names = value.split(/[\s:,]+/).filter((name) => name !== '');
     const unknown = unknownOf(names);
     const known = names.filter((name) => !unknown.includes(name));
     // Leaving out a name only narrows the list; leaving out an exclusion could widen it.
-    if (known.length > 0 && known.length <= most && unknown.every((name) => /^\w+(-\w+)+$/.test(name))) {
+    if (known.length > 0 && known.length <= limit && unknown.every((name) => /^\w+(-\w+)+$/.test(name))) {
       const facts = set(draft, 'tls', field, known);
       return unknown.length === 0 ? facts : differs(`${facts.note}, without ${unknown.join(', ')}`);
     }
     return unsupported(
-      `the defaults apply; to restrict them, list up to ${most} names in \`${places.tls}.${field}\``,
+      `the defaults apply; to restrict them, list up to ${limit} names in \`${places.tls}.${field}\``,
       protects,
     );
   };

@@ -57,7 +57,7 @@ async function printIngresses(found: ControllerConfig, asked: CommandArguments, 
   ];
   const input = await readNginxInput(asked, terminal, assumed);
   const unread = tellUnread(input, terminal);
-  if (unread > 0 && input.judged.size === 0) return 1;
+  if (unread > 0 && input.checked.size === 0) return 1;
   const ingresses = assess(input, asked.cluster, terminal.now);
   const errors = configErrors(chart, input);
   const notes = [
@@ -84,9 +84,9 @@ function configErrors({ config, options }: ChartValues, { compiler }: Input): st
   ];
 }
 
-function otherClasses({ objects, judged, compiler: { ingress } }: Input): string[] {
+function otherClasses({ objects, checked, compiler: { ingress } }: Input): string[] {
   const others = objects.filter(
-    (one) => one.kind === 'Ingress' && judged.has(keyOf(one)) && !hasNginxClass(one, ingress?.nginx),
+    (one) => one.kind === 'Ingress' && checked.has(keyOf(one)) && !hasNginxClass(one, ingress?.nginx),
   );
   return [...Map.groupBy(others, statedClass)]
     .filter(([name]) => name !== ingress?.className)

@@ -15,7 +15,7 @@ export interface Screen {
   draw(lines: readonly Line[]): void;
 }
 
-export interface InteractiveKit {
+export interface InteractiveDeps {
   readonly screen: Screen;
   readonly source: { read(query: TopQuery): Promise<TopPage> };
   /** The first query, and its result. */
@@ -26,16 +26,16 @@ export interface InteractiveKit {
 }
 
 /** Resolves when the user quits. */
-export async function runInteractive(kit: InteractiveKit): Promise<void> {
-  using session = new InteractiveTop(kit);
-  using _screen = kit.screen.open({ key: (name) => session.press(name), resized: () => session.draw() });
+export async function runInteractive(deps: InteractiveDeps): Promise<void> {
+  using session = new InteractiveTop(deps);
+  using _screen = deps.screen.open({ key: (name) => session.press(name), resized: () => session.draw() });
   session.start();
   await session.quit.promise;
 }
 
 class InteractiveTop implements Disposable {
   readonly quit = Promise.withResolvers<void>();
-  private readonly kit: InteractiveKit;
+  private readonly deps: InteractiveDeps;
   private state: FrameState;
   /** The query for the next refresh. */
   private wanted: TopQuery;
@@ -43,9 +43,9 @@ class InteractiveTop implements Disposable {
   private isReading = false;
   private isOver = false;
 
-  constructor(kit: InteractiveKit) {
-    const { page, query, now } = kit;
-    this.kit = kit;
+  constructor(deps: InteractiveDeps) {
+    const { page, query, now } = deps;
+    this.deps = deps;
     this.wanted = query;
     this.state = { page, query, time: now(), error: '', selected: '', isPaused: false, isExpanded: false };
   }
@@ -56,7 +56,7 @@ class InteractiveTop implements Disposable {
   }
 
   draw(change: Partial<FrameState> = {}): void {
-    const { screen } = this.kit;
+    const { screen } = this.deps;
     this.state = { ...this.state, ...change };
     if (!this.isOver) screen.draw(frameOf(this.state, ...screen.size()));
   }
@@ -93,7 +93,7 @@ class InteractiveTop implements Disposable {
   /** Null if the key changes nothing. */
   private queryChange(key: string, object: Partial<TopQuery> | null): Partial<TopQuery> | null {
     if (key === 'return' || key === 'enter') return object;
-    if (key === 'escape' || key === 'backspace') return { kind: '', name: '', namespace: this.kit.query.namespace };
+    if (key === 'escape' || key === 'backspace') return { kind: '', name: '', namespace: this.deps.query.namespace };
     const sort = sortNames.find((name) => name[0] === key);
     if (sort !== undefined) return { sort };
     const step = new Map([
@@ -111,7 +111,7 @@ class InteractiveTop implements Disposable {
 
   private async refresh(): Promise<void> {
     if (this.isReading || this.isOver || this.state.isPaused) return;
-    const { source, screen, now } = this.kit;
+    const { source, screen, now } = this.deps;
     const query = this.wanted;
     clearTimeout(this.timer);
     this.isReading = true;
@@ -130,6 +130,6 @@ class InteractiveTop implements Disposable {
   }
 
   private schedule(): void {
-    if (!this.isOver) this.timer = setTimeout(() => void this.refresh(), this.kit.intervalMs);
+    if (!this.isOver) this.timer = setTimeout(() => void this.refresh(), this.deps.intervalMs);
   }
 }

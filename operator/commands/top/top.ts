@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import { sortNames, viewNames, type TopPage, type TopQuery } from '#operator/top/page.ts';
-import { mostRows } from '#proxy/contract/traffic.ts';
+import { maxRows } from '#proxy/contract/traffic.ts';
 import { durationField, durationMs } from '#proxy/primitives/duration.ts';
 import { oneOf, readSettings, SettingsError } from '#proxy/process/flags.ts';
 import { commandFields, flagsOf, sorted } from '../arguments.ts';
@@ -14,7 +14,7 @@ import { lacksProxies, problemLines, summaryLines } from './report.ts';
 import { TopSource } from './source.ts';
 import { tableLines } from './table.ts';
 
-const limitRange = `a whole number from 1 to ${mostRows}`;
+const limitRange = `a whole number from 1 to ${maxRows}`;
 
 export const topSettings = z.strictObject({
   view: oneOf(...viewNames)
@@ -26,7 +26,7 @@ export const topSettings = z.strictObject({
   limit: z
     .string()
     .transform(Number)
-    .pipe(z.int(limitRange).min(1, limitRange).max(mostRows, limitRange))
+    .pipe(z.int(limitRange).min(1, limitRange).max(maxRows, limitRange))
     .prefault('20')
     .describe('rows to print with --once or --output'),
   namespace: z.string().default('').describe('only the traffic of this namespace (-n); default: all'),

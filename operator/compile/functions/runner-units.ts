@@ -4,7 +4,7 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { type FunctionContent, functionUnitName } from '#proxy/contract/function-unit.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { codeFault } from '#operator/resources/function/code.ts';
-import { type FunctionTemplate, mostCode } from '#operator/resources/function/template.ts';
+import { type FunctionTemplate, maxCodeLength } from '#operator/resources/function/template.ts';
 import { parseQuantity } from '#operator/resources/quantity.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { digest, emit, type Output, type Source } from '../emit.ts';
@@ -121,7 +121,9 @@ function sourceFindings(read: Reader, { kind, namespace, name, spec }: InlineFun
   if ('fault' in found) return [diagnostic('ValueNotFound', origin, path, found.fault)];
   const { length } = found.text;
   const fault =
-    length > mostCode ? `the code has ${length} characters; expected at most ${mostCode}` : codeFault(found.text);
+    length > maxCodeLength
+      ? `the code has ${length} characters; expected at most ${maxCodeLength}`
+      : codeFault(found.text);
   const title = `key ${JSON.stringify(reference.key)} of ConfigMap ${namespace}/${reference.name}`;
   return fault === '' ? [] : [diagnostic('InvalidSource', origin, path, `${title}: ${fault}`)];
 }

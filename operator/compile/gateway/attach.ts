@@ -126,9 +126,9 @@ function refuse(reason: ParentReason, message: string): Selection {
   return { accepting: [], reason, message };
 }
 
-const mostListed = 8;
+const maxListed = 8;
 
 function listed(all: readonly string[]): string {
   const texts = [...new Set(all)];
-  return `${texts.slice(0, mostListed).join(', ')}${texts.length > mostListed ? ` and ${texts.length - mostListed} more` : ''}`;
+  return `${texts.slice(0, maxListed).join(', ')}${texts.length > maxListed ? ` and ${texts.length - maxListed} more` : ''}`;
 }

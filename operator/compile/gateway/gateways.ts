@@ -29,7 +29,7 @@ import {
   narrowerThan,
   overlapOf,
 } from './listener-rules.ts';
-import { admittedSets, mostSetListeners } from './listener-sets.ts';
+import { admittedSets, maxSetListeners } from './listener-sets.ts';
 import { gatewayOptions } from './options.ts';
 import { findGateway } from './port-settings.ts';
 import { allocatedPort, sharedPort, type WantedPort } from './ports.ts';
@@ -68,7 +68,7 @@ interface Holder extends Listeners {
   readonly room: number;
 }
 
-interface Judging {
+interface ValidationContext {
   readonly read: Reader;
   readonly origin: Origin;
   readonly spec: GatewaySpec;
@@ -100,8 +100,16 @@ export const gatewayStateCell: CellKind<GatewayState | null> = {
     );
     const refused = spec.fault === null ? faultOf(refusal) : { reason: 'Invalid' as const, message: spec.fault };
     const isOpen = refused === undefined && obstacle === null;
-    const judging: Judging = { read, origin, spec, placement, isOpen, diagnostics, validations: new Map() };
-    const { listeners, sets } = judgeAll(judging, admittedSets(read, parsed.object));
+    const validation: ValidationContext = {
+      read,
+      origin,
+      spec,
+      placement,
+      isOpen,
+      diagnostics,
+      validations: new Map(),
+    };
+    const { listeners, sets } = validateAllListeners(validation, admittedSets(read, parsed.object));
     const isWaiting =
       isOpen &&
       placement.kind === 'separate' &&
@@ -160,25 +168,25 @@ function obstacleOf(
   return { reason: 'AddressNotUsable', field: `spec.addresses[${index}].value`, message };
 }
 
-function judgeAll(
-  judging: Judging,
+function validateAllListeners(
+  validation: ValidationContext,
   admitted: readonly TypedObject<'ListenerSet'>[],
 ): Pick<GatewayState, 'listeners' | 'sets'> {
-  const { read, origin, spec, placement, diagnostics } = judging;
+  const { read, origin, spec, placement, diagnostics } = validation;
   // With strict tenancy, a listener of one tenant must not take a host from the routes of another.
   const isApart = placement.kind === 'shared' && admitted.length > 0 && isStrict(read);
-  const { winners, conflicts } = settle(judging, admitted, isApart);
-  const judged = (holder: Omit<Holder, 'rivals'>): ListenerState[] => {
+  const { winners, conflicts } = settle(validation, admitted, isApart);
+  const validated = (holder: Omit<Holder, 'rivals'>): ListenerState[] => {
     const whole = { ...holder, rivals: isApart ? holder : winners };
-    return holder.listeners.map((listener, index) => judge(judging, whole, listener, index));
+    return holder.listeners.map((listener, index) => validateListener(validation, whole, listener, index));
   };
   const own = { origin, diagnostics, listeners: spec.listeners, room: Infinity };
-  const listeners = judged({ ...own, conflictOf: (listener) => conflictOf(listener, spec) });
+  const listeners = validated({ ...own, conflictOf: (listener) => conflictOf(listener, spec) });
   const sets: Record<string, SetState> = {};
-  let room = mostSetListeners;
+  let room = maxSetListeners;
   for (const { kind, namespace, name, spec: stated } of admitted) {
     const set = { origin: { kind, namespace, name }, diagnostics: [], listeners: stated.listeners, room };
-    const states = judged({ ...set, conflictOf: (listener) => conflicts.get(listener) ?? null });
+    const states = validated({ ...set, conflictOf: (listener) => conflicts.get(listener) ?? null });
     sets[keyOf(set.origin)] = { listeners: states, diagnostics: set.diagnostics };
     room -= states.length;
   }
@@ -190,7 +198,7 @@ function judgeAll(
  * precedence.
  */
 function settle(
-  { read, spec, placement }: Judging,
+  { read, spec, placement }: ValidationContext,
   admitted: readonly TypedObject<'ListenerSet'>[],
   isApart: boolean,
 ): { readonly winners: Listeners; readonly conflicts: ReadonlyMap<GatewayListener, Conflict | null> } {
@@ -198,7 +206,7 @@ function settle(
   const tenants = new Map<GatewayListener, string>();
   const conflicts = new Map<GatewayListener, Conflict | null>();
   const all = admitted.flatMap((set) => set.spec.listeners.map((listener) => [listener, set.namespace] as const));
-  for (const [listener, namespace] of all.slice(0, mostSetListeners)) {
+  for (const [listener, namespace] of all.slice(0, maxSetListeners)) {
     // Between tenants, the holder of a hostname wins (listener-tenancy.ts), even if its ListenerSet is newer.
     const earlier = isApart ? winners.filter((other) => (tenants.get(other) ?? namespace) === namespace) : winners;
     const conflict = conflictWithEarlier(listener, { listeners: earlier });
@@ -212,17 +220,22 @@ function settle(
   return { winners: { listeners: winners }, conflicts };
 }
 
-function judge(judging: Judging, holder: Holder, listener: GatewayListener, index: number): ListenerState {
-  const { read, placement } = judging;
+function validateListener(
+  validation: ValidationContext,
+  holder: Holder,
+  listener: GatewayListener,
+  index: number,
+): ListenerState {
+  const { read, placement } = validation;
   const { origin, diagnostics } = holder;
   const at = `spec.listeners[${index}]`;
   const { name, port, hostname = '' } = listener;
   const https = listener.protocol === 'HTTPS';
-  const clients = https ? validationOf(judging, port) : noValidation;
+  const clients = https ? validationOf(validation, port) : noValidation;
   const conflict = holder.conflictOf(listener);
   const unsupported = conflict !== null && origin.kind === 'ListenerSet' ? null : listenerRefusal(listener);
   const invalid = index >= holder.room ? tooMany : (unsupported ?? (lacksAuthority(clients) ? noAuthority : null));
-  const bound = invalid === null && conflict === null ? bind(judging, { port, https, clients }) : unbound;
+  const bound = invalid === null && conflict === null ? bind(validation, { port, https, clients }) : unbound;
   const refused = invalid ?? bound.refused;
   const kinds = kindsOf(listener);
   for (const [code, fault] of [
@@ -248,7 +261,7 @@ function judge(judging: Judging, holder: Holder, listener: GatewayListener, inde
     unit === null || (https && secrets.length === 0)
       ? null
       : {
-          gateway: `${judging.origin.namespace}/${judging.origin.name}`,
+          gateway: `${validation.origin.namespace}/${validation.origin.name}`,
           parent: keyOf(origin),
           name: origin.kind === 'Gateway' ? name : `${keyOf(origin)}/${name}`,
           placement,
@@ -264,7 +277,7 @@ function judge(judging: Judging, holder: Holder, listener: GatewayListener, inde
 const tooMany: FieldFault<ListenerRefusal> = {
   reason: 'TooManyListeners',
   field: 'name',
-  message: `older ListenerSets of the Gateway already have ${mostSetListeners} listeners, which is the limit; use another Gateway`,
+  message: `older ListenerSets of the Gateway already have ${maxSetListeners} listeners, which is the limit; use another Gateway`,
 };
 
 const noAuthority: FieldFault<ListenerRefusal> = {
@@ -273,7 +286,10 @@ const noAuthority: FieldFault<ListenerRefusal> = {
   message: 'no CA for the client certificates of this port is usable; correct the references in `spec.tls.frontend`',
 };
 
-function validationOf({ read, origin, spec, validations, diagnostics }: Judging, port: number): ClientValidation {
+function validationOf(
+  { read, origin, spec, validations, diagnostics }: ValidationContext,
+  port: number,
+): ClientValidation {
   const known = validations.get(port);
   if (known !== undefined) return known;
   const clients = clientValidationOf(read, origin, spec, port);
@@ -292,7 +308,7 @@ interface Bound {
 
 const unbound: Bound = { unit: null, bindPort: null, refused: null };
 
-function bind({ read, origin, placement, isOpen }: Judging, wanted: WantedPort): Bound {
+function bind({ read, origin, placement, isOpen }: ValidationContext, wanted: WantedPort): Bound {
   if (!isOpen) return unbound;
   if (placement.kind === 'separate') {
     const bindPort = allocatedPort(read, origin, wanted.port);

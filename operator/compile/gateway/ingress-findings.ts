@@ -11,7 +11,7 @@ import { gatewayRoutes, hostUsers } from './claims.ts';
 import { hostVerdict } from './route-hosts.ts';
 
 /** The maximum number of findings per Ingress host. Each route also gets its own finding. */
-const mostTold = 8;
+const maxReported = 8;
 
 export function bypassFindings(read: Reader, ingress: Origin, host: string): Diagnostic[] {
   const hostname = host === anyHost ? '' : host;
@@ -27,7 +27,7 @@ export function bypassFindings(read: Reader, ingress: Origin, host: string): Dia
       .find((each) => each.ingress === `${ingress.namespace}/${ingress.name}`);
     if (bypass === undefined) continue;
     const message = `${route.kind} ${route.namespace}/${route.name} takes requests from path ${bypass.path} of ${hostname || 'any host'} with \`${bypass.field}\`, and the restrictions of this Ingress do not apply to them; unless they are public, add a Pipeline that checks them to that rule`;
-    if (found.push(diagnostic('ProtectionBypassed', ingress, 'spec.rules', message)) === mostTold) break;
+    if (found.push(diagnostic('ProtectionBypassed', ingress, 'spec.rules', message)) === maxReported) break;
   }
   return found;
 }

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { mostSetListeners } from './listener-sets.ts';
+import { maxSetListeners } from './listener-sets.ts';
 import { compile } from '#test/support/extensions.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -116,7 +116,7 @@ describe('a ListenerSet', () => {
   });
 
   it('gets no more listeners than the limit of its Gateway', () => {
-    const sets = Array.from({ length: mostSetListeners / 256 + 1 }, (_, n) =>
+    const sets = Array.from({ length: maxSetListeners / 256 + 1 }, (_, n) =>
       set(
         `n${n}`,
         Array.from({ length: 256 }, (__, i) => http(`${i}.${n}.test`, { name: `l${i}` })),

@@ -12,7 +12,7 @@ type ListenerSet = TypedObject<'ListenerSet'>;
 type Gateway = TypedObject<'Gateway'>;
 
 /** The limit across all ListenerSets of one Gateway. Each listener is compared with all earlier listeners. */
-export const mostSetListeners = 1024;
+export const maxSetListeners = 1024;
 
 /** Oldest first. */
 export function admittedSets(read: Reader, gateway: Gateway): ListenerSet[] {
@@ -38,5 +38,5 @@ export function gatewayBehind(read: Reader, parent: string): string | null {
 export function setListeners(read: Reader, gateway: Gateway): GatewayListener[] {
   return admittedSets(read, gateway)
     .flatMap(({ spec }) => spec.listeners)
-    .slice(0, mostSetListeners);
+    .slice(0, maxSetListeners);
 }

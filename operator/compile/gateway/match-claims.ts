@@ -16,9 +16,9 @@ import { type Match, matchesOf, type RouteObject } from './matches.ts';
 export const matchClaims: InputKind<Group<Origin> | null> = { name: 'match-claims', level: 0, absent: null };
 
 /** What the CRDs allow: 16 hostnames and 128 matches. A larger route from a file is served, but claims nothing. */
-const mostClaims = 2048;
+const maxClaims = 2048;
 /** How many routes with the same match are examined. The rest belong to other Gateways or lose as well. */
-const mostElders = 8;
+const maxOlderRoutes = 8;
 
 export function matchClaimsOf(route: RouteObject): { key: string; member: string; value: Origin }[] {
   const { kind, namespace, name, createdAt } = route;
@@ -37,7 +37,7 @@ export function claimKeys(route: RouteObject, match: Match): string[] {
       : parentRefs.map(({ namespace = route.namespace, name, sectionName }) =>
           [namespace, name, sectionName].join('/'),
         );
-  if (scopes.length * matchesOf(route).matches.length > mostClaims) return [];
+  if (scopes.length * matchesOf(route).matches.length > maxClaims) return [];
   const key = matchKey(match);
   return scopes.map((scope) => `${scope} ${key}`);
 }
@@ -62,7 +62,7 @@ const eldersCell: CellKind<readonly (readonly [order: string, route: Origin])[]>
   same: sameValue,
   compute(key, read) {
     const elders: [string, Origin][] = [];
-    for (const entry of read.get(matchClaims, key)?.entries() ?? []) if (elders.push(entry) === mostElders) break;
+    for (const entry of read.get(matchClaims, key)?.entries() ?? []) if (elders.push(entry) === maxOlderRoutes) break;
     return elders;
   },
 };

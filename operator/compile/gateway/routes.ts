@@ -40,7 +40,7 @@ interface Compiling {
 }
 
 /** Each match has a path for each backend on each listener. */
-export const mostRoutePaths = 20_000;
+export const maxRoutePaths = 20_000;
 
 const notOurs: Output = { units: [], diagnostics: [] };
 
@@ -90,8 +90,8 @@ const nowhere = { scheme: 'http', port: 80, gateway: '' } as const;
 function excessOf({ source }: ParsedRoute, route: RouteObject, { listeners }: RouteAttachment): Diagnostic | null {
   const backends = matchesOf(route).matches.map(({ rule }) => route.spec.rules[rule]?.backendRefs.length || 1);
   const paths = backends.reduce((sum, count) => sum + count, 0) * listeners.length;
-  if (paths <= mostRoutePaths) return null;
-  const message = `the route has ${paths} combinations of match, backend and listener; expected at most ${mostRoutePaths}, so it answers 503; split it into several routes`;
+  if (paths <= maxRoutePaths) return null;
+  const message = `the route has ${paths} combinations of match, backend and listener; expected at most ${maxRoutePaths}, so it answers 503; split it into several routes`;
   return diagnostic('InvalidField', source.origin, 'spec.rules', message);
 }
 

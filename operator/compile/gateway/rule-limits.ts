@@ -14,7 +14,7 @@ export interface RuleLimits {
 
 type Limits = Pick<HttpRule, 'timeouts' | 'retry'>;
 
-const mostRetries = 999;
+const maxRetries = 999;
 
 /** Without `codes`, only failed connections are retried. An empty list would mean every status of 500 and above. */
 const unassignedStatus = 599;
@@ -43,7 +43,7 @@ export function limitsOf({ timeouts = {}, retry }: Limits, streams: boolean): Ru
     const policy: RetryWithReserve = {
       name: 'retry',
       kind: 'Retry',
-      maxAttempts: Math.min(attempts, mostRetries) + 1,
+      maxAttempts: Math.min(attempts, maxRetries) + 1,
       waitDuration: backoff,
       backOffPolicy: 'exponential',
       // The back-off is a minimum, and jitter would also shorten it.

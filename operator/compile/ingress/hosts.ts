@@ -41,8 +41,8 @@ export interface HostMember {
 }
 
 /** Maximum numbers of Ingresses and certificates of a host, because its owner unit has a size limit. */
-export const mostMembers = 500;
-const mostCertificates = 1000;
+export const maxMembers = 500;
+const maxCertificates = 1000;
 
 interface HostTable {
   /** Sorted by age. */
@@ -58,7 +58,7 @@ export const hostTableCell: CellKind<HostTable> = {
     const claims = Array.from(servedMembers(read, key), ([, claim]) => claim);
     const allowed = claims.filter(permitted(read, key));
     const holder = namespaceOf(allowed[0]);
-    const served = bounded(allowed, mostMembers, (claim) => namespaceOf(claim) === holder);
+    const served = bounded(allowed, maxMembers, (claim) => namespaceOf(claim) === holder);
     const secured = read.get(ingressPortCell, 'https') === null ? noNamespaces : namespacesWithTls(read, key, served);
     const redirected = secured.has(namespaceOf(served[0]));
     const taken = new Map<string, string>();
@@ -93,9 +93,9 @@ export const hostTableCell: CellKind<HostTable> = {
  * Limits the number of entries and keeps their order. Entries from the namespace that owns the host are kept first, so that
  * others cannot displace them.
  */
-function bounded<T>(all: readonly T[], most: number, isOwn: (one: T) => boolean): readonly T[] {
-  if (all.length <= most) return all;
-  const kept = new Set([...all.filter(isOwn), ...all.filter((one) => !isOwn(one))].slice(0, most));
+function bounded<T>(all: readonly T[], max: number, isOwn: (one: T) => boolean): readonly T[] {
+  if (all.length <= max) return all;
+  const kept = new Set([...all.filter(isOwn), ...all.filter((one) => !isOwn(one))].slice(0, max));
   return all.filter((one) => kept.has(one));
 }
 
@@ -256,7 +256,7 @@ function certificatesOf(read: Reader, host: string, members: readonly HostMember
   const secrets = new Set(members.flatMap((member) => member.secrets));
   const carried = [...secrets].filter((secret) => read.get(secretUseCell, secret).carrier === host);
   const holder = `${members[0]?.id.split('/')[0]}/`;
-  return bounded(carried, mostCertificates, (secret) => secret.startsWith(holder))
+  return bounded(carried, maxCertificates, (secret) => secret.startsWith(holder))
     .toSorted()
     .map((secret) => {
       read.hold(certificateCell, secret);

@@ -21,15 +21,7 @@ import { anyHost, challengeKey, hostMatches, hostsOfIngress, type HostPath } fro
 import { servedCell } from './class.ts';
 import { closedOwners } from './closed.ts';
 import { competingRoutes } from './hooks.ts';
-import {
-  challengeName,
-  hostShareCell,
-  type HostMember,
-  mostMembers,
-  namesOf,
-  redirectName,
-  ruleName,
-} from './hosts.ts';
+import { challengeName, hostShareCell, type HostMember, maxMembers, namesOf, redirectName, ruleName } from './hosts.ts';
 import { ingressPortCell } from './listeners.ts';
 import { memberTitle } from './member-id.ts';
 import { canaryFindings } from './nginx-canary.ts';
@@ -168,7 +160,7 @@ function notShared(read: Reader, { source, object }: Parsed<'Ingress'>, host: st
 
 function crowdedOut({ source }: Parsed<'Ingress'>, host: string): Diagnostic {
   const text = host === anyHost ? 'rules without a host' : `host ${host}`;
-  const message = `${mostMembers} Ingresses with precedence also have ${text}, and no more than that are served; merge some of them`;
+  const message = `${maxMembers} Ingresses with precedence also have ${text}, and no more than that are served; merge some of them`;
   return diagnostic('HostConflict', source.origin, 'spec.rules', message);
 }
 

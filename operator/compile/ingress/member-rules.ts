@@ -8,7 +8,7 @@ import { serverBefore } from '../hosts.ts';
 import type { CompiledUnit } from '../result.ts';
 import { hostRefusal } from '../tenancy/hosts.ts';
 import { anyHost, hostMatches } from './claims.ts';
-import { type HostMember, hostShareCell, mostMembers, namesOf, redirectName, ruleName } from './hosts.ts';
+import { type HostMember, hostShareCell, maxMembers, namesOf, redirectName, ruleName } from './hosts.ts';
 import { type IngressPort, ingressPortCell } from './listeners.ts';
 import { type MemberHost, type RouteMember, tableKey } from './member-claims.ts';
 import { memberId, memberTitle } from './member-id.ts';
@@ -30,7 +30,7 @@ export function shareOf(read: Reader, { origin, createdAt }: RouteMember, entry:
   const [match = null] = hostMatches(host);
   const share = read.get(hostShareCell, `${memberId(origin)} ${tableKey(entry)}`);
   if (share === null) {
-    const crowded = `${mostMembers} older objects also have ${text}, and no more than that are served; use another host`;
+    const crowded = `${maxMembers} older objects also have ${text}, and no more than that are served; use another host`;
     const refused = hostRefusal(read, { object: origin, createdAt }, match, field);
     return { share, diagnostics: [refused ?? diagnostic('HostConflict', origin, field, crowded)], taken: [] };
   }

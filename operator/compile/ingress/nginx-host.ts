@@ -98,7 +98,7 @@ function otherPlaces(claims: readonly IngressHostClaim[], age: number): string[]
   );
 }
 
-const mostAliases = 512;
+const maxAliases = 512;
 
 /** The namespace that owns the host may give it aliases, unless those names are hosts in their own right. */
 function aliasesOf(read: Reader, host: string, claims: readonly IngressHostClaim[]): string[] {
@@ -110,7 +110,7 @@ function aliasesOf(read: Reader, host: string, claims: readonly IngressHostClaim
       (alias) => oldestOf(read, alias) === null && isUnopposed(read, claimant, hostMatches(alias)[0] ?? null),
     );
   });
-  return [...new Set(names)].slice(0, mostAliases);
+  return [...new Set(names)].slice(0, maxAliases);
 }
 
 /** An alias yields to every other claim, unless it was recorded first. */

@@ -33,11 +33,11 @@ export function readPath(path: IngressPath, translation: Translation, hostHasReg
   if (text.endsWith('/')) return { matches: [plainMatch(path)], folder: text.slice(0, -1) };
   if (path.specific !== true) return { matches: [plainMatch(path)] };
   // In ingress-nginx, ImplementationSpecific is a string prefix, so `/a` also matches `/ab`.
-  return { matches: [{ pathRegexp: `^${quoteRegexp(text.slice(0, longestLiteral))}`, pathLength: text.length }] };
+  return { matches: [{ pathRegexp: `^${quoteRegexp(text.slice(0, maxLiteralLength))}`, pathLength: text.length }] };
 }
 
 /** Short enough to fit into an expression after escaping. */
-const longestLiteral = 2000;
+const maxLiteralLength = 2000;
 
 function readPattern(path: IngressPath, { route, closed }: Translation): PathReading {
   const { path: pattern, type, specific } = path;
@@ -67,5 +67,5 @@ export function certainStart(pattern: string): string {
     if (piece === '|' && depth <= 0) return '/';
     depth += Number(piece === '(') - Number(piece === ')');
   }
-  return anchoredLiteral(`^${pattern.slice(0, longestLiteral).replace(/\(.*/s, '')}`) || '/';
+  return anchoredLiteral(`^${pattern.slice(0, maxLiteralLength).replace(/\(.*/s, '')}`) || '/';
 }

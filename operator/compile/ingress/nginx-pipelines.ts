@@ -215,12 +215,12 @@ type Targets = [keyof Place['pools'], Target][];
 
 /** Ingresses with the same annotations have the same route, and mostly the same pipelines apart from their Services. */
 const specs = new WeakMap<object, Map<string, Reading<PipelineSpec>>>();
-const mostSpecs = 64;
+const maxSpecs = 64;
 
 function specOf(route: Readonly<Route>, place: Place, shape: string): Reading<PipelineSpec> {
   const known = specs.get(route) ?? new Map<string, Reading<PipelineSpec>>();
   specs.set(route, known);
   const spec = known.get(shape) ?? readPipeline(pipelineOf(route, place), []);
-  if (known.size < mostSpecs) known.set(shape, spec);
+  if (known.size < maxSpecs) known.set(shape, spec);
   return spec;
 }

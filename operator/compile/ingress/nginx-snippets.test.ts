@@ -69,9 +69,9 @@ describe('verdicts on snippets', () => {
     );
     const directive = fc
       .constantFrom(...syntaxes)
-      .chain(([name, { least, most }]) =>
+      .chain(([name, { least, maxArgs }]) =>
         fc
-          .array(word, { minLength: least, maxLength: Math.min(most, 3) })
+          .array(word, { minLength: least, maxLength: Math.min(maxArgs, 3) })
           .map((args) => `${name} ${args.join(' ')} ${blockDirectives.has(name) ? '{}' : ';'}`),
       );
     const property = fc.property(directive, directive, (outer, inner) => {

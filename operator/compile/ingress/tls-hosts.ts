@@ -34,7 +34,7 @@ export function coveredByTls(spec: IngressSpec, host: string): boolean {
 }
 
 /** Bounded because every host tries every candidate. */
-const mostCandidates = 16;
+const maxCandidates = 16;
 
 /**
  * For the hosts and aliases that no entry lists, ingress-nginx takes the first Secret of the Ingress whose certificate is valid
@@ -49,7 +49,7 @@ export function unlistedHosts(spec: IngressSpec): {
   const { ruled, bySecret } = read(spec);
   const names = [...ruled, ...route.aliases, ...ruled.flatMap((host) => wwwCounterpart(route, host) ?? [])];
   const hosts = new Set(names.filter((host) => !coveredByTls(spec, host)));
-  return { hosts, secrets: [...bySecret.keys()].slice(0, mostCandidates) };
+  return { hosts, secrets: [...bySecret.keys()].slice(0, maxCandidates) };
 }
 
 const noneUnlisted = { hosts: new Set<string>(), secrets: [] };

@@ -93,7 +93,7 @@ interface SecretPlace extends Place {
 }
 
 /** Maximum number of names in a message. */
-const mostNamed = 8;
+const maxNamesShown = 8;
 
 /**
  * Findings about hosts for which another Ingress provides the certificate. The message names that Ingress, which clients can
@@ -108,9 +108,9 @@ export function lostHosts(read: Reader, id: string, hosts: readonly string[], pl
     if (lost === undefined) winners.set(winner, [host]);
     else lost.push(host);
   }
-  return [...winners].slice(0, mostNamed).map(([winner, lost]) => {
-    const more = lost.length > mostNamed ? ` and ${lost.length - mostNamed} more` : '';
-    const named = `${lost.slice(0, mostNamed).join(', ')}${more}`;
+  return [...winners].slice(0, maxNamesShown).map(([winner, lost]) => {
+    const more = lost.length > maxNamesShown ? ` and ${lost.length - maxNamesShown} more` : '';
+    const named = `${lost.slice(0, maxNamesShown).join(', ')}${more}`;
     const message =
       winner === ''
         ? `${named} ${lost.length === 1 ? 'belongs' : 'belong'} to another namespace, so clients do not get this certificate there`

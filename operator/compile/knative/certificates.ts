@@ -11,7 +11,7 @@ import { secretFindings } from '../ingress/tls.ts';
 import { secretPair } from '../secret-pairs.ts';
 
 /** Matches the number of entries for which the source fetches Secrets. */
-const mostEntries = 1024;
+const maxEntries = 1024;
 
 /** `rules` contains only the hosts that the object holds. */
 export function knativeCertificates(
@@ -25,11 +25,11 @@ export function knativeCertificates(
   const [publicHosts, privateHosts] = [hostsOf(true), new Set(hostsOf(false))];
   const names = new Map<string, Set<string>>();
   const diagnostics: Diagnostic[] = [];
-  if (tls.length > mostEntries) {
-    const message = `there are ${tls.length} entries, and only ${mostEntries} are used; merge some of them`;
+  if (tls.length > maxEntries) {
+    const message = `there are ${tls.length} entries, and only ${maxEntries} are used; merge some of them`;
     diagnostics.push(diagnostic('InvalidField', origin, 'spec.tls', message));
   }
-  for (const [index, entry] of tls.slice(0, mostEntries).entries()) {
+  for (const [index, entry] of tls.slice(0, maxEntries).entries()) {
     const place = { object: origin, path: `spec.tls[${index}]` };
     const stated = new Set(entry.hosts.map(hostName));
     const hosts = publicHosts.filter((host) => stated.size === 0 || stated.has(host) || stated.has(wildcardOf(host)));

@@ -45,12 +45,12 @@ export const knativeIngressCell: CellKind<Output> = {
     const inputs = digest([parsed.source.inputs, diagnostics.map(({ code, path }) => [code, path])]);
     return {
       units: units.map((unit) => (unit.unit.kind === 'certificate' ? unit : { ...unit, inputs })),
-      diagnostics: [...parsed.diagnostics, ...diagnostics.slice(0, mostFindings)],
+      diagnostics: [...parsed.diagnostics, ...diagnostics.slice(0, maxFindings)],
     };
   },
 };
 
-const mostFindings = 128;
+const maxFindings = 128;
 
 function compileIngress(read: Reader, object: TypedObject<'KnativeIngress'>, source: Source): Output {
   const { spec, namespace, name, createdAt } = object;

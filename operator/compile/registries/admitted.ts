@@ -4,7 +4,7 @@ import { sameValue } from '#proxy/primitives/same-value.ts';
 import { type CellKind, type InputKind, levels } from '../graph.ts';
 import type { Group } from '../group.ts';
 
-export const mostRegistries = 64;
+export const maxRegistries = 64;
 
 /** The names of the ServiceRegistries, oldest first. Key: the namespace. */
 export const registryClaims: InputKind<Group<string> | null> = { name: 'registry-claims', level: 0, absent: null };
@@ -18,6 +18,6 @@ export const admittedRegistries: CellKind<readonly string[]> = {
   same: sameValue,
   compute(namespace, read) {
     const claims = read.get(registryClaims, namespace)?.entries() ?? [];
-    return Array.from(claims, ([, name]) => name).slice(0, mostRegistries);
+    return Array.from(claims, ([, name]) => name).slice(0, maxRegistries);
   },
 };

@@ -162,6 +162,6 @@ function sharesOf(instances: readonly DiscoveredAddress[], common: Pick<Address,
 /** Weights from 1 to 100, as for servers, or none if all are equal. */
 function weighted(shares: readonly Share[]): Address[] {
   if (shares.every(({ share }) => share === 1)) return shares.map(({ address }) => address);
-  const largest = shares.reduce((most, { share }) => Math.max(most, share), 0);
+  const largest = shares.reduce((highest, { share }) => Math.max(highest, share), 0);
   return shares.map(({ address, share }) => ({ ...address, weight: Math.max(1, Math.round((100 * share) / largest)) }));
 }

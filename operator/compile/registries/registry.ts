@@ -10,7 +10,7 @@ import { shortNameWarning } from '../short-names.ts';
 import { operatorNamespace, tenancyInput } from '../tenancy/options.ts';
 import { reachOf } from '../tenancy/servers.ts';
 import { optionalText } from '../values.ts';
-import { admittedRegistries, mostRegistries } from './admitted.ts';
+import { admittedRegistries, maxRegistries } from './admitted.ts';
 
 /** With `tenancy: strict`, only registries in the operator's namespace may point into the cluster. */
 export function isTenants(read: Reader, namespace: string): boolean {
@@ -30,7 +30,7 @@ export const registryCell: CellKind<Output> = {
     const { origin } = parsed.source;
     const faults: Diagnostic[] = [];
     if (!read.get(admittedRegistries, namespace).includes(name)) {
-      const message = `namespace ${namespace} has ${mostRegistries} older ServiceRegistries, which is the limit; delete one`;
+      const message = `namespace ${namespace} has ${maxRegistries} older ServiceRegistries, which is the limit; delete one`;
       faults.push(diagnostic('TooManyRegistries', origin, '', message));
     }
     const credentials: Partial<Record<keyof RegistryAccess['credentials'], string>> = {};

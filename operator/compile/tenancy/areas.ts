@@ -14,7 +14,7 @@ import { hostsOf } from '../host-matches.ts';
 export const otherHosts = '*';
 
 /** Wildcards are distinguished up to this many labels, which bounds the number of wildcards above a name. */
-const mostLabels = 16;
+const maxLabels = 16;
 
 export interface AreaClaim {
   readonly object: Origin;
@@ -50,7 +50,7 @@ export function areaText(area: string): string {
 /** The widest first. */
 export function wildcardsAbove(area: string): string[] {
   const found: string[] = [];
-  for (let dot = area.lastIndexOf('.'); dot > 0 && found.length < mostLabels; dot = area.lastIndexOf('.', dot - 1)) {
+  for (let dot = area.lastIndexOf('.'); dot > 0 && found.length < maxLabels; dot = area.lastIndexOf('.', dot - 1)) {
     found.push(area.slice(dot));
   }
   return found;

@@ -20,7 +20,7 @@ export const addresses: Feature = {
       const respond = { status: 403, reason: 'the client address is blocked' };
       route.steps.push({ when: [{ value: '$remote_addr', within: blocked }], do: [{ respond }] });
     } else if (keys.text('block-cidrs') !== undefined) {
-      keys.judge('block-cidrs', 'invalid', 'cannot be applied; correct it', true);
+      keys.setVerdict('block-cidrs', 'invalid', 'cannot be applied; correct it', true);
     }
     const denied = keys.networks('denylist-source-range');
     if (denied !== undefined) route.addressRules.push({ allow: false, networks: denied });
@@ -31,7 +31,11 @@ export const addresses: Feature = {
     // older name.
     const isBlank = !keys.has(newer) && !keys.has(older) && (newer in keys.stated || Boolean(keys.stated[older]));
     if (isBlank)
-      keys.judge(newer in keys.stated ? newer : older, 'invalid', 'is empty; list the allowed addresses or networks');
+      keys.setVerdict(
+        newer in keys.stated ? newer : older,
+        'invalid',
+        'is empty; list the allowed addresses or networks',
+      );
     const allowed = keys.networks(key);
     if (allowed !== undefined && !allAddresses.every((network) => allowed.includes(network))) {
       route.addressRules.push({ allow: true, networks: allowed }, { allow: false, networks: allAddresses });

@@ -27,7 +27,7 @@ export const backendTls: Feature = {
     if (serverName !== undefined || keys.has(secretKey)) route.proxy['mtls'] = mtls;
     if (!keys.has(secretKey)) {
       if (verifies)
-        keys.judge(
+        keys.setVerdict(
           'proxy-ssl-verify',
           'invalid',
           `needs \`${secretKey}\` with the authority, as in ingress-nginx`,

@@ -63,32 +63,32 @@ function readProtocol(keys: Keys, route: Route): void {
   const name =
     keys.choice(key, ['HTTP', 'HTTPS', 'AUTO_HTTP', 'GRPC', 'GRPCS', 'FCGI']) ??
     (keys.context.isNginxClass ? 'HTTP' : null);
-  if (name === 'FCGI') keys.judge(key, 'unsupported', noFastCgi);
+  if (name === 'FCGI') keys.setVerdict(key, 'unsupported', noFastCgi);
   else if (name !== null) Object.assign(route.pool, protocols[name]);
-  if (name === 'AUTO_HTTP') keys.judge(key, 'differs', 'the backend always gets TLS; set `HTTP` if it has none');
+  if (name === 'AUTO_HTTP') keys.setVerdict(key, 'differs', 'the backend always gets TLS; set `HTTP` if it has none');
   if (keys.choice('proxy-http-version', ['1.0', '1.1']) === '1.0')
-    keys.judge('proxy-http-version', 'differs', 'the backend gets HTTP/1.1');
+    keys.setVerdict('proxy-http-version', 'differs', 'the backend gets HTTP/1.1');
 }
 
 /** The maximum delay of a timer. */
-const longestMs = 2 ** 31 - 1;
+const maxTimerMs = 2 ** 31 - 1;
 
 function timeout(keys: Keys, key: string): number | undefined {
   const ms = keys.time(key);
   if (ms === undefined || ms === 0) return undefined;
   if (parseCount(keys.text(key) ?? '') === null) {
     const seconds = Math.ceil(ms / 1000);
-    keys.judge(
+    keys.setVerdict(
       key,
       'differs',
       `ingress-nginx ignores a value with a unit, but here it applies; write \`"${seconds}"\` for both`,
     );
   }
-  return Math.min(ms, longestMs);
+  return Math.min(ms, maxTimerMs);
 }
 
 const retryCases = /^((error|timeout|invalid_header|non_idempotent|off|http_(403|404|429|50[0234]))(\s+|$))+$/;
-const mostAttempts = 10;
+const attemptsLimit = 10;
 
 function readRetries(keys: Keys, route: Route, readMs: number): void {
   const key = 'proxy-next-upstream';
@@ -100,12 +100,12 @@ function readRetries(keys: Keys, route: Route, readMs: number): void {
   if ((stated ?? tries ?? limit) === undefined || tries === 1) return;
   const isSelective = !cases.includes('error') || !cases.includes('timeout');
   if (isSelective)
-    keys.judge(key, 'differs', 'idempotent requests are retried after both errors and timeouts, and no others');
+    keys.setVerdict(key, 'differs', 'idempotent requests are retried after both errors and timeouts, and no others');
   const codes = cases.flatMap((one) => (one.startsWith('http_') ? [Number(one.slice(5))] : []));
   route.resilience.push({
     name: 'next-upstream',
     kind: 'Retry',
-    maxAttempts: Math.min(tries === 0 ? mostAttempts : (tries ?? 3), mostAttempts),
+    maxAttempts: Math.min(tries === 0 ? attemptsLimit : (tries ?? 3), attemptsLimit),
     waitDuration: '0s',
     retryNonIdempotent:
       !isSelective && (cases.includes('non_idempotent') || keys.flag('retry-non-idempotent') === true),
@@ -119,7 +119,7 @@ function readRetries(keys: Keys, route: Route, readMs: number): void {
   route.resilience.push({
     name: 'all-attempts',
     kind: 'TimeLimiter',
-    timeoutDuration: `${Math.min(limit + readMs, longestMs)}ms`,
+    timeoutDuration: `${Math.min(limit + readMs, maxTimerMs)}ms`,
   });
   route.pool['timeLimiterPolicy'] = 'all-attempts';
 }
@@ -133,16 +133,16 @@ function readMirror(keys: Keys, route: Route): void {
     keys.parsed('mirror-target', parse, 'a URL such as `https://test.example$request_uri`') ?? [];
   if (url === undefined) return keys.unused(['mirror-request-body', 'mirror-host'], 'it needs `mirror-target`');
   if (rest === undefined || route.rewriteTarget !== '')
-    keys.judge('mirror-target', 'differs', 'the path that the backend gets is added to the URL');
+    keys.setVerdict('mirror-target', 'differs', 'the path that the backend gets is added to the URL');
   const requests: Fields = { url: { prefix: '/' } };
   if (keys.flag('mirror-request-body') === false) {
     requests['methods'] = ['GET', 'HEAD', 'OPTIONS'];
-    keys.judge('mirror-request-body', 'differs', 'only GET, HEAD and OPTIONS are mirrored');
+    keys.setVerdict('mirror-request-body', 'differs', 'only GET, HEAD and OPTIONS are mirrored');
   }
   const wanted = keys.text('mirror-host') ?? host;
   const keepHost = wanted === '$host' || wanted === '$http_host';
   if (!keepHost && wanted !== host)
-    keys.judge('mirror-host', 'unsupported', 'the mirror gets the host of `mirror-target`; put the name there');
+    keys.setVerdict('mirror-host', 'unsupported', 'the mirror gets the host of `mirror-target`; put the name there');
   route.proxy['mirrorPool'] = {
     servers: [{ url, keepHost }],
     setUpstreamHost: !keepHost,

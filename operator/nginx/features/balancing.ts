@@ -44,7 +44,7 @@ export const balancing: Feature = {
       keys.unused(['load-balance'], '`upstream-hash-by` takes precedence');
       route.pool['loadBalance'] = { policy: 'consistentHash', hashKey };
     } else if (keys.choice('load-balance', ['round_robin', 'ewma']) === 'ewma') {
-      keys.judge('load-balance', 'differs', 'Pods are chosen by their requests in progress, not by their latency');
+      keys.setVerdict('load-balance', 'differs', 'Pods are chosen by their requests in progress, not by their latency');
       route.pool['loadBalance'] = { policy: 'leastRequest' };
     }
   },
@@ -60,13 +60,13 @@ export function affinityFields({ affinity }: Readonly<Route>, path = '/', suffix
 }
 
 /** Browsers keep no cookie for longer than 400 days. */
-const longestCookie = 400 * 86_400;
+const maxCookieAgeSeconds = 400 * 86_400;
 
 function readCookie(keys: Keys): Route['affinity'] {
   const seconds = keys.count('session-cookie-max-age') ?? keys.count('session-cookie-expires') ?? 0;
   const fields = {
     mode: 'DurationBased',
-    lbCookieExpire: `${Math.min(seconds, longestCookie)}s`,
+    lbCookieExpire: `${Math.min(seconds, maxCookieAgeSeconds)}s`,
     lbCookiePath: keys.matching('session-cookie-path', /^\/[!-:<-~]{0,1000}$/, 'a path'),
     lbCookieDomain: keys.matching('session-cookie-domain', /^[a-z\d.-]{1,253}$/i, 'a domain name'),
     lbCookieSameSite: keys.choice('session-cookie-samesite', ['None', 'Lax', 'Strict']),

@@ -15,10 +15,11 @@ export function readBasicAuth(keys: Keys): FilterFields | null {
   }
   if (keys.choice('auth-type', ['basic', 'digest']) === 'digest') {
     const remedy = 'use `basic` over HTTPS, with a Secret made by `htpasswd -B`';
-    keys.judge('auth-type', 'unsupported', `digest authentication is not available; ${remedy}`);
+    keys.setVerdict('auth-type', 'unsupported', `digest authentication is not available; ${remedy}`);
     return null;
   }
-  if (!keys.has('auth-secret')) keys.judge('auth-type', 'invalid', 'has no users; name their Secret in `auth-secret`');
+  if (!keys.has('auth-secret'))
+    keys.setVerdict('auth-type', 'invalid', 'has no users; name their Secret in `auth-secret`');
   const users = usableUsers(keys, linesOf(keys));
   // The Validator refuses an empty text, but an empty file is valid and admits nobody.
   return { name: 'basic-auth', kind: 'Validator', basicAuth: { users: users.join('\n') || '#', ...realmOf(keys) } };
@@ -31,7 +32,7 @@ function linesOf(keys: Keys): string[] {
   if (isMap) return Object.entries(entries).map(([user, hash]) => `${user}:${hash.trim()}`);
   if (entries['auth'] === undefined) {
     const remedy = 'store the output of `htpasswd` there, or set `auth-secret-type: auth-map`';
-    keys.judge('auth-secret', 'invalid', `names a Secret without the key \`auth\`; ${remedy}`);
+    keys.setVerdict('auth-secret', 'invalid', `names a Secret without the key \`auth\`; ${remedy}`);
   }
   return entries['auth']?.split(/\r\n?|\n/) ?? [];
 }
@@ -54,7 +55,7 @@ function usableUsers(keys: Keys, lines: readonly string[]): string[] {
   if (unusable.length > 0) {
     const where = `${unusable.length === 1 ? 'line' : 'lines'} ${unusable.slice(0, 8).join(', ')}`;
     const message = `the Secret has no supported password hash on ${where}; only the other users can log in until you create one with \`htpasswd -B\``;
-    keys.judge('auth-secret', 'differs', message);
+    keys.setVerdict('auth-secret', 'differs', message);
   }
   return users;
 }
@@ -66,7 +67,7 @@ function realmOf(keys: Keys): { realm?: string } {
     .replaceAll('"', "'")
     .replaceAll(/[^ -[\]-~]/gu, '?')
     .slice(0, 128);
-  if (realm !== stated) keys.judge('auth-realm', 'differs', `the realm is sent as ${quoted(realm)}`);
-  if (realm === 'off') keys.judge('auth-realm', 'differs', 'a password is still required, unlike in nginx');
+  if (realm !== stated) keys.setVerdict('auth-realm', 'differs', `the realm is sent as ${quoted(realm)}`);
+  if (realm === 'off') keys.setVerdict('auth-realm', 'differs', 'a password is still required, unlike in nginx');
   return { realm };
 }

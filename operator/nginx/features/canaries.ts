@@ -81,7 +81,7 @@ function headerSteps(keys: Keys): Step[] {
   if (matches === undefined) return alwaysOrNever(value);
   const problem = regexpProblem(matches);
   if (problem === '') return [toCanary({ value, equals: '', not: true }, { value, matches })];
-  keys.judge(pattern, 'unsupported', `the expression ${problem}; write it in RE2 syntax`);
+  keys.setVerdict(pattern, 'unsupported', `the expression ${problem}; write it in RE2 syntax`);
   return [];
 }
 

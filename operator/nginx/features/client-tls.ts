@@ -54,10 +54,10 @@ function readPassthrough(keys: Keys, route: Route): void {
   route.passthrough = enabled === true ? 'always' : 'unprotected';
   route.hostSettings.push({ keys: [key], protects: false });
   if (route.aliases.length > 0 || route.wwwRedirect !== 0) {
-    keys.judge(key, 'differs', 'the other names of the host are passed through too');
+    keys.setVerdict(key, 'differs', 'the other names of the host are passed through too');
   }
   if (enabled === true || !keys.context.isNginxClass) return;
-  keys.judge(
+  keys.setVerdict(
     key,
     'differs',
     `ingress-nginx ignores it unless started with \`--${passthroughOption}\`; set \`${passthroughOption}\` in \`nginxClass.config\` to \`"true"\` or \`"false"\` to match your controller`,
@@ -75,7 +75,7 @@ function readCiphers(keys: Keys, route: Route): void {
   const names = entries.filter((entry) => /^\w+[-_][\w-]+$/.test(entry));
   if (names.length > 0) route.tls.ciphers = names.filter((name) => !entries.includes(`!${name}`));
   if (names.length === entries.length) return;
-  keys.judge(
+  keys.setVerdict(
     'ssl-ciphers',
     'differs',
     "keywords such as `HIGH` or `!aNULL` are ignored; only full names select among the port's cipher suites for TLS 1.2",

@@ -66,7 +66,7 @@ function originConditions(keys: Keys, origins: readonly string[]): Condition[][]
   const wrong = origins.find((one) => !origin.test(one));
   if (wrong !== undefined) {
     const message = `has ${quoted(wrong)}; expected \`*\` or origins such as \`https://*.example.com\``;
-    keys.judge('cors-allow-origin', 'invalid', message);
+    keys.setVerdict('cors-allow-origin', 'invalid', message);
   }
   const groups: string[] = [];
   for (const one of origins.filter((each) => origin.test(each))) {

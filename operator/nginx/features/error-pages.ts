@@ -23,7 +23,7 @@ export const errorPages: Feature = {
     if (route.defaultBackend !== '' || route.errorCodes.length === 0) return;
     const how =
       "these errors get a short plain-text response, not the page of the controller's default backend; set `default-backend` for your own pages";
-    keys.judge('custom-http-errors', 'differs', how);
+    keys.setVerdict('custom-http-errors', 'differs', how);
   },
 };
 

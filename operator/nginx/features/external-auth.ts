@@ -76,7 +76,7 @@ function urlOf(keys: Keys, key: string): string {
   if (splitAuthUrl(example) === null) {
     keys.invalid(key, 'an `http://` or `https://` URL whose host is a name, an address or `$host`');
   } else if (/^\w+:\/\/\$\{?(best_)?http_host/.test(url)) {
-    keys.judge(
+    keys.setVerdict(
       key,
       'differs',
       "the request goes to the host of the rule, and a port in the client's `Host` is ignored",
@@ -93,7 +93,7 @@ function configuredHeaders(keys: Keys): Record<string, string> {
   for (const [name, value] of entries) {
     if (isHeaderName(name) && !/[\r\n]/.test(value) && unknownVariableIn(keys, value) === undefined) continue;
     const expected = 'a header name, and a value on one line with known variables';
-    keys.judge(key, 'invalid', `names a ConfigMap with the entry ${quoted(name)}; expected ${expected}`);
+    keys.setVerdict(key, 'invalid', `names a ConfigMap with the entry ${quoted(name)}; expected ${expected}`);
   }
   return Object.fromEntries(entries);
 }
@@ -128,7 +128,7 @@ function cacheOf(keys: Keys, prefix: Prefix): Fields {
   return durations === null ? {} : { cache: { key, durations } };
 }
 
-const longestCacheMs = 24 * 86_400_000;
+const maxCacheMs = 24 * 86_400_000;
 
 /** Parses `proxy_cache_valid` entries. The first entry for a status wins. */
 function parseDurations(text: string): Record<string, string> | null {
@@ -139,7 +139,7 @@ function parseDurations(text: string): Record<string, string> | null {
     if (ms === null) return null;
     if ('any' in durations) continue;
     for (const code of (codes.trim() || '200').split(/\s+/))
-      if (!/^[15]/.test(code)) durations[code] ??= `${Math.min(ms, longestCacheMs)}ms`;
+      if (!/^[15]/.test(code)) durations[code] ??= `${Math.min(ms, maxCacheMs)}ms`;
   }
   return durations;
 }

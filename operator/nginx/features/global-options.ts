@@ -50,19 +50,19 @@ function readBlocked(keys: Keys, route: Route, option: string, value: string): v
     const problem = regexpProblem(matches);
     const when: Condition[] = [{ value, matches }];
     if (problem === '') route.steps.unshift({ when, do: [{ respond: { status: 403, reason: option } }] });
-    else keys.judge(option, 'invalid', `has ${quoted(entry)}, which ${problem}; write it in RE2 syntax`, true);
+    else keys.setVerdict(option, 'invalid', `has ${quoted(entry)}, which ${problem}; write it in RE2 syntax`, true);
   }
 }
 
 function headersIn(keys: Keys, option: string, set: (name: string, value: string) => Action): Action[] {
   return Object.entries(keys.entries(option, 'ConfigMap') ?? {}).flatMap(([name, value]) => {
     if (!isHeaderName(name)) {
-      keys.judge(option, 'invalid', `names a ConfigMap with the key ${quoted(name)}; expected header names`);
+      keys.setVerdict(option, 'invalid', `names a ConfigMap with the key ${quoted(name)}; expected header names`);
       return [];
     }
     const unknown = unknownVariable(value);
     if (unknown === undefined) return [set(name, value.trim())];
-    keys.judge(option, 'invalid', `sets ${name} from \`$${unknown.slice(0, 80)}\`, which does not exist here`);
+    keys.setVerdict(option, 'invalid', `sets ${name} from \`$${unknown.slice(0, 80)}\`, which does not exist here`);
     // The backend trusts this header, so a client must not be able to supply it.
     return option === 'proxy-set-headers' ? [set(name, '')] : [];
   });

@@ -40,7 +40,7 @@ export const headers: Feature = {
     for (const [name, value] of Object.entries(custom ?? {})) {
       if (isHeaderName(name)) route.responseHeaders.push(responseHeader(name, literal(value)));
       else
-        keys.judge(
+        keys.setVerdict(
           'custom-headers',
           'invalid',
           `names a ConfigMap with the key ${quoted(name)}; expected header names`,
@@ -99,7 +99,7 @@ function readRedirect(keys: Keys, route: Route): void {
 function addReplacement(keys: Keys, key: string, route: Route, action: Action): void {
   const problem = regexpProblem(action.replaceInResponseHeader?.matches ?? '');
   if (problem === '') route.backendHeaders.push(action);
-  else keys.judge(key, 'unsupported', `the expression ${problem}; write it in RE2 syntax`);
+  else keys.setVerdict(key, 'unsupported', `the expression ${problem}; write it in RE2 syntax`);
 }
 
 /** `proxy_redirect`. As in nginx, a `from` that starts with `~` or `~*` is a regular expression. */

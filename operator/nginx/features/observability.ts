@@ -30,7 +30,7 @@ function readTracing(keys: Keys): PathTracing {
   const spanName = keys.line('opentelemetry-operation-name');
   const hasVariables = spanName?.includes('$') === true;
   if (hasVariables) {
-    keys.judge(
+    keys.setVerdict(
       'opentelemetry-operation-name',
       'differs',
       'has variables, so spans are named by method and route instead',

@@ -66,7 +66,7 @@ function readRedirect(keys: Keys, route: Route): void {
 }
 
 const hostName = /^(\*\.)?[a-z\d]([a-z\d.-]{0,250}[a-z\d])?$/;
-const mostAliases = 256;
+const maxAliases = 256;
 
 function readHost(keys: Keys, route: Route): void {
   // A root of `/` would redirect in a loop.
@@ -83,12 +83,12 @@ function readHost(keys: Keys, route: Route): void {
     route.hostSettings.push({ keys: ['from-to-www-redirect'], protects: false });
   }
   const names = parseList((keys.text('server-alias') ?? '').toLowerCase().replaceAll(/\s/g, ','));
-  route.aliases = names.filter((name) => hostName.test(name)).slice(0, mostAliases);
+  route.aliases = names.filter((name) => hostName.test(name)).slice(0, maxAliases);
   const left = names.find((name) => !route.aliases.includes(name));
   if (left === undefined) return;
-  keys.judge(
+  keys.setVerdict(
     'server-alias',
     'unsupported',
-    `${quoted(left)} is not served; list up to ${mostAliases} names or wildcards`,
+    `${quoted(left)} is not served; list up to ${maxAliases} names or wildcards`,
   );
 }

@@ -61,7 +61,7 @@ function annotated(reader: Reader, key: string): Directive[] {
   const { keys } = reader;
   if (!keys.has(key)) return [];
   if (keys.context.options.snippets) return parsed(reader, keys.stated[key] ?? '', key);
-  reader.judge(key, 'unsupported', 'snippets are off; set `nginxSnippets: true` in the values of the chart', true);
+  reader.setVerdict(key, 'unsupported', 'snippets are off; set `nginxSnippets: true` in the values of the chart', true);
   return [];
 }
 
@@ -75,7 +75,7 @@ function configured(reader: Reader, option: string): Directive[] {
 function parsed(reader: Reader, text: string, source: string): Directive[] {
   const directives = parseSnippet(text, source);
   if ('problem' in directives) {
-    reader.judge(source, 'unsupported', `line ${directives.line}: ${directives.problem}`, true);
+    reader.setVerdict(source, 'unsupported', `line ${directives.line}: ${directives.problem}`, true);
     return [];
   }
   reader.declare(directives);

@@ -32,9 +32,9 @@ export const webFirewall: Feature = {
     const blocks = mayBlock(keys, hasCoreRules === true);
     const message = blocks ? remedy : `${remedy}. ModSecurity would only log, so the paths are served`;
     if (enabled === true)
-      keys.judge(enable, 'unsupported', keys.has(enable) ? message : `is on, but ${message}`, blocks);
-    if (hasCoreRules === true && keys.has(coreRules)) keys.judge(coreRules, 'unsupported', message, blocks);
-    if (keys.has(snippet)) keys.judge(snippet, 'unsupported', message, blocks);
+      keys.setVerdict(enable, 'unsupported', keys.has(enable) ? message : `is on, but ${message}`, blocks);
+    if (hasCoreRules === true && keys.has(coreRules)) keys.setVerdict(coreRules, 'unsupported', message, blocks);
+    if (keys.has(snippet)) keys.setVerdict(snippet, 'unsupported', message, blocks);
   },
 };
 

@@ -74,8 +74,8 @@ export class Block {
       else if (remedy !== undefined) reader.skipped(directive, remedy);
     } else if (!syntax.levels.includes(level)) {
       reader.unsupported(directive, `cannot be used in this \`${level.replace('server-', '')}\` block; move it`);
-    } else if (args.length < syntax.least || args.length > syntax.most) {
-      const expected = syntax.least === syntax.most ? syntax.least : `${syntax.least} to ${syntax.most}`;
+    } else if (args.length < syntax.least || args.length > syntax.maxArgs) {
+      const expected = syntax.least === syntax.maxArgs ? syntax.least : `${syntax.least} to ${syntax.maxArgs}`;
       reader.invalid(directive, `has ${args.length} arguments; expected ${expected}`);
     } else return true;
     return false;

@@ -5,7 +5,7 @@ export type Level = 'server' | 'location' | 'server-if' | 'if' | 'limit_except';
 export interface Syntax {
   readonly levels: readonly Level[];
   readonly least: number;
-  readonly most: number;
+  readonly maxArgs: number;
 }
 
 const outer: Level[] = ['server', 'location'];
@@ -13,7 +13,7 @@ const withIf: Level[] = [...outer, 'if'];
 const script: Level[] = [...withIf, 'server-if'];
 const many = 128;
 
-const rows: readonly (readonly [names: string, levels: Level[], least: number, most: number])[] = [
+const rows: readonly (readonly [names: string, levels: Level[], least: number, maxArgs: number])[] = [
   ['if', outer, 1, 5],
   ['location', outer, 1, 2],
   ['limit_except', ['location'], 1, 16],
@@ -41,7 +41,7 @@ const rows: readonly (readonly [names: string, levels: Level[], least: number, m
 ];
 
 export const syntaxes: ReadonlyMap<string, Syntax> = new Map(
-  rows.flatMap(([names, levels, least, most]) => names.split(' ').map((name) => [name, { levels, least, most }])),
+  rows.flatMap(([names, levels, least, maxArgs]) => names.split(' ').map((name) => [name, { levels, least, maxArgs }])),
 );
 
 export const blockDirectives = names('if location limit_except');

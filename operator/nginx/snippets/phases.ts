@@ -7,7 +7,7 @@ import type { Fields, Route } from '../route.ts';
 import { assign, guarded, holds, type Location, mainId, refusal, reroutes, type Snippets, state } from './model.ts';
 import { foreignId, pathCandidates, type PathLocation, scriptSteps, searchSteps } from './search.ts';
 
-const mostSearches = 3;
+const maxSearches = 3;
 
 /** It comes first and has a filter of its own, so it changes a response last. */
 export function addResponsePhase(flow: Flow, { response }: Snippets): void {
@@ -66,7 +66,7 @@ function addSearches(flow: Flow, snippets: Snippets, path: Path): void {
     ...guarded([holds('location', mainId)], [...main.script, ...path.last.map(withBreak)]),
   ];
   const guarding = guards.length === 0 ? [] : [...search(guards), ...scriptSteps(guards).map(withoutAgain)];
-  for (let count = 0; count < (snippets.reroutes ? mostSearches : 1); count++) {
+  for (let count = 0; count < (snippets.reroutes ? maxSearches : 1); count++) {
     const skip: Step[] = count === 0 ? [] : [{ when: [holds('again', '')], do: [{ result: '' }] }];
     if (guarding.length > 0) flow.steps(`snippet-host-${count}`, [...skip, ...guarding]);
     flow.steps(`snippet-${count}`, [...skip, ...round]);

@@ -9,7 +9,7 @@ import { allDirectives, type Directive } from './parser.ts';
 
 /** Precedes the name of a snippet from the controller's ConfigMap. */
 export const globalSource = 'global:';
-const mostVerdicts = 16;
+const maxVerdicts = 16;
 
 export class Reader {
   readonly keys: Keys;
@@ -67,10 +67,10 @@ export class Reader {
     return this.report(directive, 'differs', how, false);
   }
 
-  judge(source: string, verdict: Verdict['verdict'], message: string, closes: boolean): void {
+  setVerdict(source: string, verdict: Verdict['verdict'], message: string, closes: boolean): void {
     const kind = `${source} ${verdict} ${closes}`;
     const told = this.told.get(kind) ?? new Set();
-    if (told.has(message) || told.size >= mostVerdicts) return;
+    if (told.has(message) || told.size >= maxVerdicts) return;
     this.told.set(kind, told.add(message));
     const key = source.replace(globalSource, '');
     const isInherited = this.keys.context.inherited?.includes(source) === true;
@@ -80,7 +80,7 @@ export class Reader {
   }
 
   private report({ source, line, name }: Directive, verdict: Verdict['verdict'], text: string, closes: boolean): [] {
-    this.judge(source, verdict, `line ${line}: \`${name.slice(0, 60).replaceAll(/\s/g, ' ')}\` ${text}`, closes);
+    this.setVerdict(source, verdict, `line ${line}: \`${name.slice(0, 60).replaceAll(/\s/g, ' ')}\` ${text}`, closes);
     return [];
   }
 }

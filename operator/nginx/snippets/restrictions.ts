@@ -45,7 +45,7 @@ export function entrySteps(block: Block): Step[] {
   return [{ when: [holds('moved', '')], do: [refusal(404, '`internal` in a snippet')] }, ...steps];
 }
 
-const mostHops = 4;
+const maxHops = 4;
 
 /** Changes `$remote_addr`, which address rules and headers use. */
 export function realIpSteps(block: Block): Step[] {
@@ -77,7 +77,7 @@ export function realIpSteps(block: Block): Step[] {
     ],
     do: [{ set: { name: 'remote_addr', value: '$2' } }, assign('hops', '$1')],
   };
-  const length = within.length > 0 && block.is('real_ip_recursive', 'on') ? mostHops : 0;
+  const length = within.length > 0 && block.is('real_ip_recursive', 'on') ? maxHops : 0;
   const further = guarded(
     [{ value: '$remote_addr', within }],
     Array.from({ length }, () => hop),

@@ -7,14 +7,14 @@ import type { Block } from './block.ts';
 import type { Upstream } from './model.ts';
 
 /** Close to the maximum delay of a timer. */
-const longestMs = 24 * 86_400_000;
+const maxTimerMs = 24 * 86_400_000;
 
 export function upstreamOf(block: Block): Upstream {
   const pool = cacheOf(block);
   const [connect, read] = ['connect', 'read'].map((kind) => {
     const directive = block.setting(`proxy_${kind}_timeout`, `grpc_${kind}_timeout`);
     const ms = block.reader.value(directive, parseTime, 'a time such as `60s`');
-    return ms === undefined ? undefined : `${Math.min(ms, longestMs)}ms`;
+    return ms === undefined ? undefined : `${Math.min(ms, maxTimerMs)}ms`;
   });
   if (connect !== undefined) pool['connectTimeout'] = connect;
   if (read !== undefined) Object.assign(pool, { timeout: read, idleTimeout: read });

@@ -6,12 +6,12 @@ import { linkAuthorities, type KeyedCertificate } from '#proxy/primitives/crypto
 import { pemBlocks } from '#proxy/primitives/pem-blocks.ts';
 
 /** A client may miss this many rotations. */
-const mostLinks = 8;
+const maxLinks = 8;
 
 /** The links as PEM, newest first, after `next` has replaced `previous`. `links` are those of `previous`. */
 export function linksAfter(previous: KeyedCertificate, next: KeyedCertificate, links: string): string {
   if (previous.certificate === next.certificate) return links;
-  return linkAuthorities(previous, next) + newestLinks(links, mostLinks - 1);
+  return linkAuthorities(previous, next) + newestLinks(links, maxLinks - 1);
 }
 
 export function newestLinks(links: string, count: number): string {

@@ -9,7 +9,7 @@ const peer = { address: '10.0.0.1' };
 const hour = 3_600_000;
 const owner: TokenOwner = { namespace: 'gateway', serviceAccount: 'proxy', pod: 'proxy-1', podUid: 'u-1' };
 
-interface Wish {
+interface TokenOptions {
   readonly aud?: unknown;
   readonly exp?: number;
   readonly account?: string;
@@ -17,7 +17,12 @@ interface Wish {
 }
 
 /** A token as the API server issues it, except for the signature. */
-function token({ aud = [audience], exp = 3600, account = 'proxy', pod = { name: 'proxy-1', uid: 'u-1' } }: Wish = {}) {
+function token({
+  aud = [audience],
+  exp = 3600,
+  account = 'proxy',
+  pod = { name: 'proxy-1', uid: 'u-1' },
+}: TokenOptions = {}) {
   const payload = {
     aud,
     exp,
@@ -27,7 +32,7 @@ function token({ aud = [audience], exp = 3600, account = 'proxy', pod = { name: 
   return ['e30', Buffer.from(JSON.stringify(payload)).toString('base64url'), 'signature'].join('.');
 }
 
-function judge(options: Partial<ServiceAccountOptions> = {}) {
+function startVerifier(options: Partial<ServiceAccountOptions> = {}) {
   const state = { now: 0, ahead: 0, asked: 0, down: false, answer: owner as TokenOwner | null };
   const verifier = serviceAccountVerifier({
     audience,
@@ -47,13 +52,14 @@ function judge(options: Partial<ServiceAccountOptions> = {}) {
   return {
     state,
     verifier,
-    verify: (wish: Wish = {}, address = peer.address) => verifier.verify(token(wish), { address }),
+    verify: (tokenOptions: TokenOptions = {}, address = peer.address) =>
+      verifier.verify(token(tokenOptions), { address }),
   };
 }
 
 describe('a ServiceAccount token', () => {
   it('yields the identity from the review, with the audiences of its ServiceAccount', async () => {
-    const { verify, state } = judge();
+    const { verify, state } = startVerifier();
     expect(await verify()).toEqual({
       name: 'gateway/proxy-1',
       audiences: ['default'],
@@ -75,13 +81,13 @@ describe('a ServiceAccount token', () => {
     ['that is none', 'a-token-from-a-file'],
     ['of no end', `${token()}${'x'.repeat(20_000)}`],
   ])('%s is refused without a review', async (_, wrong) => {
-    const { verifier, state } = judge();
+    const { verifier, state } = startVerifier();
     expect(await verifier.verify(wrong, peer)).toBe(null);
     expect(state.asked).toBe(0);
   });
 
   it('is reviewed once a minute, however often it is presented', async () => {
-    const { verify, state } = judge();
+    const { verify, state } = startVerifier();
     await Promise.all([verify(), verify(), verify()]);
     state.now = 59_999;
     await verify();
@@ -93,7 +99,7 @@ describe('a ServiceAccount token', () => {
   });
 
   it("is reviewed again after a minute, regardless of the API server's clock", async () => {
-    const { verify, state } = judge();
+    const { verify, state } = startVerifier();
     await verify();
     state.now = 60_000;
     state.ahead = -hour;
@@ -106,7 +112,7 @@ describe('a ServiceAccount token', () => {
   });
 
   it('stays valid until it expires while reviews are unavailable, but only if it was reviewed before', async () => {
-    const { verify, verifier, state } = judge();
+    const { verify, verifier, state } = startVerifier();
     await verify();
     state.down = true;
     state.now = hour - 1;
@@ -118,7 +124,7 @@ describe('a ServiceAccount token', () => {
   });
 
   it('is not cached as valid after a review has refused it', async () => {
-    const { verify, state } = judge();
+    const { verify, state } = startVerifier();
     await verify();
     state.now = 60_000;
     state.answer = null;
@@ -130,7 +136,7 @@ describe('a ServiceAccount token', () => {
   });
 
   it('is checked by its signature if reviews are unavailable and nothing is cached', async () => {
-    const { verify, verifier, state } = judge({ fallback: () => Promise.resolve(owner) });
+    const { verify, verifier, state } = startVerifier({ fallback: () => Promise.resolve(owner) });
     state.down = true;
     expect(await verify()).toMatchObject({ name: 'gateway/proxy-1' });
     expect(verifier.counts.fallback).toBe(1);
@@ -141,7 +147,7 @@ describe('a ServiceAccount token', () => {
   });
 
   it('is not reviewed again right after a refusal, but may be accepted a little later', async () => {
-    const { verify, verifier, state } = judge();
+    const { verify, verifier, state } = startVerifier();
     state.answer = null;
     expect([await verify(), await verify()]).toEqual([null, null]);
     expect([state.asked, verifier.counts.refusals]).toEqual([1, 1]);
@@ -151,7 +157,7 @@ describe('a ServiceAccount token', () => {
   });
 
   it('uses up the review quota of its address if it is one of many forgeries, and delays no other address', async () => {
-    const { verify, verifier, state } = judge();
+    const { verify, verifier, state } = startVerifier();
     state.answer = null;
     let exp = 3600;
     for (let n = 0; n < 10; n++) expect(await verify({ exp: exp++ }, '10.0.0.66')).toBe(null);
@@ -166,7 +172,7 @@ describe('a ServiceAccount token', () => {
 
   it('is one of at most four concurrent reviews per address, however slow the API server is', async () => {
     const gate = Promise.withResolvers<TokenOwner | null>();
-    const { verify, state } = judge({ check: () => (state.asked++, gate.promise) });
+    const { verify, state } = startVerifier({ check: () => (state.asked++, gate.promise) });
     const flood = Array.from({ length: 50 }, (_, n) => verify({ exp: 4000 + n }, '10.0.0.66').catch(() => 'put off'));
     expect(state.asked).toBe(4);
     const honest = verify({ exp: 3600 }, '10.0.0.2');
@@ -177,13 +183,13 @@ describe('a ServiceAccount token', () => {
 
   it('is turned away while too many reviews are in flight, and the cache is bounded', async () => {
     const gate = Promise.withResolvers<TokenOwner | null>();
-    const { verify } = judge({ check: () => gate.promise });
+    const { verify } = startVerifier({ check: () => gate.promise });
     const waiting = Array.from({ length: 64 }, (_, n) => verify({ exp: 3600 + n }, `10.0.0.${n >> 2}`));
     await expect(verify({ exp: 9999 }, '10.0.1.1')).rejects.toThrow('64 tokens');
     gate.resolve(owner);
     expect((await Promise.all(waiting)).filter((one) => one === null)).toEqual([]);
 
-    const { verify: show, verifier, state } = judge();
+    const { verify: show, verifier, state } = startVerifier();
     for (let n = 1; n <= 10_050; n++) await show({ exp: n });
     expect(verifier.counts.kept).toBe(10_000);
     state.answer = null;

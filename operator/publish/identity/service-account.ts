@@ -60,11 +60,11 @@ export interface ServiceAccountVerifier extends IdentityVerifier {
 const freshMs = 60_000;
 /** Short, because a new Pod may not be known to every API server yet. */
 const refusedMs = 10_000;
-const mostKept = 10_000;
+const maxCachedRefusals = 10_000;
 /** Limits concurrent reviews, since unauthenticated peers can present any token. */
-const mostAtOnce = 64;
+const maxConcurrentReviews = 64;
 /** Timers overflow after 24 days. A session ends long before that. */
-const longestMs = 86_400_000;
+const maxValidityMs = 86_400_000;
 
 interface Review {
   readonly owner: TokenOwner;
@@ -118,7 +118,7 @@ class Verifier implements ServiceAccountVerifier {
     return {
       name: `${owner.namespace}/${owner.pod}`,
       audiences: account.audiences,
-      validForMs: Math.min(left, longestMs),
+      validForMs: Math.min(left, maxValidityMs),
       pod: { namespace: owner.namespace, name: owner.pod, uid: owner.podUid },
       ...(this.options.accounts === 'any' ? { serviceAccount: owner.serviceAccount } : {}),
     };
@@ -145,7 +145,8 @@ class Verifier implements ServiceAccountVerifier {
     const running = this.running.get(key);
     if (running !== undefined) return running;
     if ((this.refusals.get(key) ?? 0) > this.options.clock.now()) return null;
-    if (this.running.size >= mostAtOnce) throw this.shed(`${mostAtOnce} tokens are being reviewed already`);
+    if (this.running.size >= maxConcurrentReviews)
+      throw this.shed(`${maxConcurrentReviews} tokens are being reviewed already`);
     if (!this.shares.begin(address))
       throw this.shed(`too many tokens of ${address} are being reviewed or were refused`);
     let outcome: 'good' | 'refused' = 'good';
@@ -209,7 +210,7 @@ class Verifier implements ServiceAccountVerifier {
     this.refusals.delete(key);
     this.refusals.set(key, this.options.clock.now() + refusedMs);
     for (const [oldest] of this.refusals) {
-      if (this.refusals.size <= mostKept) break;
+      if (this.refusals.size <= maxCachedRefusals) break;
       this.refusals.delete(oldest);
     }
     this.counts.refusals = this.refusals.size;
@@ -217,7 +218,7 @@ class Verifier implements ServiceAccountVerifier {
 
   private keep(key: string, review: Review): void {
     this.reviews.set(key, review);
-    if (this.reviews.size > mostKept) this.forget();
+    if (this.reviews.size > maxCachedRefusals) this.forget();
   }
 
   /** Evicts expired entries, then the oldest if that is not enough. */
@@ -225,7 +226,7 @@ class Verifier implements ServiceAccountVerifier {
     const now = this.options.now();
     for (const [key, { expires }] of this.reviews) if (expires <= now) this.reviews.delete(key);
     for (const [key] of this.reviews) {
-      if (this.reviews.size <= mostKept) return;
+      if (this.reviews.size <= maxCachedRefusals) return;
       this.reviews.delete(key);
     }
   }

@@ -9,10 +9,10 @@ import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
 import { readClaims, type TokenClaims } from './token-claims.ts';
 import type { TokenCheck } from './token-owner.ts';
 
-const patienceMs = 3_000;
+const timeoutMs = 3_000;
 /** Keys rotate rarely. An unknown key triggers an immediate fetch, but at most once in this interval. */
 const shortestKeepMs = 10_000;
-const longestKeepMs = 600_000;
+const maxCacheMs = 600_000;
 /** The API server allows a terminating Pod this much extra time. */
 const leewayMs = 60_000;
 /** How far the API server's clock may be ahead of ours. Tokens are presented as soon as they are issued. */
@@ -36,8 +36,8 @@ export function signedTokens(client: ApiClient, now: () => number, clock: { now(
   let kept: Keys | null = null;
   const fetchKeys = async (): Promise<Keys> => {
     const [discovery, set] = await Promise.all([
-      client.request({ path: '/.well-known/openid-configuration', signal: AbortSignal.timeout(patienceMs) }),
-      client.request({ path: '/openid/v1/jwks', signal: AbortSignal.timeout(patienceMs), accept: '*/*' }),
+      client.request({ path: '/.well-known/openid-configuration', signal: AbortSignal.timeout(timeoutMs) }),
+      client.request({ path: '/openid/v1/jwks', signal: AbortSignal.timeout(timeoutMs), accept: '*/*' }),
     ]);
     const issuer = textOf(discovery, 'issuer');
     if (issuer === '') throw new Error('the API server does not publish the issuer of its tokens');
@@ -55,7 +55,7 @@ export function signedTokens(client: ApiClient, now: () => number, clock: { now(
   };
   const verified = async (token: string, audience: string): Promise<TokenClaims | null> => {
     try {
-      return await signedBy(await keys(longestKeepMs), token, audience);
+      return await signedBy(await keys(maxCacheMs), token, audience);
     } catch (error) {
       if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
     }
@@ -104,7 +104,7 @@ async function podIsThere(client: ApiClient, claims: TokenClaims, now: () => num
   try {
     answer = await client.request({
       path: `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(pod)}`,
-      signal: AbortSignal.timeout(patienceMs),
+      signal: AbortSignal.timeout(timeoutMs),
     });
   } catch (error) {
     if (error instanceof ApiError) {

@@ -14,11 +14,11 @@ export interface TokenClaims {
 }
 
 /** A token from the API server is about 1 KiB. */
-const longestToken = 16 * 1024;
+const maxTokenLength = 16 * 1024;
 
 /** Returns null unless this is a Pod-bound ServiceAccount token. */
 export function claimsOf(token: string): TokenClaims | null {
-  if (token.length > longestToken) return null;
+  if (token.length > maxTokenLength) return null;
   const parts = token.split('.');
   if (parts.length !== 3) return null;
   let payload: unknown;

@@ -6,7 +6,7 @@ import type { TokenCheck, TokenOwner } from './token-owner.ts';
 
 const path = '/apis/authentication.k8s.io/v1/tokenreviews';
 /** A proxy waits five seconds in total. */
-const patienceMs = 3_000;
+const timeoutMs = 3_000;
 const accountPattern = /^system:serviceaccount:([^:]+):([^:]+)$/;
 const podName = 'authentication.kubernetes.io/pod-name';
 const podUid = 'authentication.kubernetes.io/pod-uid';
@@ -21,7 +21,7 @@ export function tokenReview(client: ApiClient): TokenCheck {
         kind: 'TokenReview',
         spec: { token, audiences: [audience] },
       },
-      signal: AbortSignal.timeout(patienceMs),
+      signal: AbortSignal.timeout(timeoutMs),
     });
     return ownerIn(answer, audience);
   };

@@ -1,12 +1,12 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { silent } from '#test/support/push-operator.ts';
 import type { Talk } from '../door.ts';
-import { signingBounds, signingDoor } from './signing-door.ts';
+import { signingBounds, signingHandler } from './signing-door.ts';
 
 const nobody = () => Promise.resolve(null);
 
-function openDoor() {
-  const door = signingDoor({
+function openHandler() {
+  const handler = signingHandler({
     verifier: { verify: nobody },
     root: { signer: () => Promise.reject(new Error('no request is sent')), [Symbol.dispose]() {} },
     operatorCa: () => '',
@@ -16,15 +16,15 @@ function openDoor() {
   });
   const open = (uid: string): Talk | null => {
     const identity = { name: uid, audiences: [], validForMs: null, pod: { namespace: 'shop', name: uid, uid } };
-    const talk = door.open(identity, { send: () => true, close() {} }, nobody);
+    const talk = handler.open(identity, { send: () => true, close() {} }, nobody);
     onTestFinished(() => talk?.closed());
     return talk;
   };
-  return { counts: door.counts, open };
+  return { counts: handler.counts, open };
 }
 
 it('rejects and counts the requests of a Pod above its limit, and still accepts those of other Pods', () => {
-  const { counts, open } = openDoor();
+  const { counts, open } = openHandler();
   const [first] = Array.from({ length: signingBounds.perPod }, () => open('a'));
   expect([open('a'), counts.busy]).toEqual([null, 1]);
   expect(open('b')).not.toBeNull();
@@ -33,7 +33,7 @@ it('rejects and counts the requests of a Pod above its limit, and still accepts 
 });
 
 it('rejects requests above the limit for all Pods', () => {
-  const { counts, open } = openDoor();
+  const { counts, open } = openHandler();
   for (let n = 0; n < signingBounds.requests; n++) open(String(n));
   expect([counts.busy, open('last'), counts.busy]).toEqual([0, null, 1]);
 });

@@ -6,7 +6,7 @@ import { MessageDecoder } from '#proxy/contract/framing.ts';
 import { signingRequest, type SigningResponse } from '#proxy/contract/mesh-identity.ts';
 import { issueWorkload } from '#proxy/primitives/crypto/certificate.ts';
 import type { Log } from '#proxy/process/log.ts';
-import type { StreamDoor } from '../door.ts';
+import type { StreamHandler } from '../door.ts';
 import type { IdentityVerifier } from '../verifier.ts';
 import { meshRootName, type MeshRoot } from './mesh-root.ts';
 
@@ -21,16 +21,16 @@ export interface SigningOptions {
   readonly log: Log;
 }
 
-export interface SigningDoor extends StreamDoor {
+export interface SigningHandler extends StreamHandler {
   readonly counts: Readonly<Record<SigningResponse['type'] | 'busy', number>>;
 }
 
 /** `perPod` keeps a tenant from taking all of the `requests` that may be open at a time. */
 export const signingBounds = { requests: 1024, perPod: 4, bytes: 4096, timeoutMs: 4_000 };
 /** Certificates are backdated by a twentieth of their lifetime, up to this limit, for nodes whose clock is behind. */
-const longestBackdateMs = 3_600_000;
+const maxBackdateMs = 3_600_000;
 
-export function signingDoor(options: SigningOptions): SigningDoor {
+export function signingHandler(options: SigningOptions): SigningHandler {
   const counts = { signed: 0, refused: 0, busy: 0 };
   /** The Pod of each open stream. */
   const open = new Map<object, string | undefined>();
@@ -93,7 +93,7 @@ async function sign(id: string | undefined, pem: string, options: SigningOptions
     const now = options.now();
     // Certificate times have a resolution of one second.
     const end = Math.ceil((now + lifetimeMs) / 1000) * 1000;
-    const validity = { from: new Date(now - Math.min(longestBackdateMs, lifetimeMs / 20)), to: new Date(end) };
+    const validity = { from: new Date(now - Math.min(maxBackdateMs, lifetimeMs / 20)), to: new Date(end) };
     const certificate = issueWorkload(issuing, meshRootName, { id, publicKey, validity }) + chain;
     return { type: 'signed', certificate, roots, operatorCa: options.operatorCa(), validForMs: lifetimeMs };
   } catch (error) {

@@ -19,7 +19,7 @@ import { AnnouncementKeeper } from './keeper.ts';
 import { emptyPlan, planOf, type AnnouncePolicy, type Plan, type ServiceProblem } from './plan.ts';
 import { identified, registriesOf } from './wanted.ts';
 
-export interface AnnouncementsKit {
+export interface AnnouncementsDeps {
   readonly store: Store;
   readonly leadership: Leadership;
   readonly log: Log;
@@ -58,7 +58,7 @@ const holdOffMs = 100;
 const withdrawMs = 600_000;
 
 export class Announcements implements AsyncDisposable {
-  private readonly kit: AnnouncementsKit;
+  private readonly deps: AnnouncementsDeps;
   private readonly kept = new Map<string, Kept>();
   /** Keepers that only withdraw entries, by owner and location, each with its stop function. */
   private readonly leaving = new Map<string, () => void>();
@@ -67,14 +67,14 @@ export class Announcements implements AsyncDisposable {
   private plan: Plan = emptyPlan;
   private cancelUpdate: (() => void) | null = null;
 
-  constructor(kit: AnnouncementsKit) {
-    this.kit = kit;
+  constructor(deps: AnnouncementsDeps) {
+    this.deps = deps;
     this.stops = [
-      kit.store.onChange((events) => {
+      deps.store.onChange((events) => {
         if (events.some((event) => this.matters(event))) this.schedule();
       }),
-      kit.registries.onAccess(() => this.schedule()),
-      kit.leadership.onChange((leading) => (leading ? this.schedule() : this.stop())),
+      deps.registries.onAccess(() => this.schedule()),
+      deps.leadership.onChange((leading) => (leading ? this.schedule() : this.stop())),
     ];
     this.schedule();
   }
@@ -126,19 +126,19 @@ export class Announcements implements AsyncDisposable {
   }
 
   private schedule(): void {
-    this.cancelUpdate ??= this.kit.clock.timer(holdOffMs, () => {
+    this.cancelUpdate ??= this.deps.clock.timer(holdOffMs, () => {
       this.cancelUpdate = null;
       // Before the initial sync, every Service would look deleted.
-      if (this.kit.leadership.leading && this.kit.store.synced) this.update();
+      if (this.deps.leadership.leading && this.deps.store.synced) this.update();
     });
   }
 
   private update(): void {
-    const { store, log, onProblem, onOutcome } = this.kit;
-    const { accesses } = this.kit.registries;
+    const { store, log, onProblem, onOutcome } = this.deps;
+    const { accesses } = this.deps.registries;
     for (const key of new Set([...this.kept.keys(), ...accesses.keys()])) this.track(key);
     const told = new Set(this.plan.problems.map(textOf));
-    this.plan = planOf(store, (key) => accesses.get(key)?.spec, this.plan, this.kit.allows);
+    this.plan = planOf(store, (key) => accesses.get(key)?.spec, this.plan, this.deps.allows);
     for (const problem of this.plan.problems.filter((each) => !told.has(textOf(each)))) {
       const { service, registry, reason, message: detail } = problem;
       log.warn(
@@ -161,7 +161,7 @@ export class Announcements implements AsyncDisposable {
 
   /** Follows the creation, change or deletion of a ServiceRegistry. */
   private track(key: string): void {
-    const { store, registries, uidOf, onOutcome } = this.kit;
+    const { store, registries, uidOf, onOutcome } = this.deps;
     const former = this.kept.get(key);
     const access = registries.accesses.get(key);
     if (former !== undefined && former.access === access && store.get(key) !== undefined) return;
@@ -193,14 +193,14 @@ export class Announcements implements AsyncDisposable {
     kept.failure = failure;
     if (failure !== null && isNew && isUsed) {
       const fields = { registry: nameOf(key), reason: failure.reason, detail: failure.message };
-      this.kit.log.warn(fields, 'cannot write announcements to registry');
+      this.deps.log.warn(fields, 'cannot write announcements to registry');
     }
     // A registry without rules is only checked for entries that earlier rules have left.
     if (!isUsed && failure?.reason !== 'Unreachable') {
       this.close(kept.keeper);
       kept.keeper = null;
     }
-    this.kit.onOutcome(key);
+    this.deps.onOutcome(key);
   }
 
   private withdraw(key: string, former: Kept): void {
@@ -214,8 +214,8 @@ export class Announcements implements AsyncDisposable {
     const keeper = this.keeperOf(former, [], (failure) => {
       if (failure === null) end();
     });
-    const cancel = this.kit.clock.timer(withdrawMs, () => {
-      this.kit.log.error({ registry: nameOf(key) }, 'cannot withdraw announcements; delete them in the registry');
+    const cancel = this.deps.clock.timer(withdrawMs, () => {
+      this.deps.log.error({ registry: nameOf(key) }, 'cannot withdraw announcements; delete them in the registry');
       end();
     });
     this.leaving.get(place)?.();
@@ -227,7 +227,7 @@ export class Announcements implements AsyncDisposable {
     wanted: readonly Announcement[],
     onRound: (failure: RegistryError | null) => void,
   ): AnnouncementKeeper {
-    const { announcerOf, leadership, clock } = this.kit;
+    const { announcerOf, leadership, clock } = this.deps;
     const announcer = (): Promise<Announcer> => announcerOf(access.spec);
     return new AnnouncementKeeper(
       { ...access, owner, clock, announcer, mayWrite: () => leadership.mayWrite(), onRound },

@@ -9,7 +9,7 @@ import type { Store } from '#operator/store/store.ts';
 import { offerOf, refusalOf, registriesOf, type Problem } from './wanted.ts';
 
 /** For one namespace in one registry. */
-const mostAnnouncements = 10_000;
+const maxAnnouncements = 10_000;
 
 type Offered = Omit<Announcement, 'id'>;
 
@@ -80,7 +80,7 @@ export function planOf(
       }
       if (offer.refused !== undefined) note(offer.refused);
       const count = counts.get(`${registry} ${service.namespace}`) ?? 0;
-      const taken = offer.instances.slice(0, mostAnnouncements - count);
+      const taken = offer.instances.slice(0, maxAnnouncements - count);
       if (taken.length < offer.instances.length) note(tooMany);
       counts.set(`${registry} ${service.namespace}`, count + taken.length);
       const all = instances.get(registry) ?? [];
@@ -99,5 +99,5 @@ function notFound(key: string): Problem {
 
 const tooMany: Problem = {
   reason: 'TooMany',
-  message: `a namespace may announce ${mostAnnouncements} instances in a registry; announce one address instead of Pods`,
+  message: `a namespace may announce ${maxAnnouncements} instances in a registry; announce one address instead of Pods`,
 };

@@ -19,7 +19,7 @@ const [nameKey, portKey, addressKey, tagsKey] = [
   `${announce}-tags`,
 ];
 const known = [announce, nameKey, portKey, addressKey, tagsKey];
-const mostTags = 64;
+const maxTags = 64;
 
 export interface Problem {
   readonly reason: 'InvalidAnnotation' | 'NotAllowed' | 'RegistryNotFound' | 'TooMany';
@@ -65,8 +65,8 @@ export function offerOf(
     return invalid(service, nameKey, 'write 1 to 255 characters without `/`, `@@` and control characters');
   }
   const tags = itemsOf(annotations[tagsKey]);
-  if (tags.length > mostTags || tags.some((tag) => tag.length > 256)) {
-    return invalid(service, tagsKey, `write at most ${mostTags} tags of at most 256 characters`);
+  if (tags.length > maxTags || tags.some((tag) => tag.length > 256)) {
+    return invalid(service, tagsKey, `write at most ${maxTags} tags of at most 256 characters`);
   }
   const places = placesOf(service, slices);
   if ('reason' in places) return places;

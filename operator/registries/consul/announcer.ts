@@ -15,7 +15,7 @@ import {
 } from '#operator/registries/metadata.ts';
 import { request } from './api.ts';
 
-const mostWeight = 65_535;
+const maxWeight = 65_535;
 
 export const announcer: Announcer = {
   async list(link, owner) {
@@ -44,7 +44,7 @@ export const announcer: Announcer = {
         Port: port,
         Tags: tags,
         Meta: markedMetadata(owner, { ...announcement, tags: [] }),
-        Weights: { Passing: Math.min(Math.max(Math.round(weight), 1), mostWeight), Warning: 1 },
+        Weights: { Passing: Math.min(Math.max(Math.round(weight), 1), maxWeight), Warning: 1 },
       },
     });
   },

@@ -6,7 +6,7 @@ import { RegistryError } from '#operator/registries/registry-error.ts';
 import { request } from './api.ts';
 
 /** Below the idle timeout of common load balancers. */
-export const longestWaitMs = 30_000;
+export const maxWaitMs = 30_000;
 
 interface Query {
   readonly path: string;

@@ -6,7 +6,7 @@ import { type Driver, eachService, type Watch } from '#operator/registries/drive
 import type { Link } from '#operator/registries/link.ts';
 import { announcer } from './announcer.ts';
 import { fitsInPath, healthPath, readService, reportHealth } from './api.ts';
-import { changes, longestWaitMs } from './blocking.ts';
+import { changes, maxWaitMs } from './blocking.ts';
 import { SharedWatch } from './shared-watch.ts';
 
 /** The index also moves with unrelated changes, so a query may return at once every time. */
@@ -77,7 +77,7 @@ class Session {
     const { link, watch, own } = this;
     // A query with an index that Consul has not reached blocks for the whole wait, so a restore can go unnoticed for
     // that long.
-    const waitMs = Math.min(link.syncIntervalMs, longestWaitMs);
+    const waitMs = Math.min(link.syncIntervalMs, maxWaitMs);
     const query = { path: healthPath(service), waitMs, gapMs: serviceGapMs, signal };
     let previous: bigint | undefined;
     for await (const { answer, index } of changes(link, query)) {

@@ -10,7 +10,7 @@ import { type Answer, expectSuccess, jsonOf, type Link } from '#operator/registr
 import { fieldsOf, inBatches, itemsOf, textOf } from '#operator/registries/metadata.ts';
 import { RegistryError } from '#operator/registries/registry-error.ts';
 import { fitsInPath, healthPath, isFiltered, readService, reportHealth, request } from './api.ts';
-import { changes, indexOf, longestWaitMs, RewoundError } from './blocking.ts';
+import { changes, indexOf, maxWaitMs, RewoundError } from './blocking.ts';
 
 const gapMs = 400;
 /** Limits a constantly changing catalog to 200 probes a second, unless `syncInterval` requires more. */
@@ -129,7 +129,7 @@ export class SharedWatch {
     while (!signal.aborted) {
       try {
         let previous = 0n;
-        for await (const { answer, index } of changes(this.link, { path, waitMs: longestWaitMs, gapMs, signal })) {
+        for await (const { answer, index } of changes(this.link, { path, waitMs: maxWaitMs, gapMs, signal })) {
           expectSuccess(answer);
           if (index !== previous) take(answer);
           previous = index;

@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import { RegistryError } from '#operator/registries/registry-error.ts';
-import { jsonOf, mostResponseBytes, type Answer, type Link } from '#operator/registries/link.ts';
+import { jsonOf, maxResponseBytes, type Answer, type Link } from '#operator/registries/link.ts';
 
 export interface Pair {
   readonly key: string;
@@ -95,7 +95,7 @@ async function* linesOf(chunks: AsyncIterable<string>): AsyncGenerator<string, v
     const [first = '', ...others] = chunk.split('\n');
     const lines = [rest + first, ...others];
     rest = lines.pop() ?? '';
-    if (rest.length > mostResponseBytes) throw new RegistryError('BadResponse', 'an event is larger than 64 MiB');
+    if (rest.length > maxResponseBytes) throw new RegistryError('BadResponse', 'an event is larger than 64 MiB');
     yield* lines.filter((line) => line.trim() !== '');
   }
 }

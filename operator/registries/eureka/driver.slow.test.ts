@@ -1,7 +1,7 @@
 // Against a stand-in. test/registries/eureka.test.ts runs the same contract against a real Eureka.
 
 import { expect, test } from 'vitest';
-import { mostResponseBytes } from '#operator/registries/link.ts';
+import { maxResponseBytes } from '#operator/registries/link.ts';
 import { registryContract } from '#test/support/registries/contract.ts';
 import { startFakeEureka } from '#test/support/registries/eureka.ts';
 import { follow, soon } from '#test/support/registries/followed.ts';
@@ -31,7 +31,7 @@ test('fetches the full list only at the start and when the hash differs', async 
 test('polls each service if the full list is too large', async () => {
   const instance = { instanceId: 'a', ipAddr: '192.0.2.1', status: 'UP', port: { $: 1, '@enabled': 'true' } };
   await using server = await startJsonServer(({ path }) => ({
-    body: path === '/eureka/apps/' ? ' '.repeat(mostResponseBytes + 1) : { application: { name: 'ORDERS', instance } },
+    body: path === '/eureka/apps/' ? ' '.repeat(maxResponseBytes + 1) : { application: { name: 'ORDERS', instance } },
   }));
   const spec: RegistryServer['spec'] = (route) => ({
     type: 'eureka',

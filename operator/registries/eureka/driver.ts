@@ -11,7 +11,7 @@ import { announcer } from './announcer.ts';
 import { appPath, entriesOf, type Entry, fullListing, instanceOf, listingOf, request } from './api.ts';
 
 /** Eureka keeps changes for three minutes. After a longer gap, some may be missing. */
-const longestGapMs = 120_000;
+const maxGapMs = 120_000;
 /** The hash misses an instance that was replaced by another, so it cannot be trusted for ever. */
 const fullIntervalMs = 300_000;
 
@@ -57,7 +57,7 @@ function followAll(link: Link, watch: Watch): Promise<void> {
   let roundAt = -Infinity;
   return poll(link, watch, async () => {
     const now = link.clock.now();
-    const outcome = now - roundAt < longestGapMs ? await applyChanges(link, copy) : 'unknown';
+    const outcome = now - roundAt < maxGapMs ? await applyChanges(link, copy) : 'unknown';
     if (outcome !== 'equal' || now - fullAt >= fullIntervalMs) {
       const { entries } = await fullListing(link);
       // Nothing announced this loss, so the server has restarted. A failure makes the watcher keep the instances.

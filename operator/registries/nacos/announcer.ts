@@ -24,9 +24,9 @@ import { httpApi, nameOf } from './http-api.ts';
 const v3Path = '/v3/client/ns/instance';
 const v1Path = '/v1/ns/instance';
 const pageSize = 1000;
-const mostPages = 100;
+const maxPages = 100;
 const scanIntervalMs = 300_000;
-const mostWeight = 10_000;
+const maxWeight = 10_000;
 
 /** Nacos cannot search by metadata. Between two scans of all services, only those with announcements are read. */
 const scans = new WeakMap<Link, { readonly owner: string; readonly at: number; readonly services: Set<string> }>();
@@ -57,7 +57,7 @@ export const announcer: Announcer = {
     const lease = String(leaseSeconds * 1000);
     const timeouts = { 'preserved.heart.beat.timeout': lease, 'preserved.ip.delete.timeout': lease };
     const metadata = JSON.stringify({ ...markedMetadata(owner, announcement), ...timeouts });
-    const form = { ...parameters(link, announcement), weight: String(Math.min(weight || 1, mostWeight)), metadata };
+    const form = { ...parameters(link, announcement), weight: String(Math.min(weight || 1, maxWeight)), metadata };
     await write(link, { form });
   },
 
@@ -117,7 +117,7 @@ async function serviceNames(link: Link): Promise<string[]> {
   };
   const names: string[] = [];
   try {
-    for (let pageNo = 1; pageNo <= mostPages; pageNo++) {
+    for (let pageNo = 1; pageNo <= maxPages; pageNo++) {
       const items = await page(pageNo);
       if (!Array.isArray(items)) throw unexpected('Nacos');
       names.push(...items.map((item) => textOf(item) || textOf(fieldsOf(item)['name'])));

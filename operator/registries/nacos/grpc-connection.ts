@@ -4,12 +4,12 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { encodeFrame, FrameReader, type Payload } from '#proxy/primitives/nacos-payload.ts';
 import { RegistryError } from '#operator/registries/registry-error.ts';
-import { type Link, mostResponseBytes } from '#operator/registries/link.ts';
+import { type Link, maxResponseBytes } from '#operator/registries/link.ts';
 import { type Fields, fieldsOf, textOf } from '#operator/registries/metadata.ts';
 import { httpApi, illegalName } from './http-api.ts';
 
 const portOffset = 1000;
-const mostCalls = 32;
+const maxCalls = 32;
 const codes = { illegal: 400, denied: 403, unregistered: 301 } as const;
 
 /** Nacos has refused one request. The connection still works. */
@@ -51,7 +51,7 @@ export class GrpcConnection {
 
   /** Returns the body of a successful response. */
   async call(type: string, body: Fields = {}): Promise<Fields> {
-    if (this.calls < mostCalls) this.calls++;
+    if (this.calls < maxCalls) this.calls++;
     else await new Promise<void>((resolve) => this.waiting.push(resolve));
     try {
       const answer = await httpApi(this.link).authorized(
@@ -97,7 +97,7 @@ export class GrpcConnection {
     const { requestId, serviceInfo } = fieldsOf(body);
     if (type === 'NotifySubscriberRequest') this.onPush(fieldsOf(serviceInfo));
     if (!/^(?:NotifySubscriber|ClientDetection|ConnectReset)Request$/.test(type)) return;
-    if (stream.writableLength > mostResponseBytes) throw new Error('the server does not read the answers');
+    if (stream.writableLength > maxResponseBytes) throw new Error('the server does not read the answers');
     stream.write(encodeFrame({ type: type.replace('Request', 'Response'), body: { requestId, resultCode: 200 } }));
     // The request may name another server. Only those in `endpoints` are used.
     if (type === 'ConnectResetRequest') this.end.resolve();
@@ -120,7 +120,7 @@ export class GrpcConnection {
     if (this.session.closed || this.session.destroyed) throw this.closed();
     const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' };
     const stream = this.session.request(headers);
-    const reader = new FrameReader(mostResponseBytes);
+    const reader = new FrameReader(maxResponseBytes);
     stream.on('data', (chunk: Buffer) => {
       try {
         for (const payload of reader.push(chunk)) take(payload);

@@ -23,14 +23,14 @@ const known = new LRUCache<string, string>({ max: 10_000 });
 
 const call = new Script('check()');
 let context: Context | undefined;
-const mostMs = 1000;
+const maxMs = 1000;
 
 /** TypeScript is parsed with backtracking, so some nested code takes exponential time. Such code is left to the runner. */
 function withinTime(check: () => string): string {
   context ??= createContext();
   context['check'] = check;
   try {
-    return String(call.runInContext(context, { timeout: mostMs }));
+    return String(call.runInContext(context, { timeout: maxMs }));
   } catch (error) {
     if ((error as { code?: unknown }).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return '';
     throw error;

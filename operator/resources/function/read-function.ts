@@ -174,11 +174,11 @@ function* scaleRules({ runtime, scale, resources }: FunctionFields, { stated }: 
   }
 }
 
-const longestCall = 15 * 60_000;
+const maxCallMs = 15 * 60_000;
 
 function* callRules(spec: FunctionFields, { stated }: Around): Generator<Finding> {
   const timeout = parseDuration(spec.timeout) ?? 0;
-  if (timeout === 0 || timeout > longestCall) {
+  if (timeout === 0 || timeout > maxCallMs) {
     yield invalid(
       ['timeout'],
       `\`timeout\` is ${JSON.stringify(spec.timeout)}; expected more than \`0s\` and at most \`15m\``,

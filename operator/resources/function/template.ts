@@ -9,7 +9,7 @@ export const functionRuntimes = ['inline', 'container', 'knative'] as const;
 export type FunctionRuntime = (typeof functionRuntimes)[number];
 
 /** Characters of inline code. A revision holds a copy, and must fit into one object of the API server. */
-export const mostCode = 512 * 1024;
+export const maxCodeLength = 512 * 1024;
 
 const optional = flag('Starts the function even if the object or key is missing.').optional();
 
@@ -159,7 +159,7 @@ export const templateFields = {
     .strictObject({
       inline: text(
         'An ES module in JavaScript or TypeScript whose default export handles a request.',
-        mostCode,
+        maxCodeLength,
       ).optional(),
       configMapRef: z
         .strictObject({

@@ -220,7 +220,7 @@ function unknown(short: string, value: string): Verdict {
 }
 
 /** Maximum number of names in a message. */
-const mostNamed = 8;
+const maxNamesShown = 8;
 
 function foreignFinding(annotations: Readonly<Record<string, string>>, nginx: Translation | null): Finding | null {
   if (nginx?.isNginxClass === true) return otherPrefixFinding(annotations);
@@ -271,8 +271,8 @@ function haveNoEffect({ length }: readonly string[]): string {
 }
 
 function list(names: readonly string[]): string {
-  const shown = names.slice(0, mostNamed).join(', ');
-  return names.length > mostNamed ? `${shown} and ${names.length - mostNamed} more` : shown;
+  const shown = names.slice(0, maxNamesShown).join(', ');
+  return names.length > maxNamesShown ? `${shown} and ${names.length - maxNamesShown} more` : shown;
 }
 
 function at(name: string): Finding['path'] {

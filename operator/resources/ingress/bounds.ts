@@ -11,24 +11,24 @@ export const ingressBounds = { rules: 1000, paths: 2000, tls: 1000, tlsHosts: 20
 export function ingressFaults(spec: unknown): Finding[] {
   const { rules, tls } = mappingOf(spec);
   const counts = [
-    { field: 'rules', what: '`rules` has', count: listOf(rules).length, most: ingressBounds.rules },
-    { field: 'tls', what: '`tls` has', count: listOf(tls).length, most: ingressBounds.tls },
+    { field: 'rules', what: '`rules` has', count: listOf(rules).length, maxEntries: ingressBounds.rules },
+    { field: 'tls', what: '`tls` has', count: listOf(tls).length, maxEntries: ingressBounds.tls },
     {
       field: 'rules',
       what: 'the paths of all `rules` have',
       count: countOf(rules, pathsOfRule),
-      most: ingressBounds.paths,
+      maxEntries: ingressBounds.paths,
     },
     {
       field: 'tls',
       what: 'the hosts of all `tls` have',
       count: countOf(tls, hostsOfTls),
-      most: ingressBounds.tlsHosts,
+      maxEntries: ingressBounds.tlsHosts,
     },
   ];
-  return counts.flatMap(({ field, what, count, most }): Finding[] => {
-    if (count <= most) return [];
-    const message = `${what} ${count} entries; expected at most ${most}${closes.hosts}; split the Ingress into several`;
+  return counts.flatMap(({ field, what, count, maxEntries }): Finding[] => {
+    if (count <= maxEntries) return [];
+    const message = `${what} ${count} entries; expected at most ${maxEntries}${closes.hosts}; split the Ingress into several`;
     return [{ code: 'InvalidField', path: ['spec', field], message }];
   });
 }

@@ -80,7 +80,7 @@ interface Closed {
 }
 
 /** Maximum size of the paths of a host, which are a single unit for proxies. */
-const longestClosed = 500_000;
+const maxClosedPathsSize = 500_000;
 /** Size of a path in the unit, without its text. */
 const aroundPath = 250;
 
@@ -99,7 +99,7 @@ function readClosed(rules: unknown): Closed {
       const { path, pathType } = mapping(each);
       const type = pathType === 'Exact' ? 'Exact' : 'Prefix';
       if (typeof path !== 'string' || !path.startsWith('/')) continue;
-      const before = room.get(host) ?? longestClosed;
+      const before = room.get(host) ?? maxClosedPathsSize;
       const left = before - aroundPath - Buffer.byteLength(JSON.stringify(path));
       room.set(host, left);
       if (left >= 0) paths.push({ type, path });

@@ -47,14 +47,14 @@ export function classBody(
 }
 
 /** The CRD's limit. */
-const mostAddresses = 16;
+const maxAddresses = 16;
 
 export function gatewayBody(
   gateway: GatewayDetails & { readonly conditions: readonly Condition[]; readonly addresses: readonly object[] },
   { present, now }: Stored,
 ): Mapping | null {
   const conditions = timed([...gateway.conditions.map(inTermsOfGateways), ...gateway.notices], present, now);
-  const addresses = gateway.addresses.slice(0, mostAddresses);
+  const addresses = gateway.addresses.slice(0, maxAddresses);
   const { listeners, isStored } = listenersBody(gateway.listeners, { present, now });
   const { attachedSets = 0 } = gateway;
   // CRDs without ListenerSet lack the field.
@@ -124,22 +124,25 @@ function inTermsOfGateways(condition: Condition): Condition {
 }
 
 /** The field of an entry's reference, and the CRD's limit for the list. */
-const lists = { parents: { ref: 'parentRef', most: 32 }, ancestors: { ref: 'ancestorRef', most: 16 } } as const;
+const lists = {
+  parents: { ref: 'parentRef', maxEntries: 32 },
+  ancestors: { ref: 'ancestorRef', maxEntries: 16 },
+} as const;
 
 export function entriesBody(
   list: keyof typeof lists,
   entries: readonly EntryStatus[],
   { present, now, ...controllers }: Stored & Controllers,
 ): Mapping | null {
-  const { ref: field, most } = lists[list];
+  const { ref: field, maxEntries } = lists[list];
   const all = listOf(present[list]);
   const foreign = all.filter((entry) => !isOurs(entry, controllers));
   const before = all.filter((entry) => isOurs(entry, controllers));
-  const ours = entries.slice(0, Math.max(0, most - foreign.length)).map(({ ref, controller, conditions }) => {
+  const ours = entries.slice(0, Math.max(0, maxEntries - foreign.length)).map(({ ref, controller, conditions }) => {
     const stored = before.find((entry) => sameValue(entry[field], ref)) ?? {};
     // Other controllers, such as those of policies, may add conditions to our entry.
     const added = listOf(stored['conditions']).filter(({ type }) => !ourTypes.has(type));
-    const merged = [...timed(conditions, stored, now), ...added].slice(0, mostConditions);
+    const merged = [...timed(conditions, stored, now), ...added].slice(0, maxConditions);
     return { [field]: ref, controllerName: controller ?? controllers.controllerName, conditions: merged };
   });
   const same =
@@ -159,7 +162,7 @@ function isOurs({ controllerName: stated }: Mapping, { controllerName, adoptedCo
   return stated === controllerName || stated === (adoptedController ?? controllerName);
 }
 
-const mostConditions = 8;
+const maxConditions = 8;
 
 /** The condition types that we write. One that is stored but no longer wanted must be removed. */
 const ourTypes: ReadonlySet<unknown> = new Set([

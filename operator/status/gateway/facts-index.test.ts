@@ -43,11 +43,11 @@ function written(table: StatusTable, given: Partial<GatewayAddresses> = {}) {
     faultOf: () => null,
     onChange: () => () => undefined,
   };
-  const kit = { controllerName: 'ours', sharedAddresses: [], listsFeatures: true, now: 0 };
+  const deps = { controllerName: 'ours', sharedAddresses: [], listsFeatures: true, now: 0 };
   const write = gatewayApiWrite(
     status,
     { status: {}, owned: false },
-    { ...kit, ownAddresses: { ...ownAddresses, ...given } },
+    { ...deps, ownAddresses: { ...ownAddresses, ...given } },
   );
   const programmed = [write?.body, ...listOf(write?.body?.['listeners'])].map((holder) => {
     const found = listOf(holder?.['conditions']).find(({ type }) => type === 'Programmed');

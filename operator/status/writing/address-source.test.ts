@@ -32,8 +32,8 @@ it('finds the nodes with a ready proxy by the labels of the release, and keeps t
     ),
   );
   using client = createApiClient(api.cluster);
-  const kit = { client, clock: new FakeClock(), random: () => 0.5, log: logTo(() => undefined) };
-  await using source = addressSource({ ...settings, publishNodeAddresses: true }, kit);
+  const deps = { client, clock: new FakeClock(), random: () => 0.5, log: logTo(() => undefined) };
+  await using source = addressSource({ ...settings, publishNodeAddresses: true }, deps);
   const changes: string[] = [];
   source.onChange(() => changes.push(source.addresses.map((each) => ('ip' in each ? each.ip : '')).join(' ')));
   const asked = await api.request(1);
@@ -50,8 +50,8 @@ it('finds the nodes with a ready proxy by the labels of the release, and keeps t
 it('configured addresses are available at once', async () => {
   await using api = await ScriptedApi.start();
   using client = createApiClient(api.cluster);
-  const kit = { client, clock: new FakeClock(), random: () => 0.5, log: logTo(() => undefined) };
-  await using source = addressSource({ ...settings, publishStatusAddress: ['lb.example.org', '203.0.113.7'] }, kit);
+  const deps = { client, clock: new FakeClock(), random: () => 0.5, log: logTo(() => undefined) };
+  await using source = addressSource({ ...settings, publishStatusAddress: ['lb.example.org', '203.0.113.7'] }, deps);
   expect(source.addresses).toEqual([{ ip: '203.0.113.7' }, { hostname: 'lb.example.org' }]);
   expect(api.asked).toEqual([]);
 });

@@ -26,7 +26,7 @@ export interface AddressSource extends AsyncDisposable {
   onChange(listener: () => void): () => void;
 }
 
-export interface AddressSourceKit {
+export interface AddressSourceDeps {
   readonly client: ApiClient;
   readonly clock: Clock;
   readonly random: () => number;
@@ -37,17 +37,17 @@ export interface AddressSourceKit {
 const podLabels = (release: string): string =>
   `app.kubernetes.io/instance=${release},app.kubernetes.io/component=proxy`;
 
-export function addressSource(settings: PublishSettings, kit: AddressSourceKit): AddressSource {
+export function addressSource(settings: PublishSettings, deps: AddressSourceDeps): AddressSource {
   const { publishService, publishStatusAddress, publishNodeAddresses, release, podNamespace } = settings;
   if (publishService !== '') {
     const [namespace = '', name = ''] = publishService.split('/');
     const path = `/api/v1/namespaces/${namespace}/services`;
-    return new WatchedAddresses(kit, { path, name, what: `Service ${publishService}` }, serviceAddresses);
+    return new WatchedAddresses(deps, { path, name, what: `Service ${publishService}` }, serviceAddresses);
   }
   if (publishNodeAddresses) {
     const path = `/api/v1/namespaces/${podNamespace}/pods`;
     const what = `Pods of ${release} in ${podNamespace}`;
-    return new WatchedAddresses(kit, { path, labels: podLabels(release), what }, nodeAddresses);
+    return new WatchedAddresses(deps, { path, labels: podLabels(release), what }, nodeAddresses);
   }
   const addresses = publishedAddresses(publishStatusAddress);
   return { addresses, onChange: () => () => undefined, [Symbol.asyncDispose]: () => Promise.resolve() };
@@ -69,7 +69,7 @@ class WatchedAddresses implements AddressSource {
   private readonly running: Promise<void>;
 
   constructor(
-    { client, clock, random, log }: AddressSourceKit,
+    { client, clock, random, log }: AddressSourceDeps,
     { what, ...place }: Place,
     keep: (object: ApiObject) => readonly PublishedAddress[],
   ) {

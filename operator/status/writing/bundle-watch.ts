@@ -12,7 +12,7 @@ import { gatewayGroup } from '#operator/resources/gateway/shared.ts';
 /** `unknown`: the CRDs could not be read, for example without the permission. */
 export type BundleVerdict = 'reading' | 'unknown' | { readonly fault: Fault<'UnsupportedVersion'> | undefined };
 
-interface BundleKit {
+interface BundleDeps {
   readonly client: Pick<ApiClient, 'request'>;
   readonly clock: Clock;
   readonly changed: () => void;
@@ -24,12 +24,12 @@ const intervalMs = 300_000;
 
 export class BundleWatch {
   verdict: BundleVerdict = 'reading';
-  private readonly kit: BundleKit;
+  private readonly deps: BundleDeps;
   private running: AbortController | null = null;
   private cancelTimer: (() => void) | null = null;
 
-  constructor(kit: BundleKit) {
-    this.kit = kit;
+  constructor(deps: BundleDeps) {
+    this.deps = deps;
   }
 
   start(): void {
@@ -54,15 +54,15 @@ export class BundleWatch {
       (): BundleVerdict => (this.verdict === 'reading' ? 'unknown' : this.verdict),
     );
     if (signal.aborted) return;
-    this.cancelTimer = this.kit.clock.timer(intervalMs, () => void this.read(signal));
+    this.cancelTimer = this.deps.clock.timer(intervalMs, () => void this.read(signal));
     if (sameValue(verdict, this.verdict)) return;
     this.verdict = verdict;
-    this.kit.changed();
+    this.deps.changed();
   }
 
   private async faultOf(crd: string, signal: AbortSignal): Promise<Fault<'UnsupportedVersion'> | undefined> {
     try {
-      const answer = await this.kit.client.request({
+      const answer = await this.deps.client.request({
         path: `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${crd}`,
         accept: 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1',
         signal,

@@ -18,7 +18,7 @@ export interface Told {
 
 export const eventPrefix = 'Event/';
 /** In bytes. The API server accepts 1024. */
-const longestNote = 1_000;
+const maxNoteBytes = 1_000;
 
 export function eventsPath(namespace: string): string {
   return `/apis/events.k8s.io/v1/namespaces/${encodeURIComponent(namespace)}/events`;
@@ -56,10 +56,10 @@ export function microTime(now: number): string {
 }
 
 export function noteOf(text: string): string {
-  if (Buffer.byteLength(text) <= longestNote) return text;
+  if (Buffer.byteLength(text) <= maxNoteBytes) return text;
   // Truncating in the middle of a character leaves a replacement character at the end.
   return `${Buffer.from(text)
-    .subarray(0, longestNote)
+    .subarray(0, maxNoteBytes)
     .toString('utf8')
     .replace(/\uFFFD+$/, '')}…`;
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Told } from './event-body.ts';
-import { EventShares, mostPending } from './event-shares.ts';
+import { EventShares, maxPending } from './event-shares.ts';
 
 function shares() {
   const turn: string[] = [];
@@ -32,17 +32,17 @@ describe('pending Events', () => {
 
   it('are limited, and the namespace with the most gives way to the others', () => {
     const { events, lost, add } = shares();
-    add('loud', 0, mostPending + 10);
-    expect([events.size, events.dropped, new Set(lost)]).toEqual([mostPending, 10, new Set(['loud'])]);
+    add('loud', 0, maxPending + 10);
+    expect([events.size, events.dropped, new Set(lost)]).toEqual([maxPending, 10, new Set(['loud'])]);
     add('quiet', 0, 3);
-    expect([events.size, events.dropped]).toEqual([mostPending, 13]);
+    expect([events.size, events.dropped]).toEqual([maxPending, 13]);
     expect(events.has('Event/quiet/2')).toBe(true);
     expect(events.has('Event/loud/0')).toBe(true);
-    expect(events.has(`Event/loud/${mostPending - 1}`)).toBe(false);
+    expect(events.has(`Event/loud/${maxPending - 1}`)).toBe(false);
     // Two namespaces that each want the whole capacity share it.
-    add('quiet', 3, mostPending);
+    add('quiet', 3, maxPending);
     const of = (namespace: string): number =>
-      Array.from({ length: mostPending }, (_, i) => events.has(`Event/${namespace}/${i}`)).filter(Boolean).length;
+      Array.from({ length: maxPending }, (_, i) => events.has(`Event/${namespace}/${i}`)).filter(Boolean).length;
     expect(Math.abs(of('loud') - of('quiet'))).toBeLessThanOrEqual(1);
   });
 });

@@ -4,7 +4,7 @@
 
 import type { Told } from './event-body.ts';
 
-export const mostPending = 5_000;
+export const maxPending = 5_000;
 
 export class EventShares {
   /** Events that were not queued, or were evicted. */
@@ -40,7 +40,7 @@ export class EventShares {
   add(key: string, told: Told): void {
     const namespace = namespaceIn(key);
     const own = this.byNamespace.get(namespace);
-    if (this.count >= mostPending) {
+    if (this.count >= maxPending) {
       const richest = this.richest();
       // No other queue is longer than this one would become.
       if (richest === null || richest.size <= (own?.size ?? 0) + 1) return this.drop(key);

@@ -20,7 +20,7 @@ import {
   type Told,
 } from './event-body.ts';
 import { EventShares } from './event-shares.ts';
-import { findingEvents, VerdictRation } from './ingress-events.ts';
+import { findingEvents, EventRateLimiter } from './ingress-events.ts';
 import { ProxyEvents, type ProxyEventOptions } from './proxy-events.ts';
 import { hasAddresses } from './status-body.ts';
 import { type Attempt, nothing } from './write-queue.ts';
@@ -35,8 +35,8 @@ export interface EventOptions extends ProxyEventOptions {
 }
 
 /** The maximum number of Events for one object at a time. */
-const mostOfObject = 10;
-const mostRemembered = 20_000;
+const maxPerObject = 10;
+const maxRemembered = 20_000;
 /**
  * Milliseconds to wait for another gateway to give an Ingress its address. A gateway that does not read IngressClasses,
  * such as a release with `watchNamespaces`, also serves classes that do not exist.
@@ -50,7 +50,7 @@ export class EventWriter implements Disposable {
   private readonly proxies: ProxyEvents;
   /** Not created yet. */
   private readonly pending: EventShares;
-  private readonly ration = new VerdictRation();
+  private readonly rateLimiter = new EventRateLimiter();
   /** Keys of Events that were created or suppressed by the rate limit, oldest first. */
   private readonly told = new Set<string>();
   private readonly byObject = new Map<string, ReadonlySet<string>>();
@@ -114,7 +114,7 @@ export class EventWriter implements Disposable {
     for (const [name, told] of events) {
       if (this.told.has(name) || this.pending.has(name)) continue;
       if (told.reason === 'IngressClassNotFound' || awaited.has(told.reason)) this.doubt(key, name, told);
-      else if (this.ration.admits(told, this.options.clock.now())) this.pending.add(name, told);
+      else if (this.rateLimiter.admits(told, this.options.clock.now())) this.pending.add(name, told);
       else this.remember(name);
     }
   }
@@ -172,7 +172,7 @@ export class EventWriter implements Disposable {
   private remember(key: string): void {
     this.told.add(key);
     const [oldest] = this.told;
-    if (this.told.size > mostRemembered && oldest !== undefined) this.told.delete(oldest);
+    if (this.told.size > maxRemembered && oldest !== undefined) this.told.delete(oldest);
   }
 }
 
@@ -185,7 +185,7 @@ function eventsOf({ conditions }: ObjectStatus, findings: readonly Diagnostic[],
     const note = noteOf(programmed.message.replace(/ \(\d+ of \d+ prox(y|ies)\)$/, ''));
     events.push({ about, reason: programmed.reason, action: 'Program', note });
   }
-  return events.slice(0, mostOfObject);
+  return events.slice(0, maxPerObject);
 }
 
 const noRejection: ReadonlySet<Condition['reason']> = new Set([

@@ -38,7 +38,7 @@ export interface GatewayApiOptions extends Controllers {
   readonly bundle?: Pick<BundleWatch, 'verdict'>;
 }
 
-interface GatewayApiKit extends GatewayApiOptions {
+interface GatewayApiDeps extends GatewayApiOptions {
   /** The addresses that Ingresses get. */
   readonly sharedAddresses: readonly PublishedAddress[];
   /** False if the CRD is too old for `supportedFeatures`. */
@@ -63,23 +63,23 @@ export interface GatewayApiWrite {
 export function gatewayApiWrite(
   status: ObjectStatus,
   { status: present, owned }: Pick<Observed, 'status'> & { readonly owned: boolean },
-  kit: GatewayApiKit,
+  deps: GatewayApiDeps,
 ): GatewayApiWrite | null {
   const { gatewayApi: details, object } = status;
   const listeners = details !== undefined && 'listeners' in details ? details.listeners : [];
   const ofListeners = listeners.flatMap((listener) => listener.conditions);
   const conditions = withFindings(status.conditions, status.diagnostics, ofListeners);
-  const stored = { present, now: kit.now };
-  if (details?.kind === 'gateway') return gatewayWrite({ ...status, conditions }, details, { ...stored, owned }, kit);
+  const stored = { present, now: deps.now };
+  if (details?.kind === 'gateway') return gatewayWrite({ ...status, conditions }, details, { ...stored, owned }, deps);
   if (details?.kind === 'listenerSet') {
     return writeOf(listenerSetBody(conditions, details.listeners, stored), doubtAbout(conditions));
   }
   if (details?.kind === 'class') {
     const generation = conditions[0]?.observedGeneration ?? 0;
-    const verdict = kit.bundle === undefined ? 'unknown' : kit.bundle.verdict;
+    const verdict = deps.bundle === undefined ? 'unknown' : deps.bundle.verdict;
     if (verdict === 'reading') return null;
     const version = verdict === 'unknown' ? [] : [unless(verdict.fault, 'SupportedVersion', generation)];
-    const features = kit.listsFeatures ? supportedFeatures(details.ownAddresses) : null;
+    const features = deps.listsFeatures ? supportedFeatures(details.ownAddresses) : null;
     return writeOf(classBody([...conditions, ...version], features, stored), 'none');
   }
   if (['Gateway', 'GatewayClass', 'ListenerSet'].includes(object.kind)) {
@@ -87,7 +87,7 @@ export function gatewayApiWrite(
   }
   const list = object.kind === 'BackendTLSPolicy' ? 'ancestors' : 'parents';
   const entries = details?.entries ?? [];
-  const body = entriesBody(list, entries, { ...kit, present });
+  const body = entriesBody(list, entries, { ...deps, present });
   return writeOf(body, entries.length === 0 ? 'missing' : doubtAbout(conditions));
 }
 
@@ -95,17 +95,17 @@ function gatewayWrite(
   { object, conditions }: ObjectStatus,
   details: GatewayDetails,
   stored: Stored & { readonly owned: boolean },
-  kit: GatewayApiKit,
+  deps: GatewayApiDeps,
 ): GatewayApiWrite | null {
   const key = keyOf(object);
   const before = stored.owned ? listOf(stored.present['addresses']) : [];
-  const known = details.ownAddresses ? (kit.ownAddresses?.addressesOf(key) ?? []) : kit.sharedAddresses;
+  const known = details.ownAddresses ? (deps.ownAddresses?.addressesOf(key) ?? []) : deps.sharedAddresses;
   const refused = conditions.some(({ type, status }) => type === conditionTypes.accepted && status === 'False');
   // As on an Ingress, the stored shared address stays while the current one is unknown. Without an address,
   // external-dns deletes the hosts.
   const kept = known.length === 0 && !details.ownAddresses ? before : known.map(addressOf);
   const addresses = refused ? [] : kept;
-  const stated = details.ownAddresses && !refused ? (kit.ownAddresses?.faultOf(key) ?? undefined) : undefined;
+  const stated = details.ownAddresses && !refused ? (deps.ownAddresses?.faultOf(key) ?? undefined) : undefined;
   const fault = stated ?? (details.ownAddresses && known.length === 0 ? noAddress : undefined);
   const withAddress = conditions.map((condition) => {
     const replaced =

@@ -31,7 +31,7 @@ export interface HoldReason {
 }
 
 /** Once this many namespaces of a kind are on hold, the others are tried one at a time. */
-const mostHolds = 8;
+const maxHolds = 8;
 /** Any pending write to the namespace has been retried by then. */
 const forgottenMs = 120_000;
 /** Milliseconds between two turns, and for a full round of turns. */
@@ -56,7 +56,7 @@ export class Holds {
     const own = (kind.holds.get(namespace)?.until ?? now) - now;
     if (own > 0) return own;
     if (now - kind.prunedAt >= pruneMs) prune(kind, now);
-    return kind.holds.size < mostHolds ? 0 : Math.max(0, turnOf(kind, namespace, now) - now);
+    return kind.holds.size < maxHolds ? 0 : Math.max(0, turnOf(kind, namespace, now) - now);
   }
 
   /** Whether the kind is on hold anywhere. */
@@ -87,7 +87,7 @@ export class Holds {
     const [name, namespace] = placeOf(key);
     const kind = this.kinds.get(name);
     if (kind === undefined) return;
-    if (kind.holds.size >= mostHolds) kind.turns.set(namespace, this.clock.now());
+    if (kind.holds.size >= maxHolds) kind.turns.set(namespace, this.clock.now());
     kind.holds.delete(namespace);
     if (kind.holds.size === 0) this.kinds.delete(name);
   }
@@ -102,7 +102,7 @@ export class Holds {
 function prune(kind: Kind, now: number): void {
   kind.prunedAt = now;
   for (const [place, { until }] of kind.holds) if (until + forgottenMs < now) kind.holds.delete(place);
-  if (kind.holds.size < mostHolds) kind.turns.clear();
+  if (kind.holds.size < maxHolds) kind.turns.clear();
 }
 
 function turnOf(kind: Kind, namespace: string, now: number): number {

@@ -5,7 +5,7 @@ import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { noteOf, type Told } from './event-body.ts';
 
 const normal: ReadonlySet<string> = new Set(['AnnotationsWork', 'AnnotationWithoutMeaning']);
-const rationed: ReadonlySet<string> = new Set([...normal, 'AnnotationDiffers']);
+const rateLimited: ReadonlySet<string> = new Set([...normal, 'AnnotationDiffers']);
 
 /** Faults come first. Annotations that have no effect share one Event. */
 export function findingEvents(diagnostics: readonly Diagnostic[], about: Told['about']): Told[] {
@@ -18,7 +18,7 @@ export function findingEvents(diagnostics: readonly Diagnostic[], about: Told['a
   });
   const events = diagnostics
     .filter(({ code }) => code !== 'AnnotationWithoutMeaning' && code !== 'HostPending')
-    .toSorted((a, b) => Number(rationed.has(a.code)) - Number(rationed.has(b.code)))
+    .toSorted((a, b) => Number(rateLimited.has(a.code)) - Number(rateLimited.has(b.code)))
     .map(({ code, path, message }) => event(code, path === '' ? message : `${path}: ${message}`));
   const meaningless = diagnostics.filter(({ code }) => code === 'AnnotationWithoutMeaning');
   if (meaningless.length === 0) return events;
@@ -32,13 +32,13 @@ export const verdictBurst = 300;
 const verdictsPerSecond = 2;
 
 /** A token bucket. Events about anything that is not served as written are never rate-limited. */
-export class VerdictRation {
+export class EventRateLimiter {
   private tokens = verdictBurst;
   private refilled = -Infinity;
 
   /** `now`: milliseconds. */
   admits({ reason }: Told, now: number): boolean {
-    if (!rationed.has(reason)) return true;
+    if (!rateLimited.has(reason)) return true;
     this.tokens = Math.min(verdictBurst, this.tokens + ((now - this.refilled) / 1000) * verdictsPerSecond);
     this.refilled = now;
     if (this.tokens < 1) return false;

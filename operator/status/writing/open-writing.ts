@@ -15,7 +15,7 @@ export interface WritingSettings extends PublishSettings {
   readonly podName: string;
 }
 
-export interface WritingKit {
+export interface WritingDeps {
   readonly client: ApiClient;
   readonly source: ObservedObjects;
   readonly leadership: Leadership;
@@ -35,10 +35,10 @@ export interface StatusWriting extends AsyncDisposable {
   wallClock(): number;
 }
 
-export function openWriting(settings: WritingSettings, kit: WritingKit): StatusWriting {
-  const { clock, client } = kit;
+export function openWriting(settings: WritingSettings, deps: WritingDeps): StatusWriting {
+  const { clock, client } = deps;
   const random = (): number => Math.random();
-  const addresses = addressSource(settings, { ...kit, random });
+  const addresses = addressSource(settings, { ...deps, random });
   const { className, podName } = settings;
   const wallClock = (): number => client.serverClock.now();
   return {
@@ -46,7 +46,7 @@ export function openWriting(settings: WritingSettings, kit: WritingKit): StatusW
     addresses,
     start: (store, parts) =>
       new StatusWriter({
-        ...kit,
+        ...deps,
         ...parts,
         objectOf: (key) => store.get(key),
         addresses,
@@ -58,7 +58,7 @@ export function openWriting(settings: WritingSettings, kit: WritingKit): StatusW
         away: () => client.reach.state === 'away',
         onBack: (listener) => onceBack(listener, { clock, random, reach: client.reach }),
       }),
-    leads: () => kit.leadership.leading,
+    leads: () => deps.leadership.leading,
     [Symbol.asyncDispose]: () => addresses[Symbol.asyncDispose](),
   };
 }

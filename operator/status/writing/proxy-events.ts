@@ -23,7 +23,7 @@ export interface ProxyEventOptions {
 /** Milliseconds between two writes about one Pod. */
 export const seriesMs = 360_000;
 /** Above this limit the oldest Pod is forgotten, and its series would start again. */
-const mostPods = 1_000;
+const maxPods = 1_000;
 
 interface Silence {
   readonly told: Told;
@@ -78,7 +78,7 @@ export class ProxyEvents {
     silence.times++;
     this.silences.set(key, silence);
     const [oldest] = this.silences.keys();
-    if (this.silences.size > mostPods && oldest !== undefined) this.silences.delete(oldest);
+    if (this.silences.size > maxPods && oldest !== undefined) this.silences.delete(oldest);
     this.options.mark(key);
   }
 

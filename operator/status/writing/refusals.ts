@@ -6,7 +6,7 @@ import type { Log } from '#proxy/process/log.ts';
 
 const minuteMs = 60_000;
 /** There are few combinations of kind and response. Any above this limit share one line. */
-const mostTopics = 64;
+const maxTopics = 64;
 
 export class Refusals {
   private readonly log: Log;
@@ -33,7 +33,7 @@ export class Refusals {
   }
 
   private tell(topic: string, message: string, fields: Readonly<Record<string, unknown>>): void {
-    const name = this.topics.has(topic) || this.topics.size < mostTopics ? topic : '';
+    const name = this.topics.has(topic) || this.topics.size < maxTopics ? topic : '';
     const known = this.topics.get(name);
     const now = this.now();
     if (known !== undefined && now - known.at < minuteMs) {

@@ -48,7 +48,7 @@ const writerTimes = {
   /** Doubled each time another writer overwrites our status. */
   overwritten: 1_000,
 };
-const longestOverwritten = 300_000;
+const maxOverwrittenWaitMs = 300_000;
 
 /** Per-object state: when each wait began, and what was written. */
 interface Track {
@@ -133,7 +133,7 @@ export class StatusAttempts {
         this.drop(key);
         return nothing;
       },
-      termWait: (missing) => this.termPatience(missing),
+      termWait: (missing) => this.termGraceMs(missing),
       wait: (ms, reason) => this.wait(track, ms, reason),
       awaitProxies: (awaiting) => void (awaiting ? this.awaiting.add(key) : this.awaiting.delete(key)),
     };
@@ -150,10 +150,10 @@ export class StatusAttempts {
     const body = conditionsBody(status.conditions, { ...about, fields });
     if (body === null) return this.settled(track);
     // What runners have loaded is known only once the whole fleet has reported.
-    if (fields !== undefined && this.termPatience() > 0) return later(this.termPatience());
+    if (fields !== undefined && this.termGraceMs() > 0) return later(this.termGraceMs());
     if (fields !== undefined && conditionsBody(status.conditions, about) === null)
       return this.apply(looked, body, status);
-    const wait = this.patience(track, status.conditions, presentConditions(kind, className, present.status));
+    const wait = this.graceMs(track, status.conditions, presentConditions(kind, className, present.status));
     return wait > 0 ? later(wait) : this.apply(looked, body, status.conditions);
   }
 
@@ -171,13 +171,13 @@ export class StatusAttempts {
   }
 
   /** Milliseconds to wait in case the desired conditions are transient. */
-  private patience(track: Track, wanted: readonly Condition[], present: readonly Condition[]): number {
+  private graceMs(track: Track, wanted: readonly Condition[], present: readonly Condition[]): number {
     const programmed = conditionOf(wanted, conditionTypes.programmed);
     const before = conditionOf(present, conditionTypes.programmed);
     if (programmed === undefined) return 0;
     if (programmed.status !== before?.status || programmed.reason !== before.reason) {
       const missing = programmed.status !== 'True' && aboutProxies.has(programmed.reason);
-      const left = this.termPatience(missing);
+      const left = this.termGraceMs(missing);
       if (left > 0) return left;
     }
     const progress = wanted.every((each) => sameButMessage(each, conditionOf(present, each.type)));
@@ -189,7 +189,7 @@ export class StatusAttempts {
   }
 
   /** A new leader knows no proxies yet, or only its own. */
-  private termPatience(missing = false): number {
+  private termGraceMs(missing = false): number {
     const { clock, fleetKnown } = this.options;
     const left = Math.max(0, this.since + writerTimes.fleet - clock.now());
     return left > 0 && (missing || !fleetKnown()) ? left : 0;
@@ -208,7 +208,7 @@ export class StatusAttempts {
     if (track.written === wanted) {
       // Another writer overwrote the status. Back off further each time, so that the conflict causes little load.
       track.overwrittenSince ??= clock.now();
-      const wait = Math.min(longestOverwritten, writerTimes.overwritten * 2 ** Math.min(track.overwritten, 20));
+      const wait = Math.min(maxOverwrittenWaitMs, writerTimes.overwritten * 2 ** Math.min(track.overwritten, 20));
       const left = track.overwrittenSince + wait - clock.now();
       if (left > 0) return later(left);
     }

@@ -56,7 +56,8 @@ export function conditionsBody(
   }
   const others = listOf(present['classes']).filter((each) => each['className'] !== className);
   const generation = Math.max(...written.map(({ observedGeneration }) => observedGeneration));
-  const decides = isJudged(written, generation) || !others.some((each) => isJudged(readConditions(each), generation));
+  const decides =
+    hasVerdict(written, generation) || !others.some((each) => hasVerdict(readConditions(each), generation));
   if (same && (!summed || !decides || agree(readConditions(present), written))) return null;
   return { classes: [{ className, conditions: written }], ...(summed && decides ? { conditions: written } : {}) };
 }
@@ -73,7 +74,7 @@ export const aboutProxies: ReadonlySet<Condition['reason']> = new Set([
   conditionReasons.unused,
 ]);
 
-function isJudged(conditions: readonly Condition[], generation: number): boolean {
+function hasVerdict(conditions: readonly Condition[], generation: number): boolean {
   const programmed = conditions.find(({ type }) => type === conditionTypes.programmed);
   return programmed?.observedGeneration === generation && !aboutProxies.has(programmed.reason);
 }

@@ -209,7 +209,7 @@ describe('conditions', () => {
 
 describe('conditions of an object that several classes use', () => {
   const key = 'Pipeline/default/hello';
-  const judged = (status: string, reason: string, observedGeneration = 1) => {
+  const statusWith = (status: string, reason: string, observedGeneration = 1) => {
     const rest = { observedGeneration, message: 'theirs', lastTransitionTime: '2026-01-01T00:00:00Z' };
     return [
       { type: 'Accepted', status: 'True', reason: 'Accepted', ...rest },
@@ -225,10 +225,10 @@ describe('conditions of an object that several classes use', () => {
   };
 
   it.each([
-    ['a release that is gone and was not ready', judged('False', 'NoProxy')],
-    ['a release that is gone and refused it', judged('False', 'BuildFailed')],
-    ['a release that is gone and knew an earlier generation', judged('True', 'Programmed', 0)],
-    ['a class that does not use it', judged('False', 'Unused')],
+    ['a release that is gone and was not ready', statusWith('False', 'NoProxy')],
+    ['a release that is gone and refused it', statusWith('False', 'BuildFailed')],
+    ['a release that is gone and knew an earlier generation', statusWith('True', 'Programmed', 0)],
+    ['a class that does not use it', statusWith('False', 'Unused')],
   ])('do not keep what was written by %s', async (_, conditions) => {
     const status = { classes: [{ className: 'a', conditions }], conditions };
     using world = new WriterWorld([web(), hello()], { [key]: status });
@@ -238,7 +238,7 @@ describe('conditions of an object that several classes use', () => {
   });
 
   it('are not written again by operators that agree', async () => {
-    const conditions = judged('True', 'Programmed');
+    const conditions = statusWith('True', 'Programmed');
     using world = new WriterWorld([web(), hello()]);
     world.ack();
     await world.settle();
@@ -250,7 +250,7 @@ describe('conditions of an object that several classes use', () => {
   });
 
   it('are left to the other operators by an operator whose proxies do not run the object', async () => {
-    const conditions = judged('True', 'Programmed');
+    const conditions = statusWith('True', 'Programmed');
     using world = new WriterWorld([hello()], { [key]: { classes: [{ className: 'z', conditions }], conditions } });
     world.connected = false;
     world.ack();

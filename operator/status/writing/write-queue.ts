@@ -58,9 +58,9 @@ interface Entry {
 const atOnce = 4;
 /** Slots for kinds that are failing somewhere. Each request may take 30 s and must not block other kinds. */
 const ofFailing = 2;
-const longestAskedMs = 60_000;
+const maxRetryAfterMs = 60_000;
 /** Consecutive 404s that a lagging watch can still explain. */
-const mostMissed = 3;
+const maxConsecutiveNotFound = 3;
 
 export class WriteQueue implements Disposable {
   readonly counts: WriteCounts = { writes: 0, conflicts: 0, refused: 0, missing: 0, failed: 0 };
@@ -229,7 +229,7 @@ export class WriteQueue implements Disposable {
     if (status === 404) {
       // The object is gone. Once the watch reports that, there is nothing to write.
       entry.failures++;
-      if (++entry.missed < mostMissed) return this.wait(key, entry, backOffMs(entry.failures + 4, random));
+      if (++entry.missed < maxConsecutiveNotFound) return this.wait(key, entry, backOffMs(entry.failures + 4, random));
       this.counts.missing++;
       return this.hold(key, entry, error);
     }
@@ -262,7 +262,7 @@ export class WriteQueue implements Disposable {
     const { random } = this.options;
     const status = error instanceof ApiError ? error.status : 0;
     const refused = status === 403 || status === 404;
-    const asked = error instanceof ApiError ? Math.min(error.retryAfterMs, longestAskedMs) : 0;
+    const asked = error instanceof ApiError ? Math.min(error.retryAfterMs, maxRetryAfterMs) : 0;
     const { ms, first } = this.holds.begin(key, {
       passing: !refused,
       // A refusal will repeat until its cause is fixed.

@@ -10,7 +10,7 @@ export interface Replacement {
 }
 
 /** Maximum growth of one chunk. A long replacement for a frequent string could otherwise exhaust memory. */
-const mostAddedBytes = 8 * 1024 * 1024;
+const maxAddedBytes = 8 * 1024 * 1024;
 
 interface Search extends Replacement {
   /** The next position where the string starts, or may start once more bytes arrive. */
@@ -46,7 +46,7 @@ export class Replacer implements ChunkTransform {
     while (next !== undefined && next.at + next.text.length <= input.length) {
       output += input.slice(from, next.at) + next.with;
       from = next.at + next.text.length;
-      if (output.length > from + mostAddedBytes) throw new RangeError('replacements add more than 8 MiB to one chunk');
+      if (output.length > from + maxAddedBytes) throw new RangeError('replacements add more than 8 MiB to one chunk');
       if (this.once) this.searches.splice(this.searches.indexOf(next), 1);
       next = this.earliest(lower, from, isLast);
     }

@@ -4,7 +4,7 @@ import { CacheOffer } from '#proxy/cache/offer.ts';
 import { CacheStore } from '#proxy/cache/store.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { FilterBench } from '#test/support/filter-run.ts';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import { cache } from './filter.ts';
 import { cacheSchema } from './schema.ts';
 
@@ -12,8 +12,8 @@ const poolCalled = (name: string): Upstream => ({ name, title: name, send: () =>
 
 describe('Cache', () => {
   it('lets the request continue, and offers each pool its own cache', () => {
-    const kit = Object.assign(new TestKit(cache), { cache: new CacheStore(createCacheMemory(2 ** 20), 0) });
-    const { end, response, ctx } = new FilterBench(cache, { memoryCache: { expiration: '1m' } }, kit).send();
+    const deps = Object.assign(new TestDeps(cache), { cache: new CacheStore(createCacheMemory(2 ** 20), 0) });
+    const { end, response, ctx } = new FilterBench(cache, { memoryCache: { expiration: '1m' } }, deps).send();
     const [stable, canary] = [poolCalled('stable'), poolCalled('canary')];
     const offer = ctx.cacheOffer instanceof CacheOffer ? ctx.cacheOffer : null;
     const offered = offer?.cacheOf(stable, false);

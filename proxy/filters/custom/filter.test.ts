@@ -6,17 +6,17 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import { custom } from './filter.ts';
 
 const folder = realpathSync(mkdtempSync(path.join(tmpdir(), 'easegress-custom-')));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /** Loads a filter from the text of its module. `spec` is the filter's spec in the manifest. */
-async function load(text: string, spec: object = {}, kit = new TestKit(custom)): Promise<FilterBench> {
-  kit.values['File/own.ts'] = `import { defineFilter } from 'easegress/filter';\n${text}`;
-  kit.values['Path/File/own.ts'] = path.join(folder, 'own.ts');
-  return FilterBench.prepared(custom, { module: 'own.ts', spec }, kit);
+async function load(text: string, spec: object = {}, deps = new TestDeps(custom)): Promise<FilterBench> {
+  deps.values['File/own.ts'] = `import { defineFilter } from 'easegress/filter';\n${text}`;
+  deps.values['Path/File/own.ts'] = path.join(folder, 'own.ts');
+  return FilterBench.prepared(custom, { module: 'own.ts', spec }, deps);
 }
 
 const handling = (body: string, more = ''): string =>
@@ -27,11 +27,11 @@ async function ended(run: FilterRun): Promise<FilterRun> {
   return run;
 }
 
-function watchedKit(): { readonly kit: TestKit; readonly warnings: string[] } {
-  const kit = new TestKit(custom);
+function watchedDeps(): { readonly deps: TestDeps; readonly warnings: string[] } {
+  const deps = new TestDeps(custom);
   const warnings: string[] = [];
-  kit.warn = (fields) => warnings.push(String(fields['reason']));
-  return { kit, warnings };
+  deps.warn = (fields) => warnings.push(String(fields['reason']));
+  return { deps, warnings };
 }
 
 it.each(['', "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);"])(
@@ -151,10 +151,10 @@ describe('a faulty filter', () => {
   });
 
   it('gets a warning if it responds without returning the result', async () => {
-    const { kit, warnings } = watchedKit();
-    await ended((await load(handling('ctx.respond({ status: 403 }); return "";'), {}, kit)).send());
+    const { deps, warnings } = watchedDeps();
+    await ended((await load(handling('ctx.respond({ status: 403 }); return "";'), {}, deps)).send());
     expect(warnings).toEqual([]);
-    await ended((await load(handling('ctx.respond({ status: 403 });'), {}, kit)).send());
+    await ended((await load(handling('ctx.respond({ status: 403 });'), {}, deps)).send());
     expect(warnings).toEqual([expect.stringContaining('write `return ctx.respond(')]);
   });
 
@@ -167,11 +167,11 @@ describe('a faulty filter', () => {
   });
 
   it('fails its own request if it never responds', async () => {
-    const kit = new TestKit(custom);
-    const run = (await load(handling('await new Promise(() => {});'), {}, kit)).send();
-    kit.clock.advance(29_999);
+    const deps = new TestDeps(custom);
+    const run = (await load(handling('await new Promise(() => {});'), {}, deps)).send();
+    deps.clock.advance(29_999);
     expect(run.end).toBeNull();
-    kit.clock.advance(1);
+    deps.clock.advance(1);
     expect((await ended(run)).ctx.failure?.message).toBe('filter it: own.ts: `handle` has not finished within 30 s');
   });
 });

@@ -44,7 +44,7 @@ const forgottenReturn = new Error(
   "`handle` called `ctx.respond` but returned nothing, so the next filter runs; write `return ctx.respond(…)`, or return '' if that is intended",
 );
 
-interface Surroundings {
+interface CustomFilterContext {
   readonly spec: CustomSpec;
   readonly scope: FilterScope;
   readonly file: string;
@@ -63,7 +63,7 @@ class CustomInstance implements FilterInstance {
   private readonly endReports: () => void;
   private readonly warn: (error: unknown) => void;
 
-  constructor(own: Filter, { spec, scope, file, results, readsBodies }: Surroundings) {
+  constructor(own: Filter, { spec, scope, file, results, readsBodies }: CustomFilterContext) {
     this.readsBodies = readsBodies;
     this.own = own;
     this.scope = scope;

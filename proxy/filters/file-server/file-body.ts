@@ -9,7 +9,7 @@ import type { Range } from '#proxy/exchange/ranges.ts';
 
 export type Piece = Buffer | Range;
 
-const mostAtOnce = 128 * 1024;
+const maxReadBytes = 128 * 1024;
 
 export class FileBody implements Body {
   readonly length: number;
@@ -49,7 +49,7 @@ export class FileBody implements Body {
   }
 
   recycle = (data: Buffer): void => {
-    if (data.buffer.byteLength === mostAtOnce) this.spare = Buffer.from(data.buffer, 0, mostAtOnce);
+    if (data.buffer.byteLength === maxReadBytes) this.spare = Buffer.from(data.buffer, 0, maxReadBytes);
   };
 
   private proceed(): void {
@@ -71,8 +71,8 @@ export class FileBody implements Body {
 
   private read(sink: BodySink, { start, end }: Range): void {
     const position = start + this.offset;
-    const wanted = Math.min(mostAtOnce, end - position);
-    const buffer = this.spare ?? Buffer.allocUnsafeSlow(wanted < mostAtOnce / 2 ? wanted : mostAtOnce);
+    const wanted = Math.min(maxReadBytes, end - position);
+    const buffer = this.spare ?? Buffer.allocUnsafeSlow(wanted < maxReadBytes / 2 ? wanted : maxReadBytes);
     this.spare = null;
     this.reading = true;
     read(this.handle.fd, buffer, 0, Math.min(wanted, buffer.length), position, (error, count) => {

@@ -35,9 +35,9 @@ export interface MemoryLimits {
 
 const freshMs = 200;
 /** Maximum age of a lookup that other requests still use while one request refreshes it. */
-const mostMs = 1000;
-const mostPaths = 4096;
-const longestPath = 1024;
+const maxMs = 1000;
+const maxPaths = 4096;
+const maxPathLength = 1024;
 /** Approximate memory per file in addition to its content. */
 const overhead = 1024;
 
@@ -67,7 +67,7 @@ export class FileMemory {
     const known = this.paths.get(path);
     if (known === undefined || known.file.data === null) return null;
     const age = this.now() - known.checkedAt;
-    if (age <= freshMs || (known.checking && age <= mostMs)) return known.file;
+    if (age <= freshMs || (known.checking && age <= maxMs)) return known.file;
     known.checking = true;
     return null;
   }
@@ -96,10 +96,10 @@ export class FileMemory {
       if (isLeft && usedAt > now - this.limits.ttlMs) break;
       this.forget(oldest);
     }
-    if (path.length > longestPath) return;
+    if (path.length > maxPathLength) return;
     this.paths.delete(path);
     this.paths.set(path, { file, checkedAt: now, checking: false });
-    if (this.paths.size > mostPaths) for (const oldest of this.paths.keys()) return void this.paths.delete(oldest);
+    if (this.paths.size > maxPaths) for (const oldest of this.paths.keys()) return void this.paths.delete(oldest);
   }
 
   clear(): void {

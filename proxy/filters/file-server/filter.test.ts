@@ -16,7 +16,7 @@ import type { z } from 'zod';
 import { readWhole } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { FilterBench } from '#test/support/filter-run.ts';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import { fileServer } from './filter.ts';
 
 const folder = realpathSync(mkdtempSync(path.join(tmpdir(), 'easegress-files-')));
@@ -67,8 +67,8 @@ interface Answer {
 type Spec = Partial<z.input<typeof fileServer.schema.spec>>;
 
 /** Sends each request twice, because the second response may come from memory. */
-function server(spec: Spec = {}, kit = new TestKit(fileServer)) {
-  const bench = new FilterBench(fileServer, { root, ...spec }, kit);
+function server(spec: Spec = {}, deps = new TestDeps(fileServer)) {
+  const bench = new FilterBench(fileServer, { root, ...spec }, deps);
   const ask = async (target: string, headers: Record<string, string> = {}, method = 'GET'): Promise<Answer> => {
     const run = bench.send(target, { method, headers: HeaderList.of(...Object.entries(headers)) });
     await vi.waitFor(() => expect(run.end).not.toBeNull(), { interval: 1 });
@@ -344,14 +344,14 @@ describe('FileServer', () => {
     [9_000_000, 1_700_000_000],
     [9_000_000, 1],
   ])('notices a release that keeps the size %i and the time %i of a file', async (size, time) => {
-    const kit = new TestKit(fileServer);
-    const ask = server({}, kit);
+    const deps = new TestDeps(fileServer);
+    const ask = server({}, deps);
     const release = (text: string): void => {
       const data = Buffer.alloc(size);
       data.write(text, time === 1 ? size / 2 : size - text.length);
       put('next.bin', data, time);
       renameSync(path.join(root, 'next.bin'), path.join(root, 'release.bin'));
-      kit.clock.advance(201);
+      deps.clock.advance(201);
     };
     const etag = async () => (await ask('/release.bin', {}, 'HEAD')).headers.get('etag');
     release('old');
@@ -390,13 +390,13 @@ describe('FileServer', () => {
   });
 
   it('serves a changed file a fifth of a second later, and keeps its cache within the limit', async () => {
-    const kit = new TestKit(fileServer);
-    const ask = server({ cache: { bufferPoolSize: 3000 } }, kit);
+    const deps = new TestDeps(fileServer);
+    const ask = server({ cache: { bufferPoolSize: 3000 } }, deps);
     put('news.txt', 'old');
     expect((await ask('/news.txt')).text).toBe('old');
     put('news.txt', 'newer');
     expect((await ask('/news.txt')).text).toBe('old');
-    kit.clock.advance(201);
+    deps.clock.advance(201);
     expect((await ask('/news.txt')).text).toBe('newer');
     // These two files evict it from the cache.
     await ask('/digits.txt');
@@ -407,17 +407,17 @@ describe('FileServer', () => {
 
   it('follows a root that is a link, and reports a missing root', async () => {
     expect((await server({ root: path.join(folder, 'current') })('/digits.txt')).text).toBe(digits);
-    const kit = new TestKit(fileServer);
+    const deps = new TestDeps(fileServer);
     const warnings: string[] = [];
-    kit.warn = (fields) => warnings.push(String(fields['reason']));
-    const answer = await server({ root: path.join(folder, 'none') }, kit)('/digits.txt');
+    deps.warn = (fields) => warnings.push(String(fields['reason']));
+    const answer = await server({ root: path.join(folder, 'none') }, deps)('/digits.txt');
     expect(warnings).toEqual([expect.stringContaining('none cannot be read (ENOENT)')]);
     expect([answer.status, answer.result]).toEqual([500, 'serverError']);
     expect(answer.reason).toContain(`the folder ${path.join(folder, 'none')} cannot be read (ENOENT)`);
   });
 
   it('serves only folders that the process allows', async () => {
-    const only = (fileRoots: string[]): TestKit => Object.assign(new TestKit(fileServer), { fileRoots });
+    const only = (fileRoots: string[]): TestDeps => Object.assign(new TestDeps(fileServer), { fileRoots });
     expect((await server({}, only([folder]))('/digits.txt')).status).toBe(200);
     expect(() => server({}, only([path.join(folder, 'sit')]))).toThrow(
       /`root`: the folder .* may not be served; use one below/,

@@ -7,7 +7,7 @@ import type { Context } from '#proxy/pipeline/context.ts';
 import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
 import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { Variables } from '#proxy/variables/variables.ts';
-import { nodesOf, pipelineText, testContext, TestKit, testRequest } from '#test/support/pipeline-kit.ts';
+import { nodesOf, pipelineText, testContext, TestDeps, testRequest } from '#test/support/pipeline-kit.ts';
 import { forwardAuth } from './filter.ts';
 
 type Texts = Record<string, string>;
@@ -16,10 +16,10 @@ const listOf = (headers: Texts): HeaderList => HeaderList.of(...Object.entries(h
 
 /** The server responds with `status`, or never if that is 0. */
 function setUp(fields: object, status = 200, headers: Texts = {}) {
-  const kit = new TestKit(forwardAuth);
+  const deps = new TestDeps(forwardAuth);
   const asked: UpstreamRequest[] = [];
   const cancelled: ProxyError[] = [];
-  kit.upstreams.set('server', {
+  deps.upstreams.set('server', {
     name: 'server',
     title: 'server',
     send(request, callbacks) {
@@ -31,14 +31,14 @@ function setUp(fields: object, status = 200, headers: Texts = {}) {
   });
   const spec = forwardAuth.schema.spec.parse({ url: 'http://auth.test/verify', ...fields });
   const filters = [{ name: 'it', kind: 'ForwardAuth', spec, upstreams: { url: 'server' } }];
-  const pipeline = buildPipeline(pipelineText({ filters }), kit);
+  const pipeline = buildPipeline(pipelineText({ filters }), deps);
   const run = (ctx: Context): Context => {
     pipeline.run(ctx, () => {});
     return ctx;
   };
   const send = (sent: Texts = {}, target = '/'): Context =>
     run(testContext(testRequest(target, { headers: listOf(sent) })));
-  return { kit, asked, cancelled, run, send };
+  return { deps, asked, cancelled, run, send };
 }
 
 describe('ForwardAuth', () => {
@@ -162,9 +162,9 @@ describe('ForwardAuth', () => {
     ['another variant', 2, { reply: { Vary: 'Origin' }, second: { Origin: 'b' } }],
   ])('with a cache and %s, two requests make %i calls', (_, calls, { status, reply, key = 'a', second, ms = 0 }) => {
     const cache = { key: '$http_key', durations: { any: '1m' } };
-    const { send, asked, kit } = setUp({ cache, signIn: '/in' }, status, reply);
+    const { send, asked, deps } = setUp({ cache, signIn: '/in' }, status, reply);
     const first = send({ Key: key });
-    kit.clock.advance(ms);
+    deps.clock.advance(ms);
     expect(nodesOf(send({ Key: key, ...second }))).toEqual(nodesOf(first));
     expect(asked).toHaveLength(calls);
   });

@@ -8,12 +8,12 @@ import { headerMap, headerName } from '../header-schema.ts';
 import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
 import { isServerUrl, poolSchema } from '../pool-schema.ts';
 
-const longestText = 8192;
+const maxTextLength = 8192;
 const poolDefaults = poolSchema.parse({});
 
 const cache = z
   .strictObject({
-    key: requiredText('Text with variables that identifies a session, such as `$cookie_session`.', longestText),
+    key: requiredText('Text with variables that identifies a session, such as `$cookie_session`.', maxTextLength),
     durations: map(durationField('Maximum age.'), 128, 'How long to keep a verdict, by status code or `any`.').refine(
       (durations) => Object.keys(durations).every((status) => /^([2-4]\d\d|any)$/.test(status)),
       { error: 'a map whose keys are status codes from 200 to 499, or `any`' },
@@ -22,7 +22,7 @@ const cache = z
   .meta({ description: 'Reuses verdicts of the server.' });
 
 const spec = z.strictObject({
-  url: requiredText('URL to ask. Its path and query may have variables.', longestText).refine(
+  url: requiredText('URL to ask. Its path and query may have variables.', maxTextLength).refine(
     (url) => splitAuthUrl(url) !== null,
     { error: 'a URL without variables in its host and port, such as `http://127.0.0.1:4180/oauth2/auth`' },
   ),
@@ -34,7 +34,7 @@ const spec = z.strictObject({
     .meta({ protects: true })
     .default([]),
   variables: map(text('Text with variables.'), 64, 'Variables to set from the response, by name.').default({}),
-  signIn: requiredText('URL, with variables, to which a 401 is redirected.', longestText).optional(),
+  signIn: requiredText('URL, with variables, to which a 401 is redirected.', maxTextLength).optional(),
   afterRewrites: flag(
     'Describes the URL after `rewriteTarget` and RequestAdaptors, instead of the one that the client asked for.',
   ).optional(),

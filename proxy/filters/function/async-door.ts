@@ -5,13 +5,13 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 import { answerWith, rejection } from '#proxy/pipeline/answers.ts';
 import type { HandleResult, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { wholeRequest } from '#proxy/pipeline/whole-body.ts';
-import { longestAsyncBody } from './async-run.ts';
+import { maxAsyncBodyBytes } from './async-run.ts';
 import { answerFailure } from './client-call.ts';
 import { failures } from './failures.ts';
 import type { Gate } from './gate.ts';
 import type { HeldFunction } from './registry.ts';
 
-export interface Door {
+export interface AsyncCallContext {
   readonly gate: Gate;
   readonly held: HeldFunction;
 }
@@ -32,13 +32,17 @@ export function cancelledBy(request: PipelineRequest): string | null {
   return id !== undefined && callId.test(id) ? id : null;
 }
 
-export function cancelCall(ctx: RequestContext, { gate, held }: Door, id: string): string {
+export function cancelCall(ctx: RequestContext, { gate, held }: AsyncCallContext, id: string): string {
   if (held.cancel(id)) return accepted(ctx, id);
   const error = gate.error('PoolFull', `too many calls of ${gate.state.title} are being cancelled`);
   return answerFailure(ctx, { error, retryAfter: '2' });
 }
 
-export function acceptCall(ctx: RequestContext, { gate, held }: Door, request: PipelineRequest): HandleResult {
+export function acceptCall(
+  ctx: RequestContext,
+  { gate, held }: AsyncCallContext,
+  request: PipelineRequest,
+): HandleResult {
   const stated = request.headers.get('x-callback-url');
   const callback = stated === undefined ? null : allowedCallback(stated, gate.spec.async.callbackUrls);
   if (stated !== undefined && callback === null) {
@@ -66,7 +70,7 @@ export function acceptCall(ctx: RequestContext, { gate, held }: Door, request: P
       else if (error.code !== 'PayloadTooLarge') turn.complete(answerFailure(ctx, { error }));
       else turn.complete(refuse(ctx, gate, 413, 'the body of an asynchronous call may have 1 MiB at most'));
     },
-    longestAsyncBody,
+    maxAsyncBodyBytes,
   );
   return turn;
 }

@@ -12,15 +12,15 @@ import { deliver, mayPass } from './callbacks.ts';
 import { failures } from './failures.ts';
 import type { FunctionState } from './function-state.ts';
 import { liveGateOf, type Gate, type GateOwner } from './gate.ts';
-import { Places } from './places.ts';
-import { Turns, type Line } from './turns.ts';
+import { Slots } from './places.ts';
+import { FairQueue, type Line } from './turns.ts';
 
 /** Limit for all functions of a thread, capped at a quarter of its memory budget. One function may use half of it. */
-export const mostAsyncBytes = 128 * 1024 * 1024;
+export const maxAsyncBytes = 128 * 1024 * 1024;
 const bytesOfCall = 1024;
-const longestPauseMs = 300_000;
+const maxPauseMs = 300_000;
 /** A call that has not run does not use up an attempt, and should start soon after the function recovers. */
-const longestUnsentPauseMs = 5000;
+const maxUnsentPauseMs = 5000;
 const pauseAtShutdownMs = 100;
 
 const cancelled = new ProxyError('UpstreamCancelled', 'the call was cancelled');
@@ -48,11 +48,11 @@ interface AsyncCall extends AsyncRequest {
 }
 
 export class AsyncQueue implements Line {
-  readonly places: Places;
+  readonly slots: Slots;
   private readonly owner: AsyncOwner;
   private readonly state: FunctionState;
-  private readonly running: Places;
-  private readonly turns: Turns;
+  private readonly running: Slots;
+  private readonly fairQueue: FairQueue;
   /** The calls that can still be cancelled. */
   private readonly calls = new Map<string, AsyncCall>();
   private readonly ready = new Set<AsyncCall>();
@@ -67,9 +67,9 @@ export class AsyncQueue implements Line {
     const { title, thread } = owner.state;
     this.owner = owner;
     this.state = owner.state;
-    this.places = new Places(`function ${title} calls`, thread.kit);
-    this.running = new Places(`function ${title} runs`, thread.kit);
-    this.turns = new Turns(`function ${title} async turns`, thread, this);
+    this.slots = new Slots(`function ${title} calls`, thread.deps);
+    this.running = new Slots(`function ${title} runs`, thread.deps);
+    this.fairQueue = new FairQueue(`function ${title} async turns`, thread, this);
   }
 
   /** Returns the reason if there is no room, otherwise null. */
@@ -80,11 +80,11 @@ export class AsyncQueue implements Line {
     if (this.bytes + bytes > byteLimit() / 2 || thread.asyncBytes + bytes > byteLimit()) {
       return 'unfinished asynchronous calls have used up their memory';
     }
-    if (!this.places.take(queue)) return `the \`async.queue\` of ${queue} calls is full`;
+    if (!this.slots.take(queue)) return `the \`async.queue\` of ${queue} calls is full`;
     const call: AsyncCall = {
       ...request,
       gate,
-      expiresAt: thread.kit.now() + durationMs(maxAge),
+      expiresAt: thread.deps.now() + durationMs(maxAge),
       bytes: 0,
       readySince: 0,
       attempts: 0,
@@ -120,7 +120,7 @@ export class AsyncQueue implements Line {
       if (gate !== null) call.gate = gate;
       else if (call.run === null) this.finish(call, resultOfFailure(failures.removed(call)));
     }
-    this.turns.advanceSoon();
+    this.fairQueue.advanceSoon();
   }
 
   /** Calls use their remaining attempts without long pauses, so that receivers learn the outcome. */
@@ -129,7 +129,7 @@ export class AsyncQueue implements Line {
     if (this.flushed !== null) return this.flushed.promise;
     this.flushed = Promise.withResolvers();
     const { thread, title } = this.state;
-    thread.kit.warn({ function: title, calls: this.unfinished }, 'shutdown waits for asynchronous calls');
+    thread.deps.warn({ function: title, calls: this.unfinished }, 'shutdown waits for asynchronous calls');
     for (const call of this.calls.values()) if (call.cancelPause !== null) this.makeReady(call);
     return this.flushed.promise;
   }
@@ -157,7 +157,7 @@ export class AsyncQueue implements Line {
     call.cancelPause = null;
     call.readySince = call.gate.scope.now();
     this.ready.add(call);
-    this.turns.advanceSoon();
+    this.fairQueue.advanceSoon();
   }
 
   private start(call: AsyncCall): void {
@@ -170,13 +170,13 @@ export class AsyncQueue implements Line {
       if (call.run !== run) return;
       call.durationMs = gate.scope.now() - began;
       this.endRun(call);
-      this.judge(call, result);
+      this.checkResult(call, result);
     });
     call.run = run;
     run.begin();
   }
 
-  private judge(call: AsyncCall, result: AsyncResult): void {
+  private checkResult(call: AsyncCall, result: AsyncResult): void {
     const { gate } = call;
     const { maxAttempts, waitDuration } = gate.spec.async;
     const { isUnsent, status } = result;
@@ -188,7 +188,7 @@ export class AsyncQueue implements Line {
     if (gate.scope.now() >= call.expiresAt) return this.expire(call);
     if (!isUnsent) gate.count('retries');
     const doubled = durationMs(waitDuration) * 2 ** (isUnsent ? call.pauses++ : call.attempts - 1);
-    const ms = Math.min(doubled, isUnsent ? longestUnsentPauseMs : longestPauseMs) * (1 + gate.scope.random() / 4);
+    const ms = Math.min(doubled, isUnsent ? maxUnsentPauseMs : maxPauseMs) * (1 + gate.scope.random() / 4);
     call.cancelPause = gate.scope.timer(this.flushed === null ? ms : pauseAtShutdownMs, () => this.makeReady(call));
   }
 
@@ -219,14 +219,14 @@ export class AsyncQueue implements Line {
     void Promise.all(urls.map((url) => deliver(gate, url, delivery))).finally(() => {
       this.resultBytes -= length;
       this.forget(call);
-      if (this.ready.size > 0) this.turns.advanceSoon();
+      if (this.ready.size > 0) this.fairQueue.advanceSoon();
     });
   }
 
   private stop(call: AsyncCall): void {
     const { run } = call;
     this.calls.delete(call.id);
-    if (this.ready.delete(call)) this.turns.advanceSoon();
+    if (this.ready.delete(call)) this.fairQueue.advanceSoon();
     call.cancelExpiry();
     call.cancelPause?.();
     if (run === null) return;
@@ -237,12 +237,12 @@ export class AsyncQueue implements Line {
   private endRun(call: AsyncCall): void {
     call.run = null;
     this.running.release();
-    this.turns.freed();
+    this.fairQueue.freed();
   }
 
   private forget(call: AsyncCall): void {
     this.charge(call, -call.bytes);
-    this.places.release();
+    this.slots.release();
     this.owner.release();
     if (--this.unfinished === 0) this.flushed?.resolve();
   }
@@ -255,7 +255,7 @@ export class AsyncQueue implements Line {
 }
 
 function byteLimit(): number {
-  return Math.min(mostAsyncBytes, memoryBudget.limit / 4);
+  return Math.min(maxAsyncBytes, memoryBudget.limit / 4);
 }
 
 function sizeOf({ head: { target, headers }, body }: AsyncRequest): number {

@@ -9,7 +9,7 @@ import type { Gate } from './gate.ts';
 import { Invocation } from './invocation.ts';
 
 /** Maximum size of a request body, and of a result, in bytes. */
-export const longestAsyncBody = 1024 * 1024;
+export const maxAsyncBodyBytes = 1024 * 1024;
 
 export interface AsyncRequest {
   readonly id: string;
@@ -73,11 +73,11 @@ export class AsyncRun extends Invocation {
       // The rest of a long response is read too, because closing the connection could stop the function.
       chunk(data) {
         size += data.length;
-        if (size <= longestAsyncBody) pieces.add(chunks, data);
+        if (size <= maxAsyncBodyBytes) pieces.add(chunks, data);
       },
       end: () =>
         this.done(
-          size > longestAsyncBody
+          size > maxAsyncBodyBytes
             ? { ...result, headers: {}, fault: 'too_large' }
             : { ...result, body: Buffer.concat(chunks) },
         ),

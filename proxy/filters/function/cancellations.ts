@@ -2,22 +2,22 @@
 // thread briefly publishes the cancellation in the fleet topic `cancels`.
 
 import { fleetTopics } from '#proxy/contract/fleet-topics.ts';
-import type { DataThread, ThreadKit } from '#proxy/pipeline/data-thread.ts';
+import type { DataThread, ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 
 const publishedMs = 2000;
 const batchMs = 10;
 /** Keeps the clients of one function from displacing those of other functions. */
-const mostPerFunction = 100;
+const maxPerFunction = 100;
 
 export class Cancellations {
-  private readonly kit: ThreadKit;
+  private readonly deps: ThreadDeps;
   /** Call IDs by function. */
   private readonly published = new Map<string, Set<string>>();
   private size = 0;
   private isDue = false;
 
   constructor(thread: DataThread, cancel: (title: string, id: string) => void) {
-    this.kit = thread.kit;
+    this.deps = thread.deps;
     thread.listens('cancels', (values) => {
       for (const key of Object.keys(values)) {
         const slash = key.lastIndexOf('/');
@@ -30,10 +30,10 @@ export class Cancellations {
   publish(title: string, id: string): boolean {
     const ids = this.published.get(title) ?? new Set<string>();
     if (ids.has(id)) return true;
-    if (ids.size >= mostPerFunction || this.size >= fleetTopics.cancels.mostKeys) return false;
+    if (ids.size >= maxPerFunction || this.size >= fleetTopics.cancels.maxKeys) return false;
     this.published.set(title, ids.add(id));
     this.changed(1);
-    this.kit.timer(publishedMs, () => {
+    this.deps.timer(publishedMs, () => {
       ids.delete(id);
       if (ids.size === 0) this.published.delete(title);
       this.changed(-1);
@@ -45,12 +45,12 @@ export class Cancellations {
     this.size += by;
     if (this.isDue) return;
     this.isDue = true;
-    this.kit.timer(batchMs, () => {
+    this.deps.timer(batchMs, () => {
       this.isDue = false;
       const entries = [...this.published].flatMap(([title, ids]) =>
         Array.from(ids, (id) => [`${title}/${id}`, 1] as const),
       );
-      this.kit.report('cancels', Object.fromEntries(entries));
+      this.deps.report('cancels', Object.fromEntries(entries));
     });
   }
 }

@@ -9,22 +9,22 @@ import {
   noDemand,
   type Demand,
 } from '#proxy/contract/function-demand.ts';
-import type { ThreadKit } from '#proxy/pipeline/data-thread.ts';
+import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 
 /** Minimum interval between reports that are triggered by waiting requests. */
 const urgentGapMs = 50;
 
 export class DemandReports {
   readonly busy = new Set<Usage>();
-  private readonly kit: ThreadKit;
+  private readonly deps: ThreadDeps;
   private filters = 0;
   private rolledAt = 0;
   private urgentAt = Number.NEGATIVE_INFINITY;
   private isUrgent = false;
   private isRunning = false;
 
-  constructor(kit: ThreadKit) {
-    this.kit = kit;
+  constructor(deps: ThreadDeps) {
+    this.deps = deps;
   }
 
   /** Reports are sent while there is a live filter. */
@@ -32,29 +32,29 @@ export class DemandReports {
     this.filters += change;
     if (this.isRunning) return;
     this.isRunning = true;
-    this.rolledAt = this.kit.now();
-    this.kit.timer(demandIntervalMs, () => this.tick());
+    this.rolledAt = this.deps.now();
+    this.deps.timer(demandIntervalMs, () => this.tick());
   }
 
   reportSoon(): void {
     if (this.isUrgent) return;
     this.isUrgent = true;
-    const { kit } = this;
-    kit.timer(Math.max(0, this.urgentAt + urgentGapMs - kit.now()), () => {
+    const { deps } = this;
+    deps.timer(Math.max(0, this.urgentAt + urgentGapMs - deps.now()), () => {
       this.isUrgent = false;
-      this.urgentAt = kit.now();
+      this.urgentAt = deps.now();
       if (this.isRunning) this.report(this.urgentAt);
     });
   }
 
   private tick(): void {
-    const now = this.kit.now();
+    const now = this.deps.now();
     for (const usage of this.busy) usage.roll(now, Math.max(1, now - this.rolledAt));
     this.rolledAt = now;
     this.isRunning = this.filters > 0 || this.busy.size > 0;
-    if (!this.isRunning) return this.kit.report('functions', {});
+    if (!this.isRunning) return this.deps.report('functions', {});
     this.report(now);
-    this.kit.timer(demandIntervalMs, () => this.tick());
+    this.deps.timer(demandIntervalMs, () => this.tick());
   }
 
   private report(now: number): void {
@@ -64,7 +64,7 @@ export class DemandReports {
       const [known, demand] = [values.get(key), usage.read(now)];
       values.set(key, known === undefined ? demand : joinDemand(known, demand, key));
     }
-    this.kit.report('functions', Object.fromEntries(values));
+    this.deps.report('functions', Object.fromEntries(values));
   }
 }
 

@@ -6,15 +6,15 @@ import { durationField, parseDuration } from '#proxy/primitives/duration.ts';
 import { flag, integer, list } from '#proxy/primitives/fields.ts';
 import { serverUrl } from '../url-text.ts';
 
-function limitedDuration(description: string, longest: string) {
-  const most = parseDuration(longest) ?? 0;
+function limitedDuration(description: string, maxDuration: string) {
+  const maxMs = parseDuration(maxDuration) ?? 0;
   return durationField(description).refine(
     (text) => {
       const ms = parseDuration(text);
       // The field itself reports invalid durations.
-      return ms === null || ms < 0 || (ms > 0 && ms <= most);
+      return ms === null || ms < 0 || (ms > 0 && ms <= maxMs);
     },
-    { error: `a duration above 0 and up to ${longest}` },
+    { error: `a duration above 0 and up to ${maxDuration}` },
   );
 }
 

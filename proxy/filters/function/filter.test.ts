@@ -17,9 +17,9 @@ async function warm(spec: BenchSpec, threads = 1): Promise<FunctionBench> {
 describe('a warm function', () => {
   it('is called at once, without a timer or shared memory', async () => {
     const bench = await warm({});
-    const [timers, blocks] = [bench.kit.clock.pending, bench.kit.blocks.size];
+    const [timers, blocks] = [bench.deps.clock.pending, bench.deps.blocks.size];
     const ctx = bench.send();
-    expect([bench.kit.clock.pending, bench.kit.blocks.size]).toEqual([timers, blocks]);
+    expect([bench.deps.clock.pending, bench.deps.blocks.size]).toEqual([timers, blocks]);
     bench.open[0]?.answer(201);
     expect([statusOf(ctx), nodesOf(ctx), bench.statuses]).toEqual([201, ['call()'], [201]]);
   });
@@ -266,6 +266,6 @@ describe('demand', () => {
     expect(last(bench)).toEqual({ revisions: new Map(), isComplete: true });
     bench.remove();
     await bench.wait(1000);
-    expect([bench.reports.at(-1)?.values, bench.kit.clock.pending]).toEqual([{}, 0]);
+    expect([bench.reports.at(-1)?.values, bench.deps.clock.pending]).toEqual([{}, 0]);
   });
 });

@@ -7,7 +7,7 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter, type FilterInstance, type HandleResult, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { failCall } from '../pool-call.ts';
-import { acceptCall, asksAsync, cancelCall, cancelledBy, type Door } from './async-door.ts';
+import { acceptCall, asksAsync, cancelCall, cancelledBy, type AsyncCallContext } from './async-door.ts';
 import { ClientCall } from './client-call.ts';
 import { Gate } from './gate.ts';
 import { Registry, type HeldFunction } from './registry.ts';
@@ -22,11 +22,11 @@ export const functionFilter = defineFilter({
   },
 });
 
-class FunctionFilter implements FilterInstance, Door {
+class FunctionFilter implements FilterInstance, AsyncCallContext {
   readonly gate: Gate;
   readonly held: HeldFunction;
 
-  constructor({ gate, held }: Door) {
+  constructor({ gate, held }: AsyncCallContext) {
     this.gate = gate;
     this.held = held;
   }

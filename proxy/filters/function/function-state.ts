@@ -19,7 +19,7 @@ export class FunctionState {
     this.thread = thread;
     this.namespace = namespace;
     this.title = title;
-    this.troubles = new Troubles(title, thread.kit);
+    this.troubles = new Troubles(title, thread.deps);
   }
 
   get room(): WaitingRoom {
@@ -27,7 +27,7 @@ export class FunctionState {
   }
 
   *states(): Generator<LiveState> {
-    const waiting = this.waitingRoom?.places.taken ?? 0;
+    const waiting = this.waitingRoom?.slots.taken ?? 0;
     if (waiting > 0) {
       const reason = `${waiting} ${waiting === 1 ? 'request waits' : 'requests wait'} for an instance`;
       yield { kind: 'function', subject: `function ${this.title}`, state: 'queueing', degraded: false, reason };

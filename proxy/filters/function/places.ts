@@ -2,16 +2,16 @@
 // that the replacement of a crashed thread can release it when it first opens the counter.
 
 import { randomInt } from 'node:crypto';
-import type { ThreadKit } from '#proxy/pipeline/data-thread.ts';
+import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 
 /** A counter with a limit. A thread must have only one object per key. */
-export class Places {
+export class Slots {
   /** The total, then the share of each thread. */
   private readonly words: Int32Array;
   private readonly own: number;
 
-  constructor(key: string, { shared, index, count }: ThreadKit) {
+  constructor(key: string, { shared, index, count }: ThreadDeps) {
     this.words = shared(key, 1 + count);
     this.own = 1 + index;
     Atomics.sub(this.words, 0, Atomics.exchange(this.words, this.own, 0));
@@ -44,15 +44,15 @@ const ways = 16;
 const word = { salt: 0, lock: 1, entries: 2 } as const;
 const field = { first: 0, second: 1, total: 2, threads: 3 } as const;
 /** Maximum time for which a terminated thread can keep holding the lock. */
-const lockPatienceMs = 100;
+const lockTimeoutMs = 100;
 
 /** Requests in progress at each instance that has a `concurrency`. An instance has an entry only while it is busy. */
-export class InstancePlaces {
+export class InstanceSlots {
   private readonly words: Int32Array;
   private readonly entryWords: number;
   private readonly own: number;
 
-  constructor({ shared, index, count }: ThreadKit) {
+  constructor({ shared, index, count }: ThreadDeps) {
     this.entryWords = field.threads + count;
     this.own = field.threads + index;
     const words = (this.words = shared('function instances', word.entries + buckets * ways * this.entryWords));
@@ -105,7 +105,7 @@ export class InstancePlaces {
 
   private lock(): void {
     if (Atomics.compareExchange(this.words, word.lock, 0, 1) === 0) return;
-    const deadline = performance.now() + lockPatienceMs;
+    const deadline = performance.now() + lockTimeoutMs;
     while (Atomics.compareExchange(this.words, word.lock, 0, 1) !== 0 && performance.now() < deadline) {
       Atomics.wait(this.words, word.lock, 1, 0.05);
     }

@@ -14,7 +14,7 @@ export class Registry {
   private readonly thread: ThreadState;
 
   constructor(thread: DataThread) {
-    this.thread = new ThreadState(thread.kit);
+    this.thread = new ThreadState(thread.deps);
     this.cancellations = new Cancellations(thread, (title, id) => this.byTitle.get(title)?.queue?.cancel(id));
   }
 
@@ -51,7 +51,7 @@ export class HeldFunction implements AsyncOwner {
   }
 
   *states(): Generator<LiveState> {
-    const calls = this.queue?.places.taken ?? 0;
+    const calls = this.queue?.slots.taken ?? 0;
     if (calls > 0) {
       const reason = `${calls} asynchronous ${calls === 1 ? 'call is' : 'calls are'} not finished`;
       yield { kind: 'function', subject: `function ${this.state.title}`, state: 'working', degraded: false, reason };

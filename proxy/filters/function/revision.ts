@@ -9,7 +9,7 @@ import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { Usage } from './demand.ts';
 import type { InstanceKey } from './places.ts';
 import type { ThreadState } from './thread-state.ts';
-import type { Turns } from './turns.ts';
+import type { FairQueue } from './turns.ts';
 
 const restMs = 50;
 const noServers: readonly string[] = [];
@@ -18,7 +18,7 @@ const noServers: readonly string[] = [];
 export interface Permit {
   /** Undefined = the pool chooses. */
   readonly server: string | undefined;
-  /** The handle from InstancePlaces; 0 = none. */
+  /** The handle from InstanceSlots; 0 = none. */
   readonly entry: number;
 }
 
@@ -34,7 +34,7 @@ export interface Waiter {
 interface RevisionOwner {
   readonly namespace: string;
   readonly thread: ThreadState;
-  readonly room: { readonly turns: Turns };
+  readonly room: { readonly fairQueue: FairQueue };
 }
 
 /** Identifies the target revision of a request to Knative. */
@@ -97,7 +97,7 @@ export class Revision {
   release({ entry }: Permit): void {
     if (entry === 0) return;
     this.state.thread.instances.release(entry);
-    this.state.room.turns.freed();
+    this.state.room.fairQueue.freed();
   }
 
   refused({ server }: Permit, reason: string): void {
@@ -119,13 +119,13 @@ export class Revision {
   }
 
   private wake(): void {
-    if (this.waiters.size > 0) this.state.room.turns.advanceSoon();
+    if (this.waiters.size > 0) this.state.room.fairQueue.advanceSoon();
   }
 
   private rest(server: Permit['server']): void {
     const resting = (this.resting ??= new Map());
     resting.set(server, false);
-    this.state.thread.kit.timer(restMs, () => {
+    this.state.thread.deps.timer(restMs, () => {
       if (!resting.has(server)) return;
       resting.set(server, true);
       this.wake();

@@ -1,25 +1,25 @@
 // State that all functions of a data thread share.
 
-import type { ThreadKit } from '#proxy/pipeline/data-thread.ts';
+import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 import { DemandReports } from './demand.ts';
-import { InstancePlaces } from './places.ts';
+import { InstanceSlots } from './places.ts';
 import { Bell } from './turns.ts';
 
 export class ThreadState {
-  readonly kit: ThreadKit;
+  readonly deps: ThreadDeps;
   readonly bell: Bell;
   readonly demand: DemandReports;
   /** Bytes that asynchronous calls hold. */
   asyncBytes = 0;
-  private table: InstancePlaces | null = null;
+  private table: InstanceSlots | null = null;
 
-  constructor(kit: ThreadKit) {
-    this.kit = kit;
-    this.bell = new Bell(kit);
-    this.demand = new DemandReports(kit);
+  constructor(deps: ThreadDeps) {
+    this.deps = deps;
+    this.bell = new Bell(deps);
+    this.demand = new DemandReports(deps);
   }
 
-  get instances(): InstancePlaces {
-    return (this.table ??= new InstancePlaces(this.kit));
+  get instances(): InstanceSlots {
+    return (this.table ??= new InstanceSlots(this.deps));
   }
 }

@@ -1,7 +1,7 @@
 // Reports the failures of a function in the log (once a minute for each kind) and in live states (for a minute).
 
 import type { LiveState } from '#proxy/contract/live-state.ts';
-import type { ThreadKit } from '#proxy/pipeline/data-thread.ts';
+import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 
 const minuteMs = 60_000;
 
@@ -16,25 +16,25 @@ interface Seen {
 
 export class Troubles {
   private readonly title: string;
-  private readonly kit: ThreadKit;
+  private readonly deps: ThreadDeps;
   private readonly seen = new Map<Trouble, Seen>();
 
-  constructor(title: string, kit: ThreadKit) {
+  constructor(title: string, deps: ThreadDeps) {
     this.title = title;
-    this.kit = kit;
+    this.deps = deps;
   }
 
   note(trouble: Trouble, reason: string): void {
-    const at = this.kit.now();
+    const at = this.deps.now();
     const seen = this.seen.get(trouble) ?? { reason, at, loggedAt: Number.NEGATIVE_INFINITY };
     this.seen.set(trouble, Object.assign(seen, { reason, at }));
     if (at - seen.loggedAt < minuteMs) return;
     seen.loggedAt = at;
-    this.kit.warn({ function: this.title, reason }, `function is ${trouble}`);
+    this.deps.warn({ function: this.title, reason }, `function is ${trouble}`);
   }
 
   *states(): Generator<LiveState> {
-    const now = this.kit.now();
+    const now = this.deps.now();
     for (const [state, { reason, at }] of this.seen) {
       if (now - at >= minuteMs) continue;
       const dated = `${Math.round((now - at) / 1000)} s ago, ${reason}`;

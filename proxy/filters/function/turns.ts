@@ -2,12 +2,12 @@
 // starving the requests of other threads. Each thread therefore publishes when its oldest request started to wait, and
 // yields briefly if another thread has an older request.
 
-import type { ThreadKit } from '#proxy/pipeline/data-thread.ts';
+import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 
 /** How long a thread yields. Limited, because the older request may be waiting for something else. */
 const stepBackMs = 3;
 /** In case a thread crashed between freeing a slot and waking the others. */
-const longestSleepMs = 1000;
+const maxSleepMs = 1000;
 
 /** Wakes the threads that wait for a shared slot of any function. */
 export class Bell {
@@ -15,7 +15,7 @@ export class Bell {
   private readonly listeners = new Set<() => void>();
   private isAsleep = false;
 
-  constructor({ shared }: ThreadKit) {
+  constructor({ shared }: ThreadDeps) {
     this.words = shared('function bell', 1);
   }
 
@@ -34,7 +34,7 @@ export class Bell {
     this.listeners.add(listener);
     if (this.isAsleep || !(this.words.buffer instanceof SharedArrayBuffer)) return;
     this.isAsleep = true;
-    const { value } = Atomics.waitAsync(this.words, 0, rings, longestSleepMs);
+    const { value } = Atomics.waitAsync(this.words, 0, rings, maxSleepMs);
     void Promise.resolve(value).then(() => this.wake());
   }
 
@@ -56,21 +56,21 @@ export interface Line {
   oldest(): number | null;
 }
 
-export class Turns {
+export class FairQueue {
   /** Per thread: when its oldest request started to wait, in milliseconds modulo 2^32; 0 = none. */
   private readonly words: Int32Array;
-  private readonly kit: ThreadKit;
+  private readonly deps: ThreadDeps;
   private readonly bell: Bell;
   private readonly line: Line;
   private isDue = false;
   private hasSteppedBack = false;
 
-  constructor(key: string, { kit, bell }: { readonly kit: ThreadKit; readonly bell: Bell }, line: Line) {
-    this.words = kit.shared(key, kit.count);
-    this.kit = kit;
+  constructor(key: string, { deps, bell }: { readonly deps: ThreadDeps; readonly bell: Bell }, line: Line) {
+    this.words = deps.shared(key, deps.count);
+    this.deps = deps;
     this.bell = bell;
     this.line = line;
-    Atomics.store(this.words, kit.index, 0);
+    Atomics.store(this.words, deps.index, 0);
   }
 
   /** Whether a request is waiting in another thread. */
@@ -95,13 +95,13 @@ export class Turns {
   }
 
   private advance(mayGo: (since: number) => boolean): void {
-    const { words, kit, bell, line } = this;
+    const { words, deps, bell, line } = this;
     // Published before the attempt, so that a thread that frees a slot afterwards knows that it must wake this thread.
-    const before = Atomics.exchange(words, kit.index, stampOf(line.oldest()));
+    const before = Atomics.exchange(words, deps.index, stampOf(line.oldest()));
     const { rings } = bell;
     line.advance(mayGo);
     const stamp = stampOf(line.oldest());
-    const during = Atomics.exchange(words, kit.index, stamp);
+    const during = Atomics.exchange(words, deps.index, stamp);
     // It may be another thread's turn.
     if ((during !== stamp || (before !== 0 && before !== stamp)) && this.isContended) bell.ring();
     if (stamp !== 0) bell.await(rings, this.advanceSoon);
@@ -112,7 +112,7 @@ export class Turns {
     if (!this.someOther((stamp) => ((own - stamp) | 0) > 0)) return true;
     if (!this.hasSteppedBack) {
       this.hasSteppedBack = true;
-      this.kit.timer(stepBackMs, () => {
+      this.deps.timer(stepBackMs, () => {
         this.hasSteppedBack = false;
         this.advance(() => true);
       });
@@ -123,7 +123,7 @@ export class Turns {
   private someOther(test: (stamp: number) => boolean): boolean {
     for (let thread = 0; thread < this.words.length; thread++) {
       const stamp = Atomics.load(this.words, thread);
-      if (stamp !== 0 && thread !== this.kit.index && test(stamp)) return true;
+      if (stamp !== 0 && thread !== this.deps.index && test(stamp)) return true;
     }
     return false;
   }

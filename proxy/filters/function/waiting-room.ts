@@ -1,20 +1,20 @@
 // The requests of one function that wait for an instance in this data thread. Their number is bounded for the whole proxy.
 // Each revision serves its requests in order of arrival.
 
-import { Places } from './places.ts';
+import { Slots } from './places.ts';
 import type { Revision, Waiter } from './revision.ts';
 import type { ThreadState } from './thread-state.ts';
-import { Turns, type Line } from './turns.ts';
+import { FairQueue, type Line } from './turns.ts';
 
 export class WaitingRoom implements Line {
-  readonly turns: Turns;
-  readonly places: Places;
+  readonly fairQueue: FairQueue;
+  readonly slots: Slots;
   /** The revisions that have waiters. */
   private readonly revisions = new Set<Revision>();
 
   constructor(title: string, thread: ThreadState) {
-    this.places = new Places(`function ${title} waiting`, thread.kit);
-    this.turns = new Turns(`function ${title} turns`, thread, this);
+    this.slots = new Slots(`function ${title} waiting`, thread.deps);
+    this.fairQueue = new FairQueue(`function ${title} turns`, thread, this);
   }
 
   get isEmpty(): boolean {
@@ -23,19 +23,19 @@ export class WaitingRoom implements Line {
 
   /** Returns false if the queue is full. */
   enter(waiter: Waiter, revision: Revision, limit: number): boolean {
-    const hasPlace = this.places.take(limit);
-    if (hasPlace) {
+    const hasSlot = this.slots.take(limit);
+    if (hasSlot) {
       revision.waiters.add(waiter);
       revision.usage.addWaiting(1);
       this.revisions.add(revision);
-      this.turns.advanceSoon();
+      this.fairQueue.advanceSoon();
     }
     revision.usage.missed();
-    return hasPlace;
+    return hasSlot;
   }
 
   leave(waiter: Waiter, revision: Revision): void {
-    if (this.remove(waiter, revision) && revision.concurrency > 0) this.turns.advanceSoon();
+    if (this.remove(waiter, revision) && revision.concurrency > 0) this.fairQueue.advanceSoon();
   }
 
   advance(mayGo: (since: number) => boolean): void {
@@ -62,7 +62,7 @@ export class WaitingRoom implements Line {
     if (!revision.waiters.delete(waiter)) return false;
     if (revision.waiters.size === 0) this.revisions.delete(revision);
     revision.usage.addWaiting(-1);
-    this.places.release();
+    this.slots.release();
     return true;
   }
 }

@@ -93,18 +93,18 @@ function compileDestination(
 }
 
 class GrpcCall extends PoolCall {
-  private readonly kit: FilterScope;
+  private readonly deps: FilterScope;
   private cancelTimer: (() => void) | null = null;
   private answer: TimedBody | null = null;
 
   constructor(ctx: RequestContext, pool: CompiledPool, scope: FilterScope) {
     super(ctx, pool, scope);
-    this.kit = scope;
+    this.deps = scope;
   }
 
   /** 0 means no timeout. */
   beginWithin(ms: number, request: PipelineRequest): HandleResult {
-    if (ms > 0) this.cancelTimer = this.kit.timer(ms, () => this.expire());
+    if (ms > 0) this.cancelTimer = this.deps.timer(ms, () => this.expire());
     return this.begin(request);
   }
 

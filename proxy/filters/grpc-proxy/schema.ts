@@ -111,7 +111,7 @@ const grpcPoolSchema = z
 
 type GrpcPool = z.infer<typeof grpcPoolSchema>;
 
-const most = 1_000_000;
+const limit = 1_000_000;
 
 const spec = z.strictObject({
   pools: list(
@@ -122,8 +122,8 @@ const spec = z.strictObject({
   timeout: durationField('Timeout of a whole call, including its streams. 0 or absent disables it.').optional(),
   borrowTimeout: durationField('Has no effect: calls share connections and do not wait for one.').optional(),
   connectTimeout: durationField('Default for `connectTimeout` of the pools.').optional(),
-  initConnsPerHost: integer('Has no effect: connections are opened when they are needed.', 0, most).default(0),
-  maxIdleConnsPerHost: integer('Maximum idle connections per server.', 0, most).default(1024),
+  initConnsPerHost: integer('Has no effect: connections are opened when they are needed.', 0, limit).default(0),
+  maxIdleConnsPerHost: integer('Maximum idle connections per server.', 0, limit).default(1024),
   mtls: mtlsSchema.optional(),
 });
 

@@ -4,7 +4,7 @@ import { startEchoUpstream } from '#test/support/echo-upstream.ts';
 import { skippedBecause } from '#test/support/judged.ts';
 import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
 import { installKafka, type KafkaServer, readAll, startKafka } from '#test/support/kafka-server.ts';
-import { RealTimeKit } from '#test/support/pipeline-kit.ts';
+import { RealTimeDeps } from '#test/support/pipeline-kit.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -18,9 +18,9 @@ const reason = 'reason' in installed ? skippedBecause(installed.reason) : '';
 describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
   let broker: KafkaServer;
   let admin: Admin;
-  const kit = new RealTimeKit(kafka);
+  const deps = new RealTimeDeps(kafka);
   const warnings: string[] = [];
-  kit.warn = (fields) => warnings.push(String(fields['reason']));
+  deps.warn = (fields) => warnings.push(String(fields['reason']));
 
   beforeAll(async () => {
     broker = await startKafka('jars' in installed ? installed.jars : '');
@@ -41,7 +41,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
       key: { default: 'nobody', dynamic: { header: 'X-User' } },
       sync: true,
     };
-    const bench = await FilterBench.prepared(kafka, spec, kit);
+    const bench = await FilterBench.prepared(kafka, spec, deps);
     const runs = [send(bench, 'a', ['X-User', 'Zo\xeb']), send(bench, 'b'), send(bench, 'c', ['X-Topic', 'other'])];
     await expect.poll(() => runs.map(({ end }) => end), { timeout: 30_000 }).not.toContain(null);
     expect(runs.map(({ result, response, text }) => [result, response?.status, text])).toEqual(
@@ -59,14 +59,14 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
   }, 60_000);
 
   it('gets thousands of messages at once, without making clients wait', async () => {
-    const bench = await FilterBench.prepared(kafka, { backend: [broker.address], topic: { default: 'many' } }, kit);
+    const bench = await FilterBench.prepared(kafka, { backend: [broker.address], topic: { default: 'many' } }, deps);
     const count = 20_000;
-    kit.counted.length = 0;
+    deps.counted.length = 0;
     for (let i = 0; i < count; i++) {
       expect(send(bench, `message ${i}`).result).toBe('');
       if (i % 100 === 99) await new Promise((resolve) => setImmediate(resolve));
     }
-    await expect.poll(() => kit.counted.length, { timeout: 30_000 }).toBe(count);
+    await expect.poll(() => deps.counted.length, { timeout: 30_000 }).toBe(count);
     expect(await broker.read('many', count)).toHaveLength(count);
   }, 60_000);
 
@@ -79,7 +79,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
       ['unsigned', {}, (hash: number) => hash >>> 0],
     ] as const) {
       const spec = { backend: [broker.address], topic: { default: topic }, key, sync: true, ...more };
-      const bench = await FilterBench.prepared(kafka, spec, kit);
+      const bench = await FilterBench.prepared(kafka, spec, deps);
       const runs = Object.keys(hashes).map((name) => send(bench, name, ['X-Key', name]));
       await expect.poll(() => runs.map(({ response }) => response?.status)).toEqual([200, 200, 200]);
       const partitions = (await broker.read(topic, 3)).map(({ value, partition }) => [value.toString(), partition]);
@@ -93,7 +93,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     const bench = await FilterBench.prepared(
       kafka,
       { backend: [broker.address], topic: { default: 'sizes' }, sync: true },
-      kit,
+      deps,
     );
     const runs = [send(bench, 'small'), send(bench, 'x'.repeat(2_000_000)), send(bench, 'last')];
     await expect.poll(() => runs.map(({ end }) => end), { timeout: 30_000 }).not.toContain(null);
@@ -109,7 +109,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     await admin.createTopics({ topics: [topic], partitions: 1, replicas: 1, configs: [{ name, value }] });
     const key = { dynamic: { header: 'X-Key' } };
     const spec = { backend: [broker.address], topic: { default: topic }, key, acks, sync: true };
-    const bench = await FilterBench.prepared(kafka, spec, new RealTimeKit(kafka));
+    const bench = await FilterBench.prepared(kafka, spec, new RealTimeDeps(kafka));
     // The bad ones are too large for one kind of topic, and lack the key that the other needs.
     const texts = Array.from({ length: 200 }, (_, i) => (i % 70 === 9 ? 'x'.repeat(3000) : `message ${i}`));
     const isGood = (text: string): boolean => text.startsWith('message');
@@ -126,7 +126,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
 
   /** Returns the status, followed by the warnings. */
   async function sendSecurely(changes: object, outbound?: Outbound): Promise<string> {
-    const own = new RealTimeKit(kafka);
+    const own = new RealTimeDeps(kafka);
     const reasons: string[] = [];
     own.warn = (fields) => reasons.push(String(fields['reason']));
     own.values['File/password'] = 'lovelace\n';
@@ -185,7 +185,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     const bench = await FilterBench.prepared(
       kafka,
       { backend: [broker.address], topic: { default: 'silent' }, sync: true },
-      kit,
+      deps,
     );
     const first = send(bench, 'before');
     await expect.poll(() => first.response?.status, { timeout: 30_000 }).toBe(200);
@@ -205,21 +205,21 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
 
 describe('an unusable broker', () => {
   const prepare = async (backend: string, outbound?: Outbound) => {
-    const kit = new RealTimeKit(kafka);
+    const deps = new RealTimeDeps(kafka);
     const warnings: string[] = [];
-    kit.warn = (fields) => warnings.push(String(fields['reason']));
-    if (outbound !== undefined) kit.outbound = outbound;
+    deps.warn = (fields) => warnings.push(String(fields['reason']));
+    if (outbound !== undefined) deps.outbound = outbound;
     const spec = { backend: [backend], topic: { default: 'a' }, sync: true };
-    return { kit, warnings, bench: await FilterBench.prepared(kafka, spec, kit) };
+    return { deps, warnings, bench: await FilterBench.prepared(kafka, spec, deps) };
   };
 
   it('causes a 500 for all waiting requests, and one log line', async () => {
-    const { bench, kit, warnings } = await prepare(`127.0.0.1:${await reservePort()}`);
+    const { bench, deps, warnings } = await prepare(`127.0.0.1:${await reservePort()}`);
     const runs = [bench.send('/', { method: 'POST' }), bench.send('/', { method: 'POST' })];
     await expect.poll(() => runs.map(({ end }) => end), { timeout: 20_000 }).toEqual(['ended', 'ended']);
     expect(runs.map(({ result, response }) => [result, response?.status])).toEqual(Array(2).fill(['sendErr', 500]));
     expect(warnings).toEqual([expect.stringContaining('ECONNREFUSED')]);
-    expect(kit.counted).toEqual([1, 1]);
+    expect(deps.counted).toEqual([1, 1]);
   }, 30_000);
 
   it('gets no connection if the connect policy forbids its address', async () => {

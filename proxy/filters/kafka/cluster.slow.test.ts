@@ -4,14 +4,14 @@ import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
 import { skippedBecause } from '#test/support/judged.ts';
 import { installKafka, type KafkaCluster, readAll, startKafkaCluster } from '#test/support/kafka-server.ts';
 import { device, hooksOf, message } from '#test/support/packet-bench.ts';
-import { RealTimeKit } from '#test/support/pipeline-kit.ts';
+import { RealTimeDeps } from '#test/support/pipeline-kit.ts';
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { kafka } from './filter.ts';
 
 const installed = installKafka();
 const reason = 'reason' in installed ? skippedBecause(installed.reason) : '';
-const patiently = { timeout: 180_000, interval: 250 };
+const pollOptions = { timeout: 180_000, interval: 250 };
 const keys = 30;
 const maxMessages = 300_000;
 
@@ -23,7 +23,7 @@ describe.skipIf(reason !== '')(`three Kafka brokers${reason}`, () => {
     cluster = rest.use(await startKafkaCluster('jars' in installed ? installed.jars : ''));
     await vi.waitFor(
       () => withAdmin(async (admin) => expect((await admin.metadata({})).brokers.size).toBe(3)),
-      patiently,
+      pollOptions,
     );
     const configs = [{ name: 'min.insync.replicas', value: '2' }];
     await withAdmin(async (admin) => {
@@ -52,7 +52,7 @@ describe.skipIf(reason !== '')(`three Kafka brokers${reason}`, () => {
   async function senderOf(topic: string, more: object = { acks: 'all' }): Promise<(index: number) => FilterRun> {
     const key = { dynamic: { header: 'X-Key' } };
     const spec = { backend: cluster.addresses.slice(0, 1), topic: { default: topic }, key, sync: true, ...more };
-    const bench = await FilterBench.prepared(kafka, spec, new RealTimeKit(kafka));
+    const bench = await FilterBench.prepared(kafka, spec, new RealTimeDeps(kafka));
     return (index) => {
       const body = new BufferBody(Buffer.from(String(index)));
       return bench.send('/', { method: 'POST', headers: HeaderList.of(['X-Key', `k${index % keys}`]), body });
@@ -77,7 +77,9 @@ describe.skipIf(reason !== '')(`three Kafka brokers${reason}`, () => {
     rest.defer(() => clearInterval(load));
     /** Waits until a new message of each key is acknowledged. */
     const progress = (from = count) =>
-      expect.poll(() => new Set(acknowledged.filter((i) => i >= from).map((i) => i % keys)).size, patiently).toBe(keys);
+      expect
+        .poll(() => new Set(acknowledged.filter((i) => i >= from).map((i) => i % keys)).size, pollOptions)
+        .toBe(keys);
 
     await progress();
     const restarts = cluster.nodes.map((node) => [node, 'SIGTERM'] as const);
@@ -86,10 +88,10 @@ describe.skipIf(reason !== '')(`three Kafka brokers${reason}`, () => {
       await node.stop(signal);
       await progress();
       await node.start();
-      await expect.poll(inSync, patiently).toEqual(Array(6).fill(3));
+      await expect.poll(inSync, pollOptions).toEqual(Array(6).fill(3));
     }
     isLoaded = false;
-    await expect.poll(() => pending.size, patiently).toBe(0);
+    await expect.poll(() => pending.size, pollOptions).toBe(0);
 
     const stored = (await readAll(cluster.addresses, 'replicated')).map(({ value }) => Number(value.toString()));
     const distinct = new Set(stored);
@@ -103,11 +105,11 @@ describe.skipIf(reason !== '')(`three Kafka brokers${reason}`, () => {
     const sendAll = async (): Promise<FilterRun[]> => {
       const send = await senderOf('single');
       const runs = Array.from({ length: keys }, (_, index) => send(index));
-      await expect.poll(() => runs.map(({ end }) => end), patiently).not.toContain(null);
+      await expect.poll(() => runs.map(({ end }) => end), pollOptions).not.toContain(null);
       return runs;
     };
     await expect
-      .poll(async () => (await partitionsOf('single')).map(({ leader }) => leader).sort((a, b) => a - b), patiently)
+      .poll(async () => (await partitionsOf('single')).map(({ leader }) => leader).sort((a, b) => a - b), pollOptions)
       .toEqual([1, 2, 3]);
     await sendAll();
     const stored = await readAll(cluster.addresses, 'single');
@@ -121,15 +123,15 @@ describe.skipIf(reason !== '')(`three Kafka brokers${reason}`, () => {
 
   it('refuse a message that needs all replicas while too few are in sync, as those of KafkaMQTT do by default', async () => {
     await cluster.nodes[2]?.stop('SIGTERM');
-    await expect.poll(async () => (await partitionsOf('strict'))[0]?.isr.length, patiently).toBe(2);
+    await expect.poll(async () => (await partitionsOf('strict'))[0]?.isr.length, pollOptions).toBe(2);
     const publish = async (more: object): Promise<unknown> => {
       const filter = { kind: 'KafkaMQTT', backend: cluster.addresses, ...more };
-      const hooks = await hooksOf([filter], { kit: new RealTimeKit(kafka) });
+      const hooks = await hooksOf([filter], { deps: new RealTimeDeps(kafka) });
       return await hooks.publish(device(), message('strict'), false);
     };
     const runs = [(await senderOf('strict'))(0), (await senderOf('strict', {}))(1)];
     const verdicts = await Promise.all([publish({}), publish({ acks: 1 })]);
     expect(verdicts).toEqual([{ kind: 'refuse', reason: 'unavailable' }, undefined]);
-    await expect.poll(() => runs.map(({ response }) => response?.status), patiently).toEqual([500, 200]);
+    await expect.poll(() => runs.map(({ response }) => response?.status), pollOptions).toEqual([500, 200]);
   }, 400_000);
 });

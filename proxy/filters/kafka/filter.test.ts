@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { BodyProbe } from '#test/support/body-probe.ts';
 import { FilterBench } from '#test/support/filter-run.ts';
-import { RealTimeKit } from '#test/support/pipeline-kit.ts';
+import { RealTimeDeps } from '#test/support/pipeline-kit.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -18,7 +18,7 @@ const prepare = async (spec: object = {}) => {
   const bench = await FilterBench.prepared(
     kafka,
     { backend, topic: { default: 'a' }, ...spec },
-    new RealTimeKit(kafka),
+    new RealTimeDeps(kafka),
   );
   return bench;
 };
@@ -35,7 +35,7 @@ describe('Kafka', () => {
     );
     await once(server.listen(port, '127.0.0.1'), 'listening');
     const leader = `127.0.0.1:${port}`;
-    using producer = new Producer([leader], new RealTimeKit(kafka).outbound, { tls: {}, isDurable: true });
+    using producer = new Producer([leader], new RealTimeDeps(kafka).outbound, { tls: {}, isDurable: true });
     const batches = [{ partition: 0, messages: [{ value: Buffer.from('x') }], sequence: 0, isOver: false }];
     expect(await producer.produce({ leader, topic: 'a', producer: null, batches })).toMatchObject([
       { kind: 'transient' },
@@ -71,7 +71,7 @@ describe('Kafka', () => {
     const runs = Array.from({ length: 5 }, () => bench.send('/', post(large)));
     expect(runs.map(({ result }) => result)).toEqual(['', '', '', '', 'sendErr']);
     expect([runs[4]?.response?.status, runs[4]?.response?.headers.get('retry-after')]).toEqual([503, '1']);
-    expect(bench.kit.counted).toEqual([kafka.schema.events?.indexOf('full')]);
+    expect(bench.deps.counted).toEqual([kafka.schema.events?.indexOf('full')]);
   });
 
   it.each([

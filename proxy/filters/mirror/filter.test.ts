@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
-import { pipelineText, testContext, TestKit, testRequest } from '#test/support/pipeline-kit.ts';
+import { pipelineText, testContext, TestDeps, testRequest } from '#test/support/pipeline-kit.ts';
 import { mirror } from './filter.ts';
 
 it.each([
@@ -12,9 +12,9 @@ it.each([
 ])(
   'with %d percent and the random number %d, copies %j and produces no response',
   async (percent, number, expected) => {
-    const kit = Object.assign(new TestKit(mirror), { random: () => number });
+    const deps = Object.assign(new TestDeps(mirror), { random: () => number });
     const copies: string[] = [];
-    kit.upstreams.set('shadow', {
+    deps.upstreams.set('shadow', {
       name: 'shadow',
       title: 'shadow#mirror',
       send({ target }, callbacks) {
@@ -27,7 +27,7 @@ it.each([
     const filter = { name: 'shadow', kind: 'Mirror', spec, upstreams: { 'pools[0]': 'shadow' } };
     const ctx = testContext(testRequest('/a?b'));
     const end = await new Promise((resolve) =>
-      buildPipeline(pipelineText({ filters: [filter] }), kit).run(ctx, resolve),
+      buildPipeline(pipelineText({ filters: [filter] }), deps).run(ctx, resolve),
     );
     expect([end, ctx.answer, copies]).toEqual(['passed', null, expected]);
   },

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { FilterBench } from '#test/support/filter-run.ts';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { mock } from './filter.ts';
@@ -22,13 +22,13 @@ describe('Mock', () => {
   });
 
   it('takes its body from the current content of a ConfigMap', () => {
-    const kit = new TestKit(mock);
+    const deps = new TestDeps(mock);
     const body = { valueFrom: { configMapKeyRef: { name: 'pages', key: 'closed' } } };
     const spec = { rules: [{ match: {}, code: 503, body }] };
-    kit.values['ConfigMap//pages/closed'] = 'Back soon';
-    const it = new FilterBench(mock, spec, kit);
+    deps.values['ConfigMap//pages/closed'] = 'Back soon';
+    const it = new FilterBench(mock, spec, deps);
     expect(it.send().text).toBe('Back soon');
-    kit.values['ConfigMap//pages/closed'] = 'Back at noon';
+    deps.values['ConfigMap//pages/closed'] = 'Back at noon';
     it.update(mock, spec);
     expect(it.send().text).toBe('Back at noon');
   });
@@ -103,9 +103,9 @@ describe('Mock', () => {
   it('waits for the delay', () => {
     const it = bench({ match: {}, code: 200, delay: '50ms' });
     const run = it.send();
-    it.kit.clock.advance(49);
+    it.deps.clock.advance(49);
     expect([run.result, run.response]).toEqual([null, null]);
-    it.kit.clock.advance(1);
+    it.deps.clock.advance(1);
     expect([run.result, run.response?.status]).toEqual(['mocked', 200]);
   });
 
@@ -113,7 +113,7 @@ describe('Mock', () => {
     const it = bench({ match: {}, code: 200, delay: '50ms' });
     const run = it.send();
     run.ctx.abort(new ProxyError('ClientAbort', 'gone'));
-    expect([run.end, run.response, it.kit.clock.pending]).toEqual(['aborted', null, 0]);
+    expect([run.end, run.response, it.deps.clock.pending]).toEqual(['aborted', null, 0]);
   });
 
   it.each([{ 'a b': '1' }, { '': '1' }, { a: 'x\r\nSet-Cookie: y' }, { a: 'x\0' }])(

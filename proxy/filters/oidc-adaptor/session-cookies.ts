@@ -31,10 +31,10 @@ export interface CookieOptions {
 
 const loginMs = 600_000;
 /** Browsers accept 4,096 bytes, including name and attributes. */
-const longestCookie = 3800;
-const mostCookies = 4;
+const maxCookieLength = 3800;
+const maxCookies = 4;
 /** Maximum characters in the cookies of a session, or of a long URL. */
-export const maxSealedLength = mostCookies * longestCookie;
+export const maxSealedLength = maxCookies * maxCookieLength;
 /** Maximum characters of a session's tokens and claims before compression. Servers receive them with each request. */
 export const maxSessionLength = 64 * 1024;
 /** Maximum size in bytes of a URL that is stored in the login cookie itself. */
@@ -157,9 +157,9 @@ export function newState(turn: number): string {
 /** Splits a text across cookies; null if it is too long. `3.AAAA` in the first cookie means that two more follow. */
 function split(name: string, text: string, attributes: string): string[] | null {
   if (text.length > maxSealedLength) return null;
-  const count = Math.ceil(text.length / longestCookie);
+  const count = Math.ceil(text.length / maxCookieLength);
   return Array.from({ length: count }, (_, i) => {
-    const part = text.slice(i * longestCookie, (i + 1) * longestCookie);
+    const part = text.slice(i * maxCookieLength, (i + 1) * maxCookieLength);
     return (i === 0 ? `${name}=${count}.${part}` : `${name}-${i}=${part}`) + attributes;
   });
 }
@@ -172,7 +172,7 @@ function joined(headers: HeaderList, name: string): string {
 }
 
 function deletions(name: string, path: string): string[] {
-  return Array.from({ length: mostCookies }, (_, i) => `${name}${i === 0 ? '' : `-${i}`}=; Path=${path}; Max-Age=0`);
+  return Array.from({ length: maxCookies }, (_, i) => `${name}${i === 0 ? '' : `-${i}`}=; Path=${path}; Max-Age=0`);
 }
 
 function endOf({ until, refresh }: Session): number {

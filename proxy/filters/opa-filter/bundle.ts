@@ -11,7 +11,7 @@ export interface Bundle {
 export class BundleError extends Error {}
 
 /** Maximum unpacked size in bytes. */
-const longest = 32 * 1024 * 1024;
+const maxBytes = 32 * 1024 * 1024;
 
 /** Accepts a bundle, or a bare compiled policy. */
 export function readBundle(bytes: Buffer): Bundle {
@@ -30,10 +30,10 @@ function isModule(bytes: Buffer): boolean {
 
 function unpack(bytes: Buffer): Buffer {
   try {
-    return gunzipSync(bytes, { maxOutputLength: longest });
+    return gunzipSync(bytes, { maxOutputLength: maxBytes });
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') {
-      throw new BundleError(`the bundle has more than ${longest} bytes when unpacked`, { cause: error });
+      throw new BundleError(`the bundle has more than ${maxBytes} bytes when unpacked`, { cause: error });
     }
     const message =
       bytes[0] === 0x1f

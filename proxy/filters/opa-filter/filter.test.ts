@@ -3,7 +3,7 @@ import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import { BodyProbe } from '#test/support/body-probe.ts';
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -14,9 +14,9 @@ import { opaFilter } from './filter.ts';
 const bundle = readFileSync(path.join(import.meta.dirname, 'testdata/bundle.tar.gz'));
 const policy = { valueFrom: { configMapKeyRef: { name: 'policy', key: 'bundle' } } };
 
-function prepare(spec: object, bytes: Buffer = bundle, kit = new TestKit(opaFilter)): Promise<FilterBench> {
-  kit.values['ConfigMap//policy/bundle'] = bytes;
-  return FilterBench.prepared(opaFilter, { policy, ...spec }, kit);
+function prepare(spec: object, bytes: Buffer = bundle, deps = new TestDeps(opaFilter)): Promise<FilterBench> {
+  deps.values['ConfigMap//policy/bundle'] = bytes;
+  return FilterBench.prepared(opaFilter, { policy, ...spec }, deps);
 }
 
 const statusOf = ({ result, response }: FilterRun): unknown[] => [result, response?.status ?? null];
@@ -64,10 +64,10 @@ describe('OPAFilter', () => {
     ['/text', 'allow is neither true nor false'],
     ['/endless', 'the policy failed'],
   ])('refuses %s, for which there is no decision, and marks the response', async (target, reason) => {
-    const kit = new TestKit(opaFilter);
+    const deps = new TestDeps(opaFilter);
     const warnings: unknown[] = [];
-    kit.warn = (fields) => warnings.push(fields['reason']);
-    const bench = await prepare({}, bundle, kit);
+    deps.warn = (fields) => warnings.push(fields['reason']);
+    const bench = await prepare({}, bundle, deps);
     for (const run of [bench.send(target), bench.send(target)]) {
       expect([...statusOf(run), run.text]).toEqual(['opaDenied', 403, reason]);
       expect(run.response?.headers.get('x-eg-opa-error')).toBe('true');

@@ -29,7 +29,7 @@ export const opaFilter = defineFilter({
       return 'opaDenied';
     }
 
-    function judge(ctx: RequestContext, body: Buffer): string {
+    function checkPolicy(ctx: RequestContext, body: Buffer): string {
       const { request } = ctx;
       if (request === null) {
         reject(ctx, nothing);
@@ -56,9 +56,9 @@ export const opaFilter = defineFilter({
 
     return {
       handle(ctx) {
-        if (!spec.readBody || ctx.request === null) return judge(ctx, empty);
+        if (!spec.readBody || ctx.request === null) return checkPolicy(ctx, empty);
         return withRequestBody(ctx, (error, data) => {
-          if (error === null) return judge(ctx, data);
+          if (error === null) return checkPolicy(ctx, data);
           reject(ctx, rejection(scope, error.status, error.message));
           return 'opaDenied';
         });

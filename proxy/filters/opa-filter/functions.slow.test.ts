@@ -8,7 +8,7 @@ import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { FilterBench } from '#test/support/filter-run.ts';
 import { skippedBecause } from '#test/support/judged.ts';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import { fc } from '#test/support/property.ts';
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -321,10 +321,10 @@ seen := [r.path, r.raw_query, r.query, r.headers, r.body, sprintf("%d", [json.un
       body,
     };
     const expected = evaluated(rules, 'data.http.seen', bytes(JSON.stringify({ request })));
-    const kit = new TestKit(opaFilter);
-    kit.values['ConfigMap//policy/bundle'] = compiled(`${rules}\nallow := seen == ${JSON.stringify(expected)}`);
+    const deps = new TestDeps(opaFilter);
+    deps.values['ConfigMap//policy/bundle'] = compiled(`${rules}\nallow := seen == ${JSON.stringify(expected)}`);
     const policy = { valueFrom: { configMapKeyRef: { name: 'policy', key: 'bundle' } } };
-    const bench = await FilterBench.prepared(opaFilter, { policy, includedHeaders: 'X-User', readBody: true }, kit);
+    const bench = await FilterBench.prepared(opaFilter, { policy, includedHeaders: 'X-User', readBody: true }, deps);
     const send = (user: string): unknown =>
       bench.send(`/${escaped}?${raw_query}`, {
         method: 'POST',
@@ -341,12 +341,12 @@ describe.skipIf(reason !== '')(`a small compressed body${reason}`, () => {
     ['yaml.unmarshal', (count: number) => '- a\n'.repeat(count)],
     ['io.jwt.decode', (count: number) => token(`{"a":[${'{},'.repeat(count)}1]}`)],
   ])('cannot make %s build too many values', async (call, textOf) => {
-    const kit = new TestKit(opaFilter);
+    const deps = new TestDeps(opaFilter);
     const reasons: unknown[] = [];
-    kit.warn = (fields) => reasons.push(fields['reason']);
-    kit.values['ConfigMap//policy/bundle'] = compiled(`allow if count(${call}(input.request.body)) > 0`);
+    deps.warn = (fields) => reasons.push(fields['reason']);
+    deps.values['ConfigMap//policy/bundle'] = compiled(`allow if count(${call}(input.request.body)) > 0`);
     const policy = { valueFrom: { configMapKeyRef: { name: 'policy', key: 'bundle' } } };
-    const bench = await FilterBench.prepared(opaFilter, { policy, readBody: true }, kit);
+    const bench = await FilterBench.prepared(opaFilter, { policy, readBody: true }, deps);
     const results = [10, 400_000].map((count) => {
       const body = new BufferBody(Buffer.from(textOf(count)));
       return bench.send('/', { method: 'POST', body }, ({ request }) => request && noteDecompressed(request, 2000))

@@ -14,7 +14,7 @@ import {
   scriptedFilter,
   type Script,
   testContext,
-  TestKit,
+  TestDeps,
   testRequest,
 } from '#test/support/pipeline-kit.ts';
 import { answer, type RawOrigin, startRawOrigin } from '#test/support/raw-origin.ts';
@@ -48,12 +48,12 @@ interface Setting {
 interface Run {
   readonly ctx: Context;
   readonly done: Promise<void>;
-  readonly kit: TestKit;
+  readonly deps: TestDeps;
 }
 
 function start(setting: Setting, request: PipelineRequest | null = testRequest()): Run {
-  const kit = new TestKit(proxy as never, scriptedFilter(setting.scripts ?? {}));
-  if (setting.random !== undefined) (kit as { random: () => number }).random = setting.random;
+  const deps = new TestDeps(proxy as never, scriptedFilter(setting.scripts ?? {}));
+  if (setting.random !== undefined) (deps as { random: () => number }).random = setting.random;
   for (const [path, target] of Object.entries(setting.upstreams)) {
     const content = upstreamContentOf({
       ...(typeof target === 'number' ? { port: target } : {}),
@@ -61,9 +61,9 @@ function start(setting: Setting, request: PipelineRequest | null = testRequest()
     });
     const upstream =
       typeof target === 'number'
-        ? createUpstream(path, content, { ...clockOf(kit), random: kit.random, connectPolicy: allowAll })
+        ? createUpstream(path, content, { ...clockOf(deps), random: deps.random, connectPolicy: allowAll })
         : target;
-    kit.upstreams.set(path, upstream);
+    deps.upstreams.set(path, upstream);
     if ('dispose' in upstream) cleanUps.push(() => (upstream as { dispose(): void }).dispose());
   }
   const upstreams = Object.fromEntries(Object.keys(setting.upstreams).map((path) => [path, path]));
@@ -81,12 +81,12 @@ function start(setting: Setting, request: PipelineRequest | null = testRequest()
         ...Object.keys(setting.scripts ?? {}).map((name) => ({ name })),
       ],
     }),
-    kit,
+    deps,
   );
   const ctx = testContext(request);
   const { promise, resolve } = Promise.withResolvers<void>();
   pipeline.run(ctx, () => resolve());
-  return { ctx, done: promise, kit };
+  return { ctx, done: promise, deps };
 }
 
 /** Makes the next node run, whatever result a Proxy returns. */
@@ -95,8 +95,8 @@ function jumpsFrom(filter: string, next: string | undefined, index: number): Rec
   return Object.fromEntries(proxy.schema.results.map((result) => [result, `${next}${index}`]));
 }
 
-function clockOf(kit: TestKit) {
-  return { now: kit.now, timer: kit.timer };
+function clockOf(deps: TestDeps) {
+  return { now: deps.now, timer: deps.timer };
 }
 
 async function run(setting: Setting, request?: PipelineRequest | null): Promise<Context> {
@@ -192,9 +192,9 @@ describe('the outcome', () => {
 
   it('is 504 timeout if the origin is slow', async () => {
     const raw = await origin('');
-    const { ctx, done, kit } = start({ upstreams: { 'pools[0]': raw.port }, content: { timeout: 100 } });
+    const { ctx, done, deps } = start({ upstreams: { 'pools[0]': raw.port }, content: { timeout: 100 } });
     await raw.waitForRequests(1);
-    kit.clock.advance(100);
+    deps.clock.advance(100);
     await done;
     expect(outcome(ctx)).toEqual([504, 'proxy0(timeout)']);
   });
@@ -392,7 +392,7 @@ describe('the request', () => {
     };
     const content = upstreamContentOf({ port: raw.port });
     const real = createUpstream('real', content, {
-      ...clockOf(new TestKit()),
+      ...clockOf(new TestDeps()),
       random: () => 0,
       connectPolicy: allowAll,
     });
@@ -472,7 +472,7 @@ describe('a client that disconnects', () => {
     cleanUps.push(() => raw.close());
     const content = upstreamContentOf({ port: raw.port });
     const upstream = createUpstream('u', content, {
-      ...clockOf(new TestKit()),
+      ...clockOf(new TestDeps()),
       random: () => 0,
       connectPolicy: allowAll,
     });

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
-import { pipelineText, testContext, TestKit, testRequest } from '#test/support/pipeline-kit.ts';
+import { pipelineText, testContext, TestDeps, testRequest } from '#test/support/pipeline-kit.ts';
 import { proxy } from './filter.ts';
 
 it('serves a unit of an older operator, which has no upstream for the mirror pool', () => {
-  const kit = new TestKit(proxy);
-  kit.upstreams.set('main', {
+  const deps = new TestDeps(proxy);
+  deps.upstreams.set('main', {
     name: 'main',
     title: 'proxy#main',
     send(_, callbacks) {
@@ -17,6 +17,6 @@ it('serves a unit of an older operator, which has no upstream for the mirror poo
   const mirrorPool = { servers: [{ url: 'http://a.test' }], filter: { policy: 'random', permil: 1000 } };
   const filter = { name: 'proxy', kind: 'Proxy', spec: { pools: [{}], mirrorPool }, upstreams: { 'pools[0]': 'main' } };
   const ctx = testContext(testRequest());
-  buildPipeline(pipelineText({ filters: [filter] }), kit).run(ctx, () => {});
+  buildPipeline(pipelineText({ filters: [filter] }), deps).run(ctx, () => {});
   expect(ctx.answer?.status).toBe(204);
 });

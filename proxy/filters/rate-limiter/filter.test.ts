@@ -6,8 +6,8 @@ import { rateLimiter } from './filter.ts';
 
 const twoPerSecond = { name: 'p', limitForPeriod: 2, limitRefreshPeriod: '1s', timeoutDuration: '0s' };
 
-function bench(spec: object, kit?: FilterBench['kit']): FilterBench {
-  return new FilterBench(rateLimiter, { policies: [twoPerSecond], defaultPolicyRef: 'p', ...spec }, kit);
+function bench(spec: object, deps?: FilterBench['deps']): FilterBench {
+  return new FilterBench(rateLimiter, { policies: [twoPerSecond], defaultPolicyRef: 'p', ...spec }, deps);
 }
 
 const all = { urls: [{ url: { prefix: '/' } }] };
@@ -16,7 +16,7 @@ describe('RateLimiter', () => {
   it('refuses with 429, its header and Retry-After, and the result ends the flow', () => {
     const it = bench(all);
     expect([it.send().result, it.send().result]).toEqual(['', '']);
-    it.kit.clock.advance(300);
+    it.deps.clock.advance(300);
     const run = it.send();
     expect([run.result, run.end, run.response?.status, run.response?.body]).toEqual([
       'rateLimited',
@@ -27,7 +27,7 @@ describe('RateLimiter', () => {
     expect(run.response?.headers.get('x-eg-rate-limiter')).toBe('too-many-requests');
     expect(run.response?.headers.get('retry-after')).toBe('1');
     expect(run.ctx.failure).toMatchObject({ code: 'RateLimited', layer: 'pipeline', source: 'downstream' });
-    it.kit.clock.advance(700);
+    it.deps.clock.advance(700);
     expect(it.send().result).toBe('');
   });
 
@@ -35,7 +35,7 @@ describe('RateLimiter', () => {
     const it = bench({ ...all, policies: [{ ...twoPerSecond, limitRefreshPeriod: '90s' }] });
     it.send();
     it.send();
-    it.kit.clock.advance(500);
+    it.deps.clock.advance(500);
     expect(it.send().response?.headers.get('retry-after')).toBe('90');
   });
 
@@ -91,11 +91,11 @@ describe('RateLimiter', () => {
     const it = bench({ ...all, policies: [{ ...twoPerSecond, timeoutDuration: '1s' }] });
     it.send();
     it.send();
-    it.kit.clock.advance(400);
+    it.deps.clock.advance(400);
     const run = it.send();
-    it.kit.clock.advance(599);
+    it.deps.clock.advance(599);
     expect(run.end).toBeNull();
-    it.kit.clock.advance(1);
+    it.deps.clock.advance(1);
     expect([run.result, run.end]).toEqual(['', 'passed']);
   });
 
@@ -105,7 +105,7 @@ describe('RateLimiter', () => {
     it.send();
     const run = it.send();
     run.ctx.abort(new ProxyError('ClientAbort', 'gone'));
-    expect([run.result, run.end, run.response, it.kit.clock.pending]).toEqual(['', 'aborted', null, 0]);
+    expect([run.result, run.end, run.response, it.deps.clock.pending]).toEqual(['', 'aborted', null, 0]);
   });
 
   it("uses Easegress's defaults: 50 requests in 10 ms, and a wait of 100 ms", () => {
@@ -229,7 +229,7 @@ describe('RateLimiter', () => {
 
   it('shares one rate among the threads of the proxy', () => {
     const first = bench(all);
-    const second = bench(all, first.kit);
+    const second = bench(all, first.deps);
     expect([first.send().result, second.send().result, first.send().result]).toEqual(['', '', 'rateLimited']);
   });
 

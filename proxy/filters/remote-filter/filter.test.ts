@@ -6,7 +6,7 @@ import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { remoteFilter } from './filter.ts';
 
@@ -49,10 +49,10 @@ async function run(
   target = '/a%20b?c=d',
 ): Promise<FilterRun> {
   warnings.length = 0;
-  const kit = Object.assign(new TestKit(remoteFilter), {
+  const deps = Object.assign(new TestDeps(remoteFilter), {
     warn: (fields: Record<string, unknown>) => warnings.push(fields),
   });
-  const result = new FilterBench(remoteFilter, spec, kit).send(target, request);
+  const result = new FilterBench(remoteFilter, spec, deps).send(target, request);
   await vi.waitFor(() => expect(result.end).not.toBeNull(), { interval: 1, timeout: 20_000 });
   return result;
 }

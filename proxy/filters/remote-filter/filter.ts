@@ -16,10 +16,10 @@ import { applyReply, messageOf, readReply } from './messages.ts';
 import { remoteFilterSchema } from './schema.ts';
 
 /** As in Easegress. */
-const mostBody = 64 * 1024;
-const mostReply = 3 * mostBody;
+const maxBodyBytes = 64 * 1024;
+const maxReplyBytes = 3 * maxBodyBytes;
 /** The limit per filter and thread. More requests would only wait for an overloaded server. */
-const mostWaiting = 1000;
+const maxWaiting = 1000;
 const usualTimeoutMs = 30_000;
 
 export const remoteFilter = defineFilter({
@@ -52,7 +52,7 @@ class Remote {
   }
 
   handle(ctx: RequestContext, request: PipelineRequest): HandleResult {
-    if (this.waiting >= mostWaiting) return this.fail(ctx, new Error(`${mostWaiting} requests wait for the server`));
+    if (this.waiting >= maxWaiting) return this.fail(ctx, new Error(`${maxWaiting} requests wait for the server`));
     const left = new AbortController();
     const token = ctx.defer({
       aborted() {
@@ -71,9 +71,11 @@ class Remote {
 
   private async exchange(ctx: RequestContext, request: PipelineRequest, left: AbortSignal): Promise<string> {
     const { response } = ctx;
-    const requestBody = await whole('request', (done) => wholeRequest(request, done, mostBody));
+    const requestBody = await whole('request', (done) => wholeRequest(request, done, maxBodyBytes));
     const responseBody =
-      response === null ? Buffer.alloc(0) : await whole('response', (done) => wholeResponse(response, done, mostBody));
+      response === null
+        ? Buffer.alloc(0)
+        : await whole('response', (done) => wholeResponse(response, done, maxBodyBytes));
     const { url, options, scope } = this;
     const message = { request, requestBody, responseBody };
     const { status, body } = await scope.outbound.ask({
@@ -84,7 +86,7 @@ class Remote {
       signal: AbortSignal.any([left, AbortSignal.timeout(options.timeoutMs)]),
     });
     if (status < 200 || status >= 300) throw new Error(`the server responds with ${status}`);
-    if (body.length > mostReply) throw new Error(`the reply is longer than ${mostReply} bytes`);
+    if (body.length > maxReplyBytes) throw new Error(`the reply is longer than ${maxReplyBytes} bytes`);
     applyReply(ctx, message, readReply(body));
     return status === 205 ? 'responseAlready' : '';
   }

@@ -62,7 +62,7 @@ function allHold(tests: readonly Test[], run: Run): boolean {
 
 /** Compiled steps have no state, and thousands of routes share the same few steps. */
 const recent = new Map<string, CompiledStep>();
-const mostRecent = 512;
+const maxRecent = 512;
 
 function compileStep(step: Step): CompiledStep {
   const text = JSON.stringify(step);
@@ -70,7 +70,7 @@ function compileStep(step: Step): CompiledStep {
   if (known !== undefined) return known;
   const tests = (step.when ?? []).map(compileCondition);
   const compiled = step.onResponse === true ? postponed(tests, step) : { tests, effects: step.do.map(compileAction) };
-  if (recent.size >= mostRecent) recent.clear();
+  if (recent.size >= maxRecent) recent.clear();
   recent.set(text, compiled);
   return compiled;
 }

@@ -14,7 +14,7 @@ import {
 } from '#proxy/primitives/fields.ts';
 import { headerName, headerToken } from '../header-schema.ts';
 
-const longestText = 16_384;
+const maxTextLength = 16_384;
 /**
  * High enough that the size of a pipeline is the effective limit. One snippet directive can produce several steps or
  * actions.
@@ -24,7 +24,7 @@ const maxSteps = 32_768;
 const condition = z
   .strictObject({
     value: text('Text with variables to test. Without a test, it must be neither empty nor `0`.').optional(),
-    equals: text('The value is exactly this text, which may have variables.', longestText).optional(),
+    equals: text('The value is exactly this text, which may have variables.', maxTextLength).optional(),
     matches: regexpField('The value matches. The groups become `$1` to `$9`, named groups variables.').optional(),
     within: list(cidrField('An address or network.'), 16_384, 'The value is an address in one of these.').optional(),
     chance: z
@@ -45,7 +45,7 @@ const condition = z
 
 const header = {
   name: headerName('Name of the header. When headers are removed, `*` matches any text.'),
-  value: text('New value, with variables. An empty value removes the header.', longestText),
+  value: text('New value, with variables. An empty value removes the header.', maxTextLength),
 };
 
 const ownResults = [
@@ -66,12 +66,12 @@ const action = z
     set: z
       .strictObject({
         name: requiredText('Name of the variable, without `$`. `args` changes the query.', 256),
-        value: text('Its value, with variables.', longestText),
+        value: text('Its value, with variables.', maxTextLength),
       })
       .meta({ description: 'Sets a variable, also for later filters.' }),
-    path: requiredText('New path, decoded, with variables. The query is kept.', longestText),
-    query: text('New query without `?`, with variables.', longestText),
-    target: requiredText('New path and query as they are sent, with variables.', longestText),
+    path: requiredText('New path, decoded, with variables. The query is kept.', maxTextLength),
+    query: text('New query without `?`, with variables.', maxTextLength),
+    target: requiredText('New path and query as they are sent, with variables.', maxTextLength),
     maxBodySize: integer(
       'Refuses a request body with more bytes. It cannot raise the limit of the route.',
       0,
@@ -94,9 +94,12 @@ const action = z
     replaceInResponseHeader: z
       .strictObject({
         name: headerName('Name of the header.'),
-        prefix: text('Replaces this text, which may have variables, at the start of a value.', longestText).optional(),
+        prefix: text(
+          'Replaces this text, which may have variables, at the start of a value.',
+          maxTextLength,
+        ).optional(),
         matches: regexpField('Replaces the whole of a value that matches.').optional(),
-        with: text('The replacement, with variables and groups.', longestText),
+        with: text('The replacement, with variables and groups.', maxTextLength),
       })
       .refine(({ prefix, matches }) => (prefix === undefined) !== (matches === undefined), {
         error: 'either `prefix` or `matches`',
@@ -107,7 +110,7 @@ const action = z
         status: statusCode('Status code.', 200),
         location: text(
           'URL to redirect to, with variables. A path gets the scheme and host of the request.',
-          longestText,
+          maxTextLength,
         ).optional(),
         relative: flag('Leaves a `location` that is a path without scheme and host.').optional(),
         body: text('Body, with variables. They are escaped for HTML, XML and JSON.', 65_536).optional(),

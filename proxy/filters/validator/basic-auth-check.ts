@@ -12,7 +12,7 @@ import { type Check, Refusal, unavailable } from './refusals.ts';
 import { Verdicts } from './verdicts.ts';
 
 /** Limit for name and password, in bytes. Hashing time grows with the square of the length. */
-const longest = 1024;
+const maxBytes = 1024;
 
 export class BasicAuthCheck implements Check {
   private readonly source: PasswordSource;
@@ -37,10 +37,10 @@ export class BasicAuthCheck implements Check {
     if (credentials === null) return this.missing;
     const bytes = Buffer.from(credentials, 'base64');
     const colon = bytes.indexOf(0x3a);
-    if (colon === -1 || bytes.length > longest || !isUtf8(bytes)) return this.wrong;
+    if (colon === -1 || bytes.length > maxBytes || !isUtf8(bytes)) return this.wrong;
     const user = bytes.toString('utf8', 0, colon);
-    const judged = this.source(user, bytes.toString('utf8', colon + 1));
-    if (typeof judged === 'boolean') return judged ? this.admit(request, user) : this.wrong;
+    const checked = this.source(user, bytes.toString('utf8', colon + 1));
+    if (typeof checked === 'boolean') return checked ? this.admit(request, user) : this.wrong;
     const decide = (verdict: PasswordVerdict | null): Refusal | null => {
       if (verdict === null) return this.busy;
       const { isGood, name = user } = verdict;
@@ -55,7 +55,7 @@ export class BasicAuthCheck implements Check {
     };
     const digest = hash('sha256', this.salt + bytes.toString('latin1'), 'base64');
     const known = this.verdicts.known(digest);
-    return known === undefined ? this.verdicts.find(digest, judged).then(decide) : decide(known);
+    return known === undefined ? this.verdicts.find(digest, checked).then(decide) : decide(known);
   }
 
   private admit({ headers }: PipelineRequest, user: string): Refusal | null {

@@ -6,7 +6,7 @@ import { skippedBecause } from '#test/support/judged.ts';
 import { type DirectoryServer, installSlapd, startDirectory } from '#test/support/directory-server.ts';
 import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
 import { device, hooksOf } from '#test/support/packet-bench.ts';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
@@ -17,16 +17,16 @@ const installed = installSlapd();
 const reason = 'reason' in installed ? skippedBecause(installed.reason) : '';
 
 class Gateway {
-  readonly kit = new TestKit(validator);
+  readonly deps = new TestDeps(validator);
   readonly warnings: string[] = [];
   private readonly bench: FilterBench;
 
   constructor(ldap: Record<string, unknown>, outbound?: Outbound) {
-    this.kit.warn = (fields) => this.warnings.push(String(fields['reason']));
-    this.kit.values['Secret//ldap/password'] = Buffer.from('reader secret\n');
-    if (outbound !== undefined) this.kit.outbound = outbound;
+    this.deps.warn = (fields) => this.warnings.push(String(fields['reason']));
+    this.deps.values['Secret//ldap/password'] = Buffer.from('reader secret\n');
+    if (outbound !== undefined) this.deps.outbound = outbound;
     const spec = { basicAuth: { mode: 'LDAP', ldap: { baseDN: 'ou=people,dc=test', ...ldap } } };
-    this.bench = new FilterBench(validator, spec, this.kit);
+    this.bench = new FilterBench(validator, spec, this.deps);
   }
 
   async send(user: string, password: string): Promise<FilterRun> {

@@ -12,9 +12,9 @@ import { baseProblem, explainedLdap, isUserError, resultCode } from './ldap-erro
 import { escapedForDn, foldedName, nameInDn, nameOfEntry } from './ldap-names.ts';
 import { certificateFault, type LdapSpec } from './ldap-schema.ts';
 
-const patienceMs = 5000;
+const timeoutMs = 5000;
 /** Limit on concurrent binds. */
-const mostQuestions = 64;
+const maxQuestions = 64;
 const baseCheckIntervalMs = 60_000;
 const baseCheckTimeoutMs = 2000;
 /** The operation "Who am I?" (RFC 4532). */
@@ -62,8 +62,8 @@ export class Directory {
   async logIn(user: string, password: string): Promise<string | false | null> {
     // A bind without a password would succeed anonymously (RFC 4513 5.1.2).
     if (user === '' || password === '') return false;
-    if (this.asking >= mostQuestions) {
-      this.trouble(new Error(`${mostQuestions} logins are already waiting for the directory`));
+    if (this.asking >= maxQuestions) {
+      this.trouble(new Error(`${maxQuestions} logins are already waiting for the directory`));
       return null;
     }
     this.asking++;
@@ -92,21 +92,21 @@ export class Directory {
       isLate = true;
       // While it is connecting, the client only notices a socket that is destroyed with an error.
       tcp.destroy(new Error('late'));
-    }, patienceMs);
+    }, timeoutMs);
     let client: Client | null = null;
     try {
       client = new Client({
         url: `${useSSL ? 'ldaps' : 'ldap'}://directory`,
         // A fallback only: the deadline above closes the connection first.
-        timeout: 2 * patienceMs,
-        connectTimeout: 2 * patienceMs,
+        timeout: 2 * timeoutMs,
+        connectTimeout: 2 * timeoutMs,
         createConnection: () => tcp,
         createSecureConnection: () => this.secured(tcp),
       });
       if (!useSSL && !skipTLS) await client.startTLS();
       return await use(client, tcp);
     } catch (error) {
-      throw isLate ? new Error(`no answer within ${patienceMs / 1000} s`, { cause: error }) : error;
+      throw isLate ? new Error(`no answer within ${timeoutMs / 1000} s`, { cause: error }) : error;
     } finally {
       clearTimeout(deadline);
       await client?.unbind().catch(() => undefined);

@@ -22,13 +22,13 @@ export const validator = defineFilter({
       return 'invalid';
     }
 
-    function judge(ctx: RequestContext, request: PipelineRequest, first: number): string | Promise<string> {
+    function runChecks(ctx: RequestContext, request: PipelineRequest, first: number): string | Promise<string> {
       for (let i = first; i < checks.length; i++) {
         const verdict = (checks[i] as Check).check(request, ctx);
         if (verdict instanceof Promise) {
           return verdict.then((late) => {
             if (ctx.aborted !== null) return '';
-            return late === null ? judge(ctx, request, i + 1) : refuse(ctx, late);
+            return late === null ? runChecks(ctx, request, i + 1) : refuse(ctx, late);
           });
         }
         if (verdict !== null) return refuse(ctx, verdict);
@@ -37,7 +37,7 @@ export const validator = defineFilter({
     }
 
     return {
-      handle: (ctx) => (ctx.request === null ? refuse(ctx, nothing) : judge(ctx, ctx.request, 0)),
+      handle: (ctx) => (ctx.request === null ? refuse(ctx, nothing) : runChecks(ctx, ctx.request, 0)),
     };
   },
 });

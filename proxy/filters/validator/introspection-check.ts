@@ -13,8 +13,8 @@ import { scopeOf } from './token-rules.ts';
 import { type Verdict, Verdicts } from './verdicts.ts';
 
 /** Characters. */
-const longestToken = 16_384;
-const patienceMs = 5000;
+const maxTokenLength = 16_384;
+const timeoutMs = 5000;
 /** Some servers report an inactive token as an error. Other errors are about the gateway or the server. */
 const tokenErrors: ReadonlySet<string> = new Set([
   'invalid_grant',
@@ -46,13 +46,15 @@ export class IntrospectionCheck implements Check {
   check({ headers }: PipelineRequest): Refusal | null | Promise<Refusal | null> {
     const token = credentialsOf(headers, 'bearer') ?? '';
     if (token === '') return this.missing;
-    if (token.length > longestToken) return this.inactive;
-    const judge = (verdict: TokenVerdict | null): Refusal | null => {
+    if (token.length > maxTokenLength) return this.inactive;
+    const checkVerdict = (verdict: TokenVerdict | null): Refusal | null => {
       if (verdict === null) return this.unavailable;
       return verdict.isGood && nameUser(headers, verdict) ? null : this.inactive;
     };
     const known = this.verdicts.known(token);
-    return known === undefined ? this.verdicts.find(token, () => this.ask(token)).then(judge) : judge(known);
+    return known === undefined
+      ? this.verdicts.find(token, () => this.ask(token)).then(checkVerdict)
+      : checkVerdict(known);
   }
 }
 
@@ -69,7 +71,7 @@ function askingServer(spec: IntrospectionSpec, scope: FilterScope): (token: stri
   const trouble = scope.trouble(url);
   return async (token) => {
     const form = new URLSearchParams({ token });
-    const call = { url, headers, insecure, repeatable: true, signal: AbortSignal.timeout(patienceMs) };
+    const call = { url, headers, insecure, repeatable: true, signal: AbortSignal.timeout(timeoutMs) };
     try {
       const answer =
         clientId === '' ? postForm(scope.outbound, call, form) : client.post(call, form, 'client_secret_post');

@@ -2,7 +2,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
 import { LoginServer } from '#test/support/login-server.ts';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { sourceId } from '#proxy/primitives/sourced-text.ts';
@@ -18,16 +18,16 @@ afterEach(() => login.deviations.clear());
 afterAll(() => login[Symbol.asyncDispose]());
 
 class Gateway {
-  readonly kit = new TestKit(validator);
+  readonly deps = new TestDeps(validator);
   readonly warnings: string[] = [];
   unavailable = 0;
   private readonly bench: FilterBench;
 
   constructor(spec: Record<string, unknown>, outbound?: Outbound) {
-    this.kit.warn = (fields, message) => this.warnings.push(`${message}: ${String(fields['reason'])}`);
-    Object.assign(this.kit, { counter: () => () => this.unavailable++ });
-    if (outbound !== undefined) this.kit.outbound = outbound;
-    this.bench = new FilterBench(validator, spec, this.kit);
+    this.deps.warn = (fields, message) => this.warnings.push(`${message}: ${String(fields['reason'])}`);
+    Object.assign(this.deps, { counter: () => () => this.unavailable++ });
+    if (outbound !== undefined) this.deps.outbound = outbound;
+    this.bench = new FilterBench(validator, spec, this.deps);
   }
 
   async send(token: string): Promise<FilterRun> {
@@ -59,7 +59,7 @@ describe('tokens whose keys the issuer publishes', () => {
     await login.exchangeKey('second');
     expect(await gateway.status(old)).toBe(null);
     const fresh = await login.token('jwt');
-    gateway.kit.clock.advance(10_000);
+    gateway.deps.clock.advance(10_000);
     expect(await gateway.status(fresh)).toBe(null);
     expect(await gateway.status(old)).toBe(401);
   });
@@ -99,10 +99,10 @@ describe('tokens whose keys the issuer publishes', () => {
     login.fallSilent();
     const gateway = new Gateway(spec());
     const status = gateway.status(token);
-    gateway.kit.clock.advance(10_000);
+    gateway.deps.clock.advance(10_000);
     expect(await status).toBe(503);
     await login.exchangeKey('after the silence');
-    gateway.kit.clock.advance(60_000);
+    gateway.deps.clock.advance(60_000);
     expect(await gateway.status(await login.token('jwt'))).toBe(null);
   });
 
@@ -112,10 +112,10 @@ describe('tokens whose keys the issuer publishes', () => {
     const unknown = known.replace(/^[^.]+/, Buffer.from('{"alg":"RS256","kid":"next"}').toString('base64url'));
     expect(await gateway.status(known)).toBe(null);
     login.fail('/jwks', 502);
-    gateway.kit.clock.advance(10_000);
+    gateway.deps.clock.advance(10_000);
     expect([await gateway.status(unknown), await gateway.status(known)]).toEqual([503, null]);
     login.deviations.clear();
-    gateway.kit.clock.advance(10_000);
+    gateway.deps.clock.advance(10_000);
     expect(await gateway.status(unknown)).toBe(401);
   });
 
@@ -124,11 +124,11 @@ describe('tokens whose keys the issuer publishes', () => {
     const zipped = gzipSync(await (await fetch(`${login.issuer}/jwks`)).text());
     login.edit('/jwks', () => zipped);
     expect(await new Gateway(spec()).status(token)).toBe(null);
-    const kit = new TestKit(validator);
+    const deps = new TestDeps(validator);
     const jwks = { valueFrom: { secretKeyRef: { name: 'keys', key: 'set' } } };
-    kit.values[sourceId(jwks.valueFrom)] = zipped;
+    deps.values[sourceId(jwks.valueFrom)] = zipped;
     const headers = HeaderList.of(['Authorization', `Bearer ${token}`]);
-    expect(new FilterBench(validator, { jwt: { jwks } }, kit).send('/', { headers }).result).toBe('');
+    expect(new FilterBench(validator, { jwt: { jwks } }, deps).send('/', { headers }).result).toBe('');
   });
 
   it('are not looked up at an address that the connect policy forbids', async () => {

@@ -61,16 +61,16 @@ export class SignatureCheck implements Check {
     if ((this.ttl > 0 && Math.abs(age) > this.ttl) || age > claimed.expires) return this.expired;
     const secret = this.secrets.get(claimed.keyId);
     if (secret === undefined) return this.unknown;
-    if (!this.readsBody) return this.judge(request, claimed, secret, unsignedBody);
-    if (request.body === null) return this.judge(request, claimed, secret, emptyHash);
+    if (!this.readsBody) return this.checkSignature(request, claimed, secret, unsignedBody);
+    if (request.body === null) return this.checkSignature(request, claimed, secret, emptyHash);
     return new Promise((done) => {
       wholeRequest(request, (error, data) => {
-        done(error === null ? this.judge(request, claimed, secret, sha256Hex(data)) : this.unread(error));
+        done(error === null ? this.checkSignature(request, claimed, secret, sha256Hex(data)) : this.unread(error));
       });
     });
   }
 
-  private judge(request: PipelineRequest, claimed: Claimed, secret: string, bodyHash: string): Refusal | null {
+  private checkSignature(request: PipelineRequest, claimed: Claimed, secret: string, bodyHash: string): Refusal | null {
     const { scope, time, headers, signature, target } = claimed;
     const { algorithmValue: algorithm, signingKeyPrefix } = this.literal;
     const signed = { algorithm, time, scope, headers, bodyHash, plainPath: false };

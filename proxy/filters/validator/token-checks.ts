@@ -22,19 +22,19 @@ class Tokens {
   }
 
   /** `accept` applies further checks to a valid token. */
-  judge(
+  validateToken(
     request: PipelineRequest,
     token: string | null,
     accept: (valid: ValidToken) => Refusal | null,
   ): Refusal | null | Promise<Refusal | null> {
     if (token === null || token === '') return this.missing;
-    const verdict = (judged: ValidToken | TokenFault): Refusal | null => {
-      if (typeof judged === 'string') return this.refusalOf(judged);
+    const verdict = (checked: ValidToken | TokenFault): Refusal | null => {
+      if (typeof checked === 'string') return this.refusalOf(checked);
       request.verifiedToken = token;
-      return accept(judged);
+      return accept(checked);
     };
-    const judged = this.rules.judge(token);
-    return judged instanceof Promise ? judged.then(verdict) : verdict(judged);
+    const checked = this.rules.validateToken(token);
+    return checked instanceof Promise ? checked.then(verdict) : verdict(checked);
   }
 
   refusalOf(fault: TokenFault): Refusal {
@@ -60,7 +60,7 @@ export class JwtCheck implements Check {
   check(request: PipelineRequest): Refusal | null | Promise<Refusal | null> {
     const { headers } = request;
     const cookie = this.cookie === '' ? '' : cookieOf(headers, this.cookie);
-    return this.tokens.judge(request, cookie === '' ? credentialsOf(headers, 'bearer') : cookie, acceptAll);
+    return this.tokens.validateToken(request, cookie === '' ? credentialsOf(headers, 'bearer') : cookie, acceptAll);
   }
 }
 
@@ -75,7 +75,7 @@ export class AccessTokenCheck implements Check {
 
   check(request: PipelineRequest): Refusal | null | Promise<Refusal | null> {
     const { headers } = request;
-    return this.tokens.judge(request, credentialsOf(headers, 'bearer'), (valid) =>
+    return this.tokens.validateToken(request, credentialsOf(headers, 'bearer'), (valid) =>
       nameUser(headers, valid) ? null : this.tokens.refusalOf('malformed'),
     );
   }

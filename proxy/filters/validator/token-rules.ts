@@ -53,13 +53,13 @@ export class TokenRules {
   }
 
   /** Only returns a promise while the issuer's keys are being fetched. */
-  judge(token: string): ValidToken | TokenFault | Promise<ValidToken | TokenFault> {
-    const judged = this.judgeNow(token);
-    if (this.source.renew === undefined || typeof judged !== 'string' || !mayBeNewer.has(judged)) return judged;
-    return this.source.renew().then(() => this.judgeNow(token));
+  validateToken(token: string): ValidToken | TokenFault | Promise<ValidToken | TokenFault> {
+    const checked = this.validateNow(token);
+    if (this.source.renew === undefined || typeof checked !== 'string' || !mayBeNewer.has(checked)) return checked;
+    return this.source.renew().then(() => this.validateNow(token));
   }
 
-  private judgeNow(token: string): ValidToken | TokenFault {
+  private validateNow(token: string): ValidToken | TokenFault {
     const { value: keys } = this.source;
     if (keys === null) return 'unavailable';
     if (keys !== this.keys) {

@@ -1,7 +1,7 @@
 import { hashSync } from 'bcryptjs';
 import { describe, expect, it } from 'vitest';
 import { FilterBench } from '#test/support/filter-run.ts';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { validator } from './filter.ts';
 
@@ -10,11 +10,11 @@ const line = `zoë:${hash}`;
 const utf16 = (): Buffer => Buffer.from(`\uFEFF${line}\r\n`, 'utf16le');
 
 async function logIn(file: string | Buffer, password: string): Promise<number | 'passed'> {
-  const kit = new TestKit(validator);
-  kit.values['Secret//users/auth'] = file;
+  const deps = new TestDeps(validator);
+  deps.values['Secret//users/auth'] = file;
   const users = { valueFrom: { secretKeyRef: { name: 'users', key: 'auth' } } };
   const headers = HeaderList.of(['Authorization', `Basic ${Buffer.from(`zoë:${password}`).toString('base64')}`]);
-  const run = new FilterBench(validator, { basicAuth: { users } }, kit).send('/', { headers });
+  const run = new FilterBench(validator, { basicAuth: { users } }, deps).send('/', { headers });
   await expect.poll(() => run.end).not.toBeNull();
   return run.response?.status ?? 'passed';
 }

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';
 import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { TestKit } from '#test/support/pipeline-kit.ts';
+import { TestDeps } from '#test/support/pipeline-kit.ts';
 import {
   assemble,
   call,
@@ -84,7 +84,7 @@ describe('what a module reads', () => {
     const second = raw(0x20, 0, value(4 + 6), 0x6a);
     const module = assemble({ init: [call('host_log', 2, second)] });
     const bench = await FilterBench.prepared(wasmHost, specOf(module, { parameters: { a: 'grüß' } }));
-    expect(bench.kit.logged).toEqual(['warn grüß']);
+    expect(bench.deps.logged).toEqual(['warn grüß']);
   });
 
   it('is not written to the freed memory that `wasm_alloc` of the Rust SDK returns', async () => {
@@ -128,7 +128,7 @@ describe('what a module reads', () => {
       6,
       's',
     ]);
-    expect(bench.kit.logged).toEqual(['info Server: s\r\n']);
+    expect(bench.deps.logged).toEqual(['info Server: s\r\n']);
   });
 
   it.each([
@@ -225,7 +225,7 @@ describe('what a module changes', () => {
       returns(call('host_cluster_count_key', 'n/')),
     );
     expect(bench.send().result).toBe('wasmResult2');
-    const { now, ...rest } = bench.kit.stores.all()[0]?.replica.texts() ?? {};
+    const { now, ...rest } = bench.deps.stores.all()[0]?.replica.texts() ?? {};
     const int = '9007199254740993';
     expect(rest).toEqual({ 'n/int': int, copy: int, 'n/float': '0.5', bytes: 'YWJj', text: 'YWJj', random: '0.5' });
     expect(Date.now() - Number(now)).toBeLessThan(60_000);
@@ -245,7 +245,7 @@ describe('what a module changes', () => {
       returns(raw(call('wasi_snapshot_preview1.sock_accept', 0, 0, 0), value(52), 0x46)),
     );
     for (let i = 0; i < 150; i++) expect(bench.send().result).toBe('wasmResult1');
-    expect(bench.kit.logged).toEqual(Array.from({ length: 100 }, () => 'warn hihi'));
+    expect(bench.deps.logged).toEqual(Array.from({ length: 100 }, () => 'warn hihi'));
   });
 });
 
@@ -307,7 +307,7 @@ describe('a run that fails', () => {
     const bench = await benchOf(when(has('Flag'), forever()));
     const outcomes = Array.from({ length: 5 }, () => outcome(bench.send('/', flagged())));
     expect([outcomes[0], outcomes[4]]).toEqual(['wasmError 500', 'outOfVM 503']);
-    bench.kit.clock.advance(5000);
+    bench.deps.clock.advance(5000);
     expect(outcome(bench.send())).toBe(' 200');
   });
 });
@@ -315,14 +315,14 @@ describe('a run that fails', () => {
 describe('maxConcurrency', () => {
   it('makes a request wait while another thread runs the module', async () => {
     const bench = await FilterBench.prepared(wasmHost, specOf(wasmModule(), { maxConcurrency: 1 }));
-    const slots = bench.kit.shared('pipeline/default/line/it/runs', 64);
-    slots[0] = 1 + Math.floor(bench.kit.now() / 1000);
+    const slots = bench.deps.shared('pipeline/default/line/it/runs', 64);
+    slots[0] = 1 + Math.floor(bench.deps.now() / 1000);
     const refused = bench.send();
-    for (let ms = 0; ms < 5001; ms++) bench.kit.clock.advance(1);
+    for (let ms = 0; ms < 5001; ms++) bench.deps.clock.advance(1);
     const waiting = bench.send();
     expect([refused.result, waiting.result]).toEqual(['outOfVM', null]);
     slots[0] = 0;
-    bench.kit.clock.advance(1);
+    bench.deps.clock.advance(1);
     expect([outcome(waiting), slots[0]]).toEqual([' 200', 0]);
   });
 });
@@ -355,10 +355,10 @@ describe('a module that cannot be used', () => {
     [wasmModule(raw(value(0), 0x24, 1)), 'damaged or incomplete'],
     [wasmModule(raw(0xfe, 0x03, 0)), 'not supported (0xfe)'],
   ])('is rejected by the proxy (%#)', async (module, message) => {
-    const kit = new TestKit(wasmHost);
-    kit.values['Secret//code/module'] = module;
+    const deps = new TestDeps(wasmHost);
+    deps.values['Secret//code/module'] = module;
     const code = { valueFrom: { secretKeyRef: { name: 'code', key: 'module' } } };
-    await expect(FilterBench.prepared(wasmHost, { code }, kit)).rejects.toThrow(message);
+    await expect(FilterBench.prepared(wasmHost, { code }, deps)).rejects.toThrow(message);
   });
 });
 
@@ -369,10 +369,10 @@ describe('code', () => {
     ['gzip', gzipSync(saying('a'))],
     ['base64 with line breaks', Buffer.from(saying('a').toString('base64').replace(/.{76}/g, '$&\r\n'))],
   ])('may be a file in %s', async (_, stored) => {
-    const kit = new TestKit(wasmHost);
-    kit.values['File/a.wasm'] = stored;
+    const deps = new TestDeps(wasmHost);
+    deps.values['File/a.wasm'] = stored;
     const digest = `SHA256:${sha256Hex(stored).toUpperCase()}`;
-    expect((await FilterBench.prepared(wasmHost, { code: 'a.wasm', digest }, kit)).send().text).toBe('a');
+    expect((await FilterBench.prepared(wasmHost, { code: 'a.wasm', digest }, deps)).send().text).toBe('a');
   });
 
   it('from a URL names a server, which `tenancy: strict` checks', () => {
@@ -391,10 +391,10 @@ describe('code', () => {
       code: `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`,
       digest: sha256Hex(saying(text)),
     });
-    const kit = new TestKit(wasmHost);
+    const deps = new TestDeps(wasmHost);
     const reasons: unknown[] = [];
-    kit.warn = ({ reason }) => void reasons.push(reason);
-    const bench = await FilterBench.prepared(wasmHost, from('/first'), kit);
+    deps.warn = ({ reason }) => void reasons.push(reason);
+    const bench = await FilterBench.prepared(wasmHost, from('/first'), deps);
     expect(outcome(bench.send())).toBe('outOfVM 503');
     await vi.waitFor(() => expect(bench.send().text).toBe('/first'), 10_000);
 
@@ -407,10 +407,10 @@ describe('code', () => {
     await vi.waitFor(() => expect(bench.send().text).toBe('/second'), 10_000);
 
     // Knowing the digest gains another tenant nothing, and its download is subject to the connect policy.
-    const other = new TestKit(wasmHost);
+    const other = new TestDeps(wasmHost);
     other.title = 'other';
     other.outbound = new Outbound({ ...allowAll, allows: () => false });
-    other.warn = kit.warn;
+    other.warn = deps.warn;
     const stranger = await FilterBench.prepared(wasmHost, from('/second'), other);
     await vi.waitFor(() => expect(reasons[1]).toContain('forbidden address'), 10_000);
     expect(outcome(stranger.send())).toBe('outOfVM 503');

@@ -86,7 +86,7 @@ function download(spec: WasmHostSpec, scope: FilterScope, use: ModuleUse): Progr
 }
 
 const results = ['', ...moduleResults];
-const slotPatienceMs = 5000;
+const slotTimeoutMs = 5000;
 
 class WasmHost implements FilterInstance {
   private readonly source: ProgramSource;
@@ -154,7 +154,7 @@ class WasmHost implements FilterInstance {
   private inSlot(program: Program, run: Run): ResultOrToken {
     if (this.slots.take(true)) return this.runAndRelease(program, run);
     const { scope } = this;
-    const deadline = scope.now() + slotPatienceMs;
+    const deadline = scope.now() + slotTimeoutMs;
     const token = run.ctx.defer();
     const retry = (): void => {
       if (run.ctx.aborted !== null) return;

@@ -68,14 +68,14 @@ const lingerMs = 5000;
 
 class WebSocketCall extends PoolCall {
   private readonly limits: WebSocketPool;
-  private readonly kit: FilterScope;
+  private readonly deps: FilterScope;
   private up: LimitedMessages | null = null;
   private down: LimitedMessages | null = null;
 
   constructor(ctx: RequestContext, pool: WebSocketPool, scope: FilterScope) {
     super(ctx, pool, scope);
     this.limits = pool;
-    this.kit = scope;
+    this.deps = scope;
   }
 
   override begin(request: PipelineRequest): ReturnType<PoolCall['begin']> {
@@ -98,10 +98,10 @@ class WebSocketCall extends PoolCall {
   }
 
   private tooLong(side: 'client' | 'server', other: LimitedMessages | null): void {
-    this.kit.count('oversized');
-    this.ctx.addTag(`${this.kit.name}: a message of the ${side} was longer than ${side}MaxMsgSize`);
+    this.deps.count('oversized');
+    this.ctx.addTag(`${this.deps.name}: a message of the ${side} was longer than ${side}MaxMsgSize`);
     other?.close();
-    this.kit.timer(lingerMs, () => {
+    this.deps.timer(lingerMs, () => {
       this.up?.leave();
       this.down?.leave();
     });

@@ -37,7 +37,7 @@ const serverSchema = z
   })
   .meta({ description: 'A server.' });
 
-const mostBytes = 2_147_483_647;
+const maxBytes = 2_147_483_647;
 const usualSize = 32_768;
 const { service, serviceRegistry, serviceName, serverTags, loadBalance, filter } = poolSchema.shape;
 
@@ -53,14 +53,14 @@ const webSocketPoolSchema = z
     clientMaxMsgSize: integer(
       'Maximum size in bytes of a message from the client. -1 disables the limit.',
       -1,
-      mostBytes,
+      maxBytes,
     )
       .default(usualSize)
       .meta({ restricts: true }),
     serverMaxMsgSize: integer(
       'Maximum size in bytes of a message from the server. -1 disables the limit.',
       -1,
-      mostBytes,
+      maxBytes,
     ).default(usualSize),
     originPatterns: list(
       requiredText('A glob pattern.').refine((pattern) => compileGlob(pattern) !== null, {

@@ -75,7 +75,7 @@ export class Connection implements Receiver {
     this.#broker = broker;
     this.#stream = stream;
     this.#peer = peer;
-    this.#outbox = new Outbox(stream, broker.turns, this);
+    this.#outbox = new Outbox(stream, broker.fairQueue, this);
     const onEnd = (): void => {
       this.#inputEnded = true;
       this.read();
@@ -90,13 +90,13 @@ export class Connection implements Receiver {
   }
 
   send(delivery: Delivery): boolean {
-    const { encoder, counters, turns, settings } = this.#broker;
+    const { encoder, counters, fairQueue, settings } = this.#broker;
     const packet = encoder.encode(delivery, this.#version === 5);
     if (packet.size > this.#maxSendBytes) return false;
     this.#outbox.publish(packet, delivery.packetId);
     counters.sent[delivery.qos]++;
     counters.sentBytes += packet.size;
-    turns.spend(packet.size);
+    fairQueue.spend(packet.size);
     if (delivery.qos !== 0 && settings.retryIntervalMs > 0 && this.#version !== 5) {
       (this.#retries ??= new Retries()).sent(delivery, performance.now());
     }
@@ -245,7 +245,7 @@ export class Connection implements Receiver {
   /** Returns true if it needs more bytes, and false if it has to wait for something else. */
   #readPackets(): boolean {
     const inbox = this.#inbox;
-    const { turns, settings } = this.#broker;
+    const { fairQueue, settings } = this.#broker;
     while (!this.closed && !this.#waiting) {
       const link = this.#link;
       if (!link && (inbox.peek() ?? header.connect) !== header.connect) {
@@ -260,15 +260,15 @@ export class Connection implements Receiver {
       }
       if (this.#version === 3) ignoreFlags(inbox);
       const size = inbox.end - inbox.start;
-      if (turns.exhausted) {
+      if (fairQueue.exhausted) {
         this.#waiting = true;
-        turns.readLater(this);
+        fairQueue.readLater(this);
       }
       if (this.#waiting || this.#mustWait(size)) {
         inbox.putBack();
         break;
       }
-      turns.spend(size);
+      fairQueue.spend(size);
       if (link) this.#handle(link, size);
       else this.#connect(size);
     }
@@ -430,7 +430,7 @@ export class Connection implements Receiver {
 
   #waitFor(work: Promise<void>): void {
     this.#waiting = true;
-    this.#broker.turns.spend(controlPacketCost);
+    this.#broker.fairQueue.spend(controlPacketCost);
     work.then(
       () => this.takeTurn(),
       (error: unknown) => this.#fail(error),

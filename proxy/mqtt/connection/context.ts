@@ -16,7 +16,7 @@ import { code } from '../wire/codes.ts';
 import type { PublishEncoder } from '../wire/encode-publish.ts';
 import type { Outbox } from './outbox.ts';
 import type { RateWindow } from './rate-window.ts';
-import type { Turns } from './turns.ts';
+import type { FairQueue } from './turns.ts';
 
 export interface BrokerContext {
   settings: BrokerSettings;
@@ -28,7 +28,7 @@ export interface BrokerContext {
   bufferedBytes: number;
   readonly store: Store;
   readonly counters: BrokerCounters;
-  readonly turns: Turns;
+  readonly fairQueue: FairQueue;
   readonly encoder: PublishEncoder;
   readonly connectRate: RateWindow;
   /** The admitted connections by client id. */

@@ -4,7 +4,7 @@
 import type { Writable } from 'node:stream';
 
 import type { EncodedPublish } from '../wire/encode-publish.ts';
-import type { Turns } from './turns.ts';
+import type { FairQueue } from './turns.ts';
 
 /** A number stands for two bytes, so acknowledgements and packet identifiers allocate nothing. */
 type Piece = Buffer | number;
@@ -20,16 +20,16 @@ export class Outbox {
   /** When the client stopped reading pending data, according to `performance.now`. */
   blockedSince: number | undefined;
   readonly #stream: Writable;
-  readonly #turns: Turns;
+  readonly #turns: FairQueue;
   readonly #owner: { onWritable(): void };
   #pieces: Piece[] | undefined;
   #weight = 0;
   #unreadReplies = 0;
   #scheduled = false;
 
-  constructor(stream: Writable, turns: Turns, owner: { onWritable(): void }) {
+  constructor(stream: Writable, fairQueue: FairQueue, owner: { onWritable(): void }) {
     this.#stream = stream;
-    this.#turns = turns;
+    this.#turns = fairQueue;
     this.#owner = owner;
   }
 

@@ -5,9 +5,9 @@
 /** About 500 small packets, or 128 KiB. */
 const workPerTurn = 512;
 /** A backlog of writes gets as much time as all other work took since the last turn, within these limits. */
-const writingMs = { least: 0.2, most: 2 };
+const writingMs = { least: 0.2, maxMs: 2 };
 
-export class Turns {
+export class FairQueue {
   #work = workPerTurn;
   #scheduled = false;
   /** When the last turn ended, if it left writers waiting. */
@@ -44,7 +44,7 @@ export class Turns {
     this.#work = workPerTurn;
     for (let left = this.#readers.length; left > 0 && !this.exhausted; left--) this.#readers.shift()?.takeTurn();
     let now = performance.now();
-    const end = now + Math.min(Math.max(now - this.#yieldedAt, writingMs.least), writingMs.most);
+    const end = now + Math.min(Math.max(now - this.#yieldedAt, writingMs.least), writingMs.maxMs);
     for (let left = this.#writers.length; left > 0 && now < end; left--) {
       this.#writers.shift()?.flush();
       now = performance.now();

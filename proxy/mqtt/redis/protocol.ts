@@ -9,7 +9,7 @@ import type {
   PublishResult,
   QoS,
   SessionSummary,
-  StoreFigures,
+  StoreStats,
 } from '../store/store.ts';
 
 /** Name prefix of the proxies that maintain `connected:SHARE`. Older proxies have a bare UUID. */
@@ -51,7 +51,7 @@ export interface Results {
     readonly outOfMemory: boolean;
     /** Grows with each message. */
     readonly sequence: number;
-    readonly figures: StoreFigures;
+    readonly figures: StoreStats;
   };
   readonly returnWill: false;
   readonly wait: false;

@@ -13,7 +13,7 @@ import type {
   SessionQuery,
   SessionSummary,
   Store,
-  StoreFigures,
+  StoreStats,
   StoreLimits,
   StoreOptions,
 } from '../store/store.ts';
@@ -25,7 +25,7 @@ import { RedisSession, type SessionHome } from './redis-session.ts';
 import type { Log } from '#proxy/process/log.ts';
 
 const FIRST_RETRY_MS = 100;
-const LONGEST_RETRY_MS = 2000;
+const MAX_RETRY_MS = 2000;
 /** The longest expiry that MQTT can express. */
 const MAX_EXPIRY_SECONDS = 0xff_ff_ff_ff;
 /** Lua would write a far larger number with an exponent, which the server refuses. */
@@ -62,7 +62,7 @@ class RedisStore implements Store {
   #outOfMemory = false;
   #sequence = 0;
   #closed = false;
-  #figures: StoreFigures = {
+  #figures: StoreStats = {
     sessions: 0,
     subscriptions: 0,
     queuedMessages: 0,
@@ -97,9 +97,18 @@ class RedisStore implements Store {
     const session = new RedisSession({ link, home: this.#home, receiver, receiveMaximum, expirySeconds, origin });
     // The reply may already contain messages for this session.
     this.#sessions.set(connection, session);
-    const wish = { clientId, connection, username, commonName, address, cleanStart, receiveMaximum, expirySeconds };
+    const connectOptions = {
+      clientId,
+      connection,
+      username,
+      commonName,
+      address,
+      cleanStart,
+      receiveMaximum,
+      expirySeconds,
+    };
     const { alias, sparesOthers } = request;
-    const fields = { ...wish, alias, sparesOthers, will: will && { ...will, message: undefined } };
+    const fields = { ...connectOptions, alias, sparesOthers, will: will && { ...will, message: undefined } };
     const body = will && encodeMessage(will.message);
     let result: Results['open'] | false = false;
     try {
@@ -130,7 +139,7 @@ class RedisStore implements Store {
     return this.#link.run('terminate', { clientId: clientId.toWellFormed() });
   }
 
-  figures(): StoreFigures {
+  figures(): StoreStats {
     return this.#figures;
   }
 
@@ -233,7 +242,7 @@ class RedisStore implements Store {
     }
     this.fault = error.message;
     this.#retry = setTimeout(() => (this.#link = this.#connect()), this.#retryMs * (0.5 + Math.random() / 2)).unref();
-    this.#retryMs = Math.min(this.#retryMs * 2, LONGEST_RETRY_MS);
+    this.#retryMs = Math.min(this.#retryMs * 2, MAX_RETRY_MS);
   }
 
   #fields(): { readonly object: string; readonly endpoint: string } {

@@ -15,7 +15,7 @@ import type {
   SessionQuery,
   SessionSummary,
   Store,
-  StoreFigures,
+  StoreStats,
   StoreLimits,
   StoreOptions,
   Will,
@@ -118,7 +118,7 @@ export class MemoryStore implements Store {
     return state !== undefined;
   }
 
-  figures(): StoreFigures {
+  figures(): StoreStats {
     const { subscriptions, retained } = this.#routing;
     return {
       sessions: this.#sessions.size,

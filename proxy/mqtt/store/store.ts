@@ -164,7 +164,7 @@ export interface SessionQuery {
   readonly limit: number;
 }
 
-export interface StoreFigures {
+export interface StoreStats {
   /** With or without a connection. */
   readonly sessions: number;
   readonly subscriptions: number;
@@ -190,7 +190,7 @@ export interface Store extends AsyncDisposable {
   /** True until a shared store has responded for the first time. */
   readonly isStarting?: boolean;
   /** A shared store returns its last known stats. */
-  figures(): StoreFigures;
+  figures(): StoreStats;
   /** Lower limits discard nothing that is already stored. */
   setLimits(limits: StoreLimits): void;
 }

@@ -12,8 +12,8 @@ export interface FrameSink {
 }
 
 const empty = Buffer.alloc(0);
-const longestHead = 14;
-const longestControl = 125;
+const maxFrameHeaderBytes = 14;
+const maxControlFrameBytes = 125;
 
 /** A whole frame from the server, which does not mask. */
 export function frameOf(opcode: number, parts: readonly Buffer[]): Buffer {
@@ -67,7 +67,7 @@ export class FrameReader {
     const second = data.readUInt8(1);
     if ((first & 0x70) !== 0 || (second & 0x80) === 0) return this.close(closeCodes.protocolError);
     const stated = second & 0x7f;
-    const size = stated === 127 ? longestHead : stated === 126 ? 8 : 6;
+    const size = stated === 127 ? maxFrameHeaderBytes : stated === 126 ? 8 : 6;
     if (data.length < size) return 0;
     if (stated === 127 && data.readUInt16BE(2) !== 0) return this.close(closeCodes.protocolError);
     const length = stated === 127 ? data.readUIntBE(4, 6) : stated === 126 ? data.readUInt16BE(2) : stated;
@@ -76,7 +76,8 @@ export class FrameReader {
     const opcode = first & 0x0f;
     const isLast = first >= 0x80;
     if (opcode >= opcodes.close) {
-      if (!isLast || length > longestControl || opcode > opcodes.pong) return this.close(closeCodes.protocolError);
+      if (!isLast || length > maxControlFrameBytes || opcode > opcodes.pong)
+        return this.close(closeCodes.protocolError);
       if (opcode === opcodes.close) return this.close(closeCodes.normal);
       if (data.length < size + length) return 0;
       if (opcode === opcodes.ping) this.sink.ping(this.unmasked(data.subarray(size, size + length)));

@@ -88,7 +88,7 @@ function readChain(text: string): readonly [X509Certificate, ...X509Certificate[
 }
 
 /** Clients do not follow longer chains, and searching many certificates for each issuer is slow. */
-const longestChain = 10;
+const maxChainLength = 10;
 
 /**
  * RFC 5246 7.4.2: the sender's certificate first, then each certificate's issuer. The rest follow in their original
@@ -98,7 +98,7 @@ function inOrder(leaf: X509Certificate, chain: readonly X509Certificate[]): read
   const sorted = [leaf];
   const rest = new Set(chain);
   rest.delete(leaf);
-  for (let last = leaf; sorted.length < longestChain;) {
+  for (let last = leaf; sorted.length < maxChainLength;) {
     const issuer = [...rest].find((each) => last.checkIssued(each));
     if (issuer === undefined) break;
     sorted.push(issuer);

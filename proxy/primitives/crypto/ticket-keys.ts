@@ -20,7 +20,7 @@ export const ticketEpochMs = 12 * 3_600_000;
 
 export const secretBytes = 32;
 /** The maximum number of epochs to catch up on, one by one: more than a year. */
-const mostBehind = 1_000;
+const maxEpochsBehind = 1_000;
 
 /** The secret of one epoch, as passed between threads. */
 export interface TicketSecret {
@@ -54,7 +54,7 @@ export class TicketSecrets {
   /** Adopts a secret and derives later ones from it. Returns false if it was already adopted or is unusable. */
   take({ epoch, bytes }: TicketSecret, now: number): boolean {
     const taken = `${epoch} ${sha256(bytes).toString('hex')}`;
-    const usable = bytes.length === secretBytes && Math.abs(epochAt(now) - epoch) <= mostBehind;
+    const usable = bytes.length === secretBytes && Math.abs(epochAt(now) - epoch) <= maxEpochsBehind;
     if (taken === this.taken || !usable) return false;
     this.taken = taken;
     this.current.bytes.fill(0);

@@ -12,7 +12,7 @@ import { incomingRequest, readResponse, type ReadResponse, type RequestParts } f
 /** Gets a `Request`, or an event with `invoke: cloudevent`. */
 export type Handler = (input: unknown, context: Context) => unknown;
 
-interface CallKit {
+interface CallDeps {
   readonly post: Post;
   readonly bodies: Bodies;
   readonly output: Output;
@@ -21,20 +21,20 @@ interface CallKit {
 export class Calls {
   private readonly handler: Handler;
   private readonly data: WorkerData;
-  private readonly kit: CallKit;
+  private readonly deps: CallDeps;
   private readonly running = new Map<number, Call>();
 
-  constructor(handler: Handler, data: WorkerData, kit: CallKit) {
+  constructor(handler: Handler, data: WorkerData, deps: CallDeps) {
     this.handler = handler;
     this.data = data;
-    this.kit = kit;
+    this.deps = deps;
   }
 
   start(message: CallMessage): void {
     const { id } = message;
     // While this thread was busy, the main thread may have given the call to another worker.
     if (Atomics.compareExchange(this.data.cells, cell.claimed, id - 1, id) !== id - 1) return;
-    const call = new Call(message, this.kit, this.running);
+    const call = new Call(message, this.deps, this.running);
     this.running.set(id, call);
     void this.run(call);
   }
@@ -50,7 +50,7 @@ export class Calls {
     try {
       const result = await (data.invoke === 'http'
         ? handler(request, context)
-        : callWithEvents(request, (event) => handler(event, context), { data, output: this.kit.output }));
+        : callWithEvents(request, (event) => handler(event, context), { data, output: this.deps.output }));
       const response = readResponse(result);
       if (response === null) call.answerNothing(result);
       else call.answer(response instanceof Promise ? await response : response);
@@ -62,16 +62,16 @@ export class Calls {
 
 class Call implements RequestParts {
   readonly message: CallMessage;
-  private readonly kit: CallKit;
+  private readonly deps: CallDeps;
   private readonly running: Map<number, Call>;
   private controller: AbortController | null = null;
   /** Counts the response and each `waitUntil` promise. */
   private pending = 1;
   private aborted = false;
 
-  constructor(message: CallMessage, kit: CallKit, running: Map<number, Call>) {
+  constructor(message: CallMessage, deps: CallDeps, running: Map<number, Call>) {
     this.message = message;
-    this.kit = kit;
+    this.deps = deps;
     this.running = running;
   }
 
@@ -80,7 +80,7 @@ class Call implements RequestParts {
   }
 
   stream(): ReadableStream<Uint8Array> {
-    return withLength(this.kit.bodies.read(this.message.id), this.message.length);
+    return withLength(this.deps.bodies.read(this.message.id), this.message.length);
   }
 
   /** The first value, without building the request's `Headers`. */
@@ -97,9 +97,9 @@ class Call implements RequestParts {
       stream?.cancel(unread).catch(() => {});
       return this.settle();
     }
-    if (stream !== null) this.kit.bodies.write(id, stream, (error) => this.settle(error));
+    if (stream !== null) this.deps.bodies.write(id, stream, (error) => this.settle(error));
     const done = stream === null && this.pending === 1;
-    this.kit.post({ type: 'answer', id, answer, done });
+    this.deps.post({ type: 'answer', id, answer, done });
     if (done) this.end();
     else if (stream === null) this.settle();
   }
@@ -108,7 +108,7 @@ class Call implements RequestParts {
     const { id } = this.message;
     const refused = error instanceof EventError;
     const detail = refused ? error.message : '';
-    this.kit.post({ type: 'failed', id, failure: refused ? error.failure : 'Threw', detail });
+    this.deps.post({ type: 'failed', id, failure: refused ? error.failure : 'Threw', detail });
     // A function that passes its signal on fails with the signal's reason, which does not count as its fault.
     this.settle(refused || (this.aborted && error === this.signal().reason) ? null : (error ?? String(error)));
   }
@@ -127,26 +127,26 @@ class Call implements RequestParts {
       : new DOMException('the client has disconnected', 'AbortError');
     this.aborted = true;
     (this.controller ??= new AbortController()).abort(reason);
-    this.kit.bodies.close(this.message.id, () => reason);
+    this.deps.bodies.close(this.message.id, () => reason);
     if (timedOut) this.end();
   }
 
   answerNothing(result: unknown): void {
     const returned = result === undefined || result === null ? 'nothing' : `a value of type ${typeof result}`;
-    this.kit.post({ type: 'failed', id: this.message.id, failure: 'NoResponse', detail: '' });
+    this.deps.post({ type: 'failed', id: this.message.id, failure: 'NoResponse', detail: '' });
     const remedy = 'return `new Response(text)` or `Response.json(value)`';
     this.settle(new LocatedError(`the function returned ${returned}; ${remedy}`, 0));
   }
 
   private settle(error: unknown = null): void {
-    if (error !== null) this.kit.output.error(error, this.header('x-request-id'));
-    if (--this.pending === 0 && this.end()) this.kit.post({ type: 'done', id: this.message.id });
+    if (error !== null) this.deps.output.error(error, this.header('x-request-id'));
+    if (--this.pending === 0 && this.end()) this.deps.post({ type: 'done', id: this.message.id });
   }
 
   /** False if the call had ended already. */
   private end(): boolean {
     const { id, body } = this.message;
-    if (body === true) this.kit.bodies.close(id, () => new TypeError('the call has ended before its body was read'));
+    if (body === true) this.deps.bodies.close(id, () => new TypeError('the call has ended before its body was read'));
     return this.running.delete(id);
   }
 }

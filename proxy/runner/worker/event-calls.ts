@@ -17,7 +17,7 @@ import { LocatedError, type Output } from './output.ts';
 
 /** The event type of a cron trigger. The filters of other triggers do not apply to it. */
 const cronType = 'com.megaease.easegress.cron';
-const mostBytes = 4 * 1024 * 1024;
+const maxBytes = 4 * 1024 * 1024;
 
 export async function callWithEvents(
   request: Request,
@@ -61,7 +61,7 @@ async function readBody({ body }: Request): Promise<Uint8Array> {
   let length = 0;
   for await (const chunk of (body ?? []) as AsyncIterable<Uint8Array>) {
     length += chunk.length;
-    if (length > mostBytes) throw new EventError(`the body has more than ${mostBytes} bytes`, 'EventTooLarge');
+    if (length > maxBytes) throw new EventError(`the body has more than ${maxBytes} bytes`, 'EventTooLarge');
     chunks.push(chunk);
   }
   return new Uint8Array(Buffer.concat(chunks));

@@ -17,9 +17,9 @@ interface Hop {
 
 const NodeResponse = Response;
 const nodeFetch = fetch;
-const mostRedirects = 20;
+const maxRedirects = 20;
 /** A stream with a `Content-Length` up to this size is buffered, so that it can be resent after a redirect. */
-const mostBuffered = 1024 * 1024;
+const maxBufferedBytes = 1024 * 1024;
 const redirects: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 const codings = new Map<string, ConstructorParameters<typeof DecompressionStream>[0]>([
   ['gzip', 'gzip'],
@@ -52,7 +52,7 @@ export class Fetches {
     if (request.cache === 'no-store' || request.cache === 'no-cache') {
       for (const name of ['cache-control', 'pragma']) if (!headers.has(name)) headers.set(name, 'no-cache');
     }
-    const isShort = Number(headers.get('content-length') ?? Infinity) <= mostBuffered;
+    const isShort = Number(headers.get('content-length') ?? Infinity) <= maxBufferedBytes;
     // Even an iterable, such as a Node.js stream, is sent with its length.
     const isWhole = (init?.body ?? null) !== null && !(init?.body instanceof ReadableStream);
     const buffers = request.body !== null && (isShort || isWhole || lengthOf(request.body) === 'inMemory');
@@ -64,7 +64,7 @@ export class Fetches {
       if (location === null || redirect === 'manual') return withUrl(response, hop.url.href, followed > 0);
       await response.body?.cancel();
       if (redirect === 'error') throw failed('unexpected redirect');
-      if (followed === mostRedirects) throw failed(`more than ${mostRedirects} redirects`);
+      if (followed === maxRedirects) throw failed(`more than ${maxRedirects} redirects`);
       hop = redirected(hop, response.status, location);
     }
   }

@@ -17,7 +17,7 @@ const ownGlobals = '; use the standard web APIs, and `process.env` for variables
 
 const linesAtOnce = 1000;
 const linesPerSecond = 200;
-const longestText = 16 * 1024;
+const maxTextLength = 16 * 1024;
 
 /** For an error whose stack does not point to the source. */
 export class LocatedError extends Error {
@@ -91,7 +91,15 @@ export class Output {
   private send(located: Located, level: LogLevel, event: LogMessage['event'], requestId = ''): void {
     const { dropped } = this;
     this.dropped = 0;
-    this.post({ type: 'log', level, event, ...located, text: located.text.slice(0, longestText), requestId, dropped });
+    this.post({
+      type: 'log',
+      level,
+      event,
+      ...located,
+      text: located.text.slice(0, maxTextLength),
+      requestId,
+      dropped,
+    });
   }
 }
 
@@ -103,7 +111,7 @@ export function faultOf(error: unknown): Located {
       return { ...placeOf(''), text: `threw ${inspect(error, { breakLength: Infinity })}` };
     const cause = error.cause instanceof Error ? ` (${error.cause.message})` : '';
     const text = `${error.name}: ${error.message}${cause}${foreignGlobal.test(error.message) ? ownGlobals : ''}`;
-    return { ...placeOf(error.stack ?? ''), text: text.slice(0, longestText) };
+    return { ...placeOf(error.stack ?? ''), text: text.slice(0, maxTextLength) };
   } catch {
     return { ...placeOf(''), text: 'threw a value that cannot be read' };
   }

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import type { Log } from '#proxy/process/log.ts';
 import type { Registration } from '../registration.ts';
 import { registryBounds } from './bounds.ts';
-import { ServicePort, type PortKit } from './service-port.ts';
+import { ServicePort, type PortDeps } from './service-port.ts';
 
 export interface ListedService {
   readonly name: string;
@@ -14,7 +14,7 @@ export interface ListedService {
   readonly port: number;
 }
 
-export interface CatalogKit extends PortKit {
+export interface CatalogDeps extends PortDeps {
   /** Names of the services that the sidecar may call; null while it does not know them. */
   readonly visible: () => readonly string[] | null;
   /** Keeps the ports across restarts, because clients cache them for a minute. Empty to keep nothing. */
@@ -31,7 +31,7 @@ export class Catalog implements AsyncDisposable {
   index = Date.now();
   /** False until the services are known. An empty list would make clients forget what they have cached. */
   isKnown = false;
-  private readonly kit: CatalogKit;
+  private readonly deps: CatalogDeps;
   private readonly ports = new Map<string, ServicePort>();
   private readonly listeners = new Set<() => void>();
   private listed = new Map<string, ListedService>();
@@ -40,13 +40,13 @@ export class Catalog implements AsyncDisposable {
   private work: Promise<void>;
   private isClosed = false;
 
-  constructor(kit: CatalogKit) {
-    this.kit = kit;
+  constructor(deps: CatalogDeps) {
+    this.deps = deps;
     this.work = this.load();
   }
 
   get registration(): Registration {
-    return this.kit.registration;
+    return this.deps.registration;
   }
 
   all(): ListedService[] {
@@ -80,14 +80,14 @@ export class Catalog implements AsyncDisposable {
   }
 
   private async follow(): Promise<void> {
-    const visible = this.isClosed ? null : this.kit.visible();
+    const visible = this.isClosed ? null : this.deps.visible();
     if (visible === null) return;
     const names = new Set(visible.toSorted().slice(0, maxServices));
     const gone = [...this.ports].filter(([name]) => !names.has(name));
     const added = [...names].filter((name) => !this.ports.has(name));
     if (this.isKnown && gone.length + added.length === 0) return;
     if (visible.length > maxServices) {
-      this.kit.log.warn({ services: visible.length, limit: maxServices }, 'the registry does not list all services');
+      this.deps.log.warn({ services: visible.length, limit: maxServices }, 'the registry does not list all services');
     }
 
     // Previously used ports are opened first, so that the system does not assign them to other services.
@@ -100,7 +100,7 @@ export class Catalog implements AsyncDisposable {
     this.listed = new Map();
     for (const name of names) {
       const port = this.ports.get(name)?.port;
-      if (port !== undefined) this.listed.set(name, { name, host: this.kit.host, port });
+      if (port !== undefined) this.listed.set(name, { name, host: this.deps.host, port });
     }
     this.isKnown = true;
     this.index++;
@@ -112,23 +112,23 @@ export class Catalog implements AsyncDisposable {
     const port = this.former.get(name);
     if (port === undefined) return;
     try {
-      this.ports.set(name, await ServicePort.open(name, port, this.kit));
+      this.ports.set(name, await ServicePort.open(name, port, this.deps));
     } catch (error) {
-      this.kit.log.info({ service: name, port, err: error }, 'the former port of a service is taken; using another');
+      this.deps.log.info({ service: name, port, err: error }, 'the former port of a service is taken; using another');
     }
   }
 
   private async openAnywhere(name: string): Promise<void> {
     if (this.ports.has(name)) return;
     try {
-      this.ports.set(name, await ServicePort.open(name, 0, this.kit));
+      this.ports.set(name, await ServicePort.open(name, 0, this.deps));
     } catch (error) {
-      this.kit.log.error({ service: name, err: error }, 'cannot open a port for a service; it is not listed');
+      this.deps.log.error({ service: name, err: error }, 'cannot open a port for a service; it is not listed');
     }
   }
 
   private async load(): Promise<void> {
-    const { file, log } = this.kit;
+    const { file, log } = this.deps;
     if (file === '') return;
     try {
       this.former = new Map(storedPorts.parse(JSON.parse(await readFile(file, 'utf8'))));
@@ -139,7 +139,7 @@ export class Catalog implements AsyncDisposable {
   }
 
   private async store(): Promise<void> {
-    const { file, log } = this.kit;
+    const { file, log } = this.deps;
     const unlisted = [...this.former].filter(([name]) => !this.listed.has(name));
     const entries = [...unlisted, ...this.all().map(({ name, port }) => [name, port] as const)].slice(-maxServices);
     this.former = new Map(entries);

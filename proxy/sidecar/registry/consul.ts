@@ -11,7 +11,7 @@ import type { Catalog, ListedService } from './catalog.ts';
 const datacenter = 'dc1';
 const node = 'easegress-sidecar';
 /** Consul's own values. */
-const waitMs = { usual: 300_000, longest: 600_000 } as const;
+const waitMs = { usual: 300_000, maxMs: 600_000 } as const;
 
 const acknowledged =
   /^\/v1\/(?:agent\/)?((?:service|check)\/(?:register|deregister|maintenance|pass|warn|fail|update)|catalog\/(?:de)?register)(?:\/(.*))?$/;
@@ -43,7 +43,7 @@ export async function answerConsul(question: Question, catalog: Catalog): Promis
   const wait = stated === '' ? 0 : parseDuration(stated);
   if (wait === null) return text(400, `Invalid wait time ${JSON.stringify(stated)}; write a duration such as 30s.`);
   if (query.get('index') === String(catalog.index)) {
-    await nextChange(catalog, wait > 0 ? Math.min(wait, waitMs.longest) : waitMs.usual, signal);
+    await nextChange(catalog, wait > 0 ? Math.min(wait, waitMs.maxMs) : waitMs.usual, signal);
   }
 
   const headers = {

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import type { Metrics } from '#proxy/process/metrics.ts';
 import { text } from './answer.ts';
 import { registryBounds } from './bounds.ts';
-import { Catalog, type CatalogKit } from './catalog.ts';
+import { Catalog, type CatalogDeps } from './catalog.ts';
 import { answerConsul } from './consul.ts';
 import { answerEureka } from './eureka.ts';
 import { serveNacosGrpc } from './nacos-grpc.ts';
@@ -22,8 +22,8 @@ export class Emulation {
   readonly catalog: Catalog;
   private readonly requests = { eureka: 0, consul: 0, nacos: 0 };
 
-  constructor(kit: CatalogKit, metrics: Metrics) {
-    this.catalog = new Catalog(kit);
+  constructor(deps: CatalogDeps, metrics: Metrics) {
+    this.catalog = new Catalog(deps);
     void this.catalog.refresh();
     metrics.counter(requestsMetric, () =>
       Object.entries(this.requests).map(([api, count]) => [{ api }, count] as const),

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { sidecarListener } from '#proxy/contract/sidecar.ts';
 import type { Proxy } from '#proxy/runtime/start-proxy.ts';
 import type { SidecarSettings } from '../settings.ts';
-import type { CatalogKit } from './catalog.ts';
+import type { CatalogDeps } from './catalog.ts';
 import { RegistryPorts } from './ports.ts';
 
 /** A sidecar has one such rule for each service that it may call (operator/compile/mesh/rules.ts). */
@@ -15,11 +15,11 @@ const loopbackOf: Readonly<Record<string, string>> = { '': '127.0.0.1', '0.0.0.0
 export async function openRegistry(
   { registryPort, namespace, service, stateDir }: SidecarSettings,
   { runtime, metrics, log }: Proxy,
-  { relayed, registration }: Pick<CatalogKit, 'relayed' | 'registration'>,
+  { relayed, registration }: Pick<CatalogDeps, 'relayed' | 'registration'>,
 ): Promise<RegistryPorts | null> {
   if (registryPort === null) return null;
   const listener = sidecarListener({ namespace, name: service }, 'outgoing');
-  const kit: CatalogKit = {
+  const deps: CatalogDeps = {
     host: '127.0.0.1',
     file: stateDir === '' ? '' : join(stateDir, `registry-${namespace}.${service}.json`),
     relayed,
@@ -38,7 +38,7 @@ export async function openRegistry(
       });
     },
   };
-  const ports = await RegistryPorts.open(registryPort, kit, metrics);
+  const ports = await RegistryPorts.open(registryPort, deps, metrics);
   // The view may have arrived meanwhile.
   ports.refresh();
   return ports;

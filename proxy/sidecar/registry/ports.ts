@@ -13,7 +13,7 @@ import type { Metrics } from '#proxy/process/metrics.ts';
 import { readdress } from '../redirects.ts';
 import { nacosGrpcOffset } from '../settings.ts';
 import { registryBounds } from './bounds.ts';
-import type { CatalogKit } from './catalog.ts';
+import type { CatalogDeps } from './catalog.ts';
 import type { Emulation } from './emulation.ts';
 import { boundPort, type Relayed } from './service-port.ts';
 
@@ -27,7 +27,7 @@ export function byServicePort(relayed: Relayed, next: ExchangeHandler): Exchange
 }
 
 export class RegistryPorts implements AsyncDisposable {
-  private readonly kit: CatalogKit;
+  private readonly deps: CatalogDeps;
   private readonly metrics: Metrics;
   private readonly sockets = new Set<Socket>();
   private emulation: Promise<Emulation> | null = null;
@@ -41,8 +41,8 @@ export class RegistryPorts implements AsyncDisposable {
     this.use(socket, (emulation) => emulation.serveGrpc(socket));
   });
 
-  private constructor(kit: CatalogKit, metrics: Metrics) {
-    this.kit = kit;
+  private constructor(deps: CatalogDeps, metrics: Metrics) {
+    this.deps = deps;
     this.metrics = metrics;
     for (const server of [this.http, this.grpc]) {
       server.maxConnections = registryBounds.connections;
@@ -52,11 +52,11 @@ export class RegistryPorts implements AsyncDisposable {
     }
   }
 
-  static async open(port: number, kit: CatalogKit, metrics: Metrics): Promise<RegistryPorts> {
-    const ports = new RegistryPorts(kit, metrics);
+  static async open(port: number, deps: CatalogDeps, metrics: Metrics): Promise<RegistryPorts> {
+    const ports = new RegistryPorts(deps, metrics);
     await ports.listen(port);
     // After a restart, the application calls its cached ports before it queries the registry again.
-    if (kit.file !== '' && existsSync(kit.file)) await (await ports.load()).catalog.settled();
+    if (deps.file !== '' && existsSync(deps.file)) await (await ports.load()).catalog.settled();
     return ports;
   }
 
@@ -77,7 +77,7 @@ export class RegistryPorts implements AsyncDisposable {
   }
 
   private async listen(port: number): Promise<void> {
-    const { host } = this.kit;
+    const { host } = this.deps;
     // If the system picks the port, the matching gRPC port may be in use.
     for (let triesLeft = port === 0 ? 20 : 1; !this.grpc.listening; triesLeft--) {
       try {
@@ -95,7 +95,9 @@ export class RegistryPorts implements AsyncDisposable {
   }
 
   private load(): Promise<Emulation> {
-    return (this.emulation ??= import('./emulation.ts').then(({ Emulation }) => new Emulation(this.kit, this.metrics)));
+    return (this.emulation ??= import('./emulation.ts').then(
+      ({ Emulation }) => new Emulation(this.deps, this.metrics),
+    ));
   }
 
   private use(socket: Socket, serve: (emulation: Emulation) => Promise<void>): void {
@@ -108,6 +110,6 @@ export class RegistryPorts implements AsyncDisposable {
   }
 
   private failed(error: unknown): void {
-    this.kit.log.error({ err: error }, 'the emulated registry cannot serve a client');
+    this.deps.log.error({ err: error }, 'the emulated registry cannot serve a client');
   }
 }

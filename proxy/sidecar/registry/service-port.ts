@@ -9,7 +9,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 /** Connections to the outgoing listener that a ServicePort has made, by their source port. */
 export type Relayed = Map<number, { readonly address: string; readonly service: string }>;
 
-export interface PortKit {
+export interface PortDeps {
   readonly host: string;
   /** Null while the outgoing listener is closed. */
   readonly outgoing: () => { readonly host: string; readonly port: number } | null;
@@ -18,19 +18,19 @@ export interface PortKit {
 
 export class ServicePort implements Disposable {
   private readonly service: string;
-  private readonly kit: PortKit;
+  private readonly deps: PortDeps;
   private readonly server: Server;
   private readonly clients = new Set<Socket>();
 
-  private constructor(service: string, kit: PortKit) {
+  private constructor(service: string, deps: PortDeps) {
     this.service = service;
-    this.kit = kit;
+    this.deps = deps;
     this.server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => this.relay(client));
   }
 
-  static async open(service: string, port: number, kit: PortKit): Promise<ServicePort> {
-    const opened = new ServicePort(service, kit);
-    await once(opened.server.listen(port, kit.host), 'listening');
+  static async open(service: string, port: number, deps: PortDeps): Promise<ServicePort> {
+    const opened = new ServicePort(service, deps);
+    await once(opened.server.listen(port, deps.host), 'listening');
     // A failed accept only affects that client.
     opened.server.on('error', () => {});
     return opened;
@@ -47,7 +47,7 @@ export class ServicePort implements Disposable {
 
   /** The limits and timeouts of the outgoing listener apply, because the client's connection ends with the relayed one. */
   private relay(client: Socket): void {
-    const { relayed, outgoing } = this.kit;
+    const { relayed, outgoing } = this.deps;
     const target = outgoing();
     if (target === null) return void client.destroy();
     const inner = connect({ ...target, noDelay: true });

@@ -90,8 +90,8 @@ function sliceOf(value: unknown, ...indexes: readonly unknown[]): unknown {
   if (text === null && !isList) throw new Fault(`cannot slice a value of type ${typeOf(value)}`);
   if (text !== null && indexes.length === 3) throw new Fault('`slice` of a string takes at most two indexes');
   const length = text === null ? (value as unknown[]).length : lengthOf(text);
-  const [start = 0, end = length, most = length] = indexes.map((index) => position(index, length));
-  if (start > end || end > most) throw new Fault('the indexes of `slice` must not decrease');
+  const [start = 0, end = length, max = length] = indexes.map((index) => position(index, length));
+  if (start > end || end > max) throw new Fault('the indexes of `slice` must not decrease');
   return text === null ? (value as unknown[]).slice(start, end) : sliceBytes(text, start, end);
 }
 

@@ -37,9 +37,9 @@ export const numberFunctions: Functions = {
   until: func(['int'], (end) => steps(0, end, end < 0 ? -1 : 1)),
   untilStep: func(['int', 'int', 'int'], steps),
   seq: variadic([], 'int', sequence),
-  randInt: func(['int', 'int'], (least, most) => {
-    if (most <= least) throw new Fault('the second number of `randInt` must be greater than the first');
-    return BigInt(least + Math.floor(host().random() * (most - least)));
+  randInt: func(['int', 'int'], (least, limit) => {
+    if (limit <= least) throw new Fault('the second number of `randInt` must be greater than the first');
+    return BigInt(least + Math.floor(host().random() * (limit - least)));
   }),
   addf: func(['any', 'any'], (a, b) => number(a) + number(b)),
   subf: func(['any', 'any'], (a, b) => number(a) - number(b)),

@@ -28,8 +28,8 @@ export const regexpFunctions: Functions = {
   ),
   ...both(
     'FindAll',
-    func(['string', 'string', 'int'], (pattern, text, most) => {
-      const matches = regexp(pattern).matches(text, most);
+    func(['string', 'string', 'int'], (pattern, text, maxMatches) => {
+      const matches = regexp(pattern).matches(text, maxMatches);
       spend(matches.length);
       return typedList(
         '[]string',
@@ -76,15 +76,15 @@ function replaced(pattern: string, text: string, replacement: string): string {
   return result;
 }
 
-/** Returns at most `most` pieces; all if it is negative. */
-function split(pattern: string, text: string, most: number): string[] {
-  if (most === 0) return typedList('[]string', []);
+/** Returns at most `maxMatches` pieces; all if it is negative. */
+function split(pattern: string, text: string, maxMatches: number): string[] {
+  if (maxMatches === 0) return typedList('[]string', []);
   if (pattern !== '' && text === '') return typedList('[]string', ['']);
   const pieces: string[] = [];
   let from = 0;
   let end = 0;
-  for (const [start, behind] of regexp(pattern).matches(text, most)) {
-    if (most > 0 && pieces.length === most - 1) break;
+  for (const [start, behind] of regexp(pattern).matches(text, maxMatches)) {
+    if (maxMatches > 0 && pieces.length === maxMatches - 1) break;
     end = start;
     if (behind !== 0) pieces.push(text.slice(from, end));
     from = behind;

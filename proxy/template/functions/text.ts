@@ -171,16 +171,16 @@ function replaceAll(part: string, replacement: string, text: string): string {
   return pieces.join(replacement);
 }
 
-/** Returns at most `most` pieces; all if it is negative. */
-function split(text: string, separator: string, most: number): string[] {
-  if (most === 0) return typedList('[]string', []);
+/** Returns at most `limit` pieces; all if it is negative. */
+function split(text: string, separator: string, limit: number): string[] {
+  if (limit === 0) return typedList('[]string', []);
   // This many pieces exceed the limit below.
   const tooMany = maxText / 64 + 1;
   const pieces = separator === '' ? Array.from(text.slice(0, 2 * tooMany)) : text.split(separator, tooMany);
   spendText(text.length + 64 * pieces.length);
-  if (most > 0 && pieces.length > most) {
-    const rest = pieces.slice(most - 1).join(separator);
-    return typedList('[]string', [...pieces.slice(0, most - 1), rest]);
+  if (limit > 0 && pieces.length > limit) {
+    const rest = pieces.slice(limit - 1).join(separator);
+    return typedList('[]string', [...pieces.slice(0, limit - 1), rest]);
   }
   return typedList('[]string', pieces);
 }

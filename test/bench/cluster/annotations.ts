@@ -17,7 +17,7 @@ export async function annotations(bench: Bench): Promise<Outcome> {
   return {
     // A short run is noisy, so its bar is wider.
     verdicts: [below(`${title}: five annotations each add`, short ? 30 : 10, (annotated / plain - 1) * 100, ' %')],
-    figures: [
+    measurements: [
       { what: `${title}: without and with annotations`, value: `${shown(plain)} and ${shown(annotated, ' s')}` },
     ],
   };

@@ -36,7 +36,7 @@ export async function away(bench: Bench): Promise<Outcome> {
       exactly(`${title}: requests that failed`, 0, client.failed),
       atMost(`${title}: writes in the 30 s after, but those of Leases`, 10, found.length),
     ],
-    figures: [
+    measurements: [
       { what: `${title}: requests sent`, value: String(client.sent) },
       { what: `${title}: a change arrives again after`, value: shown(recovered / 1000, ' s') },
       { what: `${title}: what was written after`, value: [...new Set(found)].join(', ') || 'nothing' },

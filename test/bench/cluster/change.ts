@@ -27,11 +27,11 @@ export async function change(bench: Bench): Promise<Outcome> {
   if (first !== undefined && last !== undefined && first !== last) {
     verdicts.push(atMost(`CPU of it among ${last.size} / among ${first.size}`, 2, last.cpuMs / first.cpuMs));
   }
-  const figures = all.map(({ size, cpuMs }) => ({
+  const measurements = all.map(({ size, cpuMs }) => ({
     what: `CPU of operator and proxy for one change among ${size}`,
     value: shown(cpuMs, ' ms'),
   }));
-  return { verdicts, figures };
+  return { verdicts, measurements };
 }
 
 async function among(bench: Bench, size: number): Promise<Changed> {

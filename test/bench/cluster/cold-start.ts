@@ -26,7 +26,7 @@ export async function coldStart({ world, ...bench }: Bench, size: number): Promi
       below(`${title}: operator`, bars.operator, ofOperator.now, ' MiB'),
       below(`${title}: proxy`, bars.proxy, ofProxy.now, ' MiB'),
     ],
-    figures: [
+    measurements: [
       { what: `${title}: proxy ready after`, value: shown(ready, ' s') },
       { what: `${title}: rounds of asking`, value: String(rounds) },
       { what: `${title}: CPU of operator and proxy`, value: [operator, proxy].map(secondsOf).join(' and ') },

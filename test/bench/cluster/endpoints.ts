@@ -43,7 +43,7 @@ export async function endpoints(bench: Bench): Promise<Outcome> {
       ),
       exactly(`${title}, ended at SIGTERM: GET that failed`, 0, rough.gets.failed),
     ],
-    figures: [
+    measurements: [
       { what: 'endpoint out of rotation: p99', value: shown(quantile(delays, 0.99), ' ms') },
       { what: `${title}, preStop: requests sent`, value: String(gentle.gets.sent + gentle.posts.sent) },
       { what: `${title}, SIGTERM: GET sent`, value: String(rough.gets.sent) },

@@ -51,7 +51,9 @@ export async function fanOut(bench: Bench): Promise<Outcome> {
     verdicts: [
       below(`a change reaches all of ${sessions} proxies: the slowest of all`, 500, Math.max(...delays), ' ms'),
     ],
-    figures: [{ what: `a change reaches all of ${sessions} proxies: p50`, value: shown(quantile(delays, 0.5), ' ms') }],
+    measurements: [
+      { what: `a change reaches all of ${sessions} proxies: p50`, value: shown(quantile(delays, 0.5), ' ms') },
+    ],
   };
 }
 

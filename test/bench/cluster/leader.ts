@@ -56,7 +56,7 @@ export async function leader(bench: Bench): Promise<Outcome> {
       exactly('leader killed: requests that failed', 0, client.failed),
       below('leader killed: the slowest of 10 changes meanwhile', 12_000, slowestMs, ' ms'),
     ],
-    figures: [{ what: 'leader killed: requests sent', value: String(client.sent) }],
+    measurements: [{ what: 'leader killed: requests sent', value: String(client.sent) }],
   };
 }
 

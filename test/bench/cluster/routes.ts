@@ -74,7 +74,7 @@ async function measure({ world, short }: Bench, gateway: Gateway, namespace: str
       below(`${title}: operator`, 200, memoryOf(operator).now, ' MiB'),
       below(`${title}: one changed, p50`, 30, quantile(delays, 0.5), ' ms'),
     ],
-    figures: [
+    measurements: [
       { what: `${title}: one changed, p99`, value: shown(quantile(delays, 0.99), ' ms') },
       { what: `${title}: peak of the operator`, value: shown(memoryOf(operator).peak, ' MiB') },
       { what: `${title}: proxy`, value: shown(memoryOf(proxy).now, ' MiB') },

@@ -9,14 +9,14 @@ export interface Verdict {
   readonly passed: boolean;
 }
 
-export interface Figure {
+export interface Measurement {
   readonly what: string;
   readonly value: string;
 }
 
 export interface Outcome {
   readonly verdicts: readonly Verdict[];
-  readonly figures: readonly Figure[];
+  readonly measurements: readonly Measurement[];
 }
 
 export function below(what: string, bar: number, value: number, unit: string): Verdict {
@@ -40,10 +40,10 @@ export function quantile(values: readonly number[], share: number): number {
   return values.toSorted((a, b) => a - b).at(Math.ceil(values.length * share) - 1) ?? Number.NaN;
 }
 
-export function lines(row: string, { verdicts, figures }: Outcome): string {
+export function lines(row: string, { verdicts, measurements }: Outcome): string {
   const told = [
     ...verdicts.map(({ what, value, bar, passed }) => [what, value, bar, passed ? 'PASS' : 'FAIL']),
-    ...figures.map(({ what, value }) => [what, value, '', '']),
+    ...measurements.map(({ what, value }) => [what, value, '', '']),
   ];
   return told
     .map(([what = '', value = '', bar = '', verdict = '']) =>
@@ -56,7 +56,9 @@ export function markdown(outcomes: readonly (readonly [title: string, outcome: O
   const table = outcomes.flatMap(([, { verdicts }]) =>
     verdicts.map(({ what, bar, value, passed }) => `| ${what} | ${bar} | ${value} | ${passed ? 'PASS' : 'FAIL'} |`),
   );
-  const further = outcomes.flatMap(([, { figures }]) => figures.map(({ what, value }) => `| ${what} | ${value} |`));
+  const further = outcomes.flatMap(([, { measurements }]) =>
+    measurements.map(({ what, value }) => `| ${what} | ${value} |`),
+  );
   return [
     '| number | bar | value | verdict |',
     '|---|---|---|---|',

@@ -35,7 +35,7 @@ export async function webhook(bench: Bench): Promise<Outcome> {
           ' ms',
         ),
       ],
-      figures: [
+      measurements: [
         { what: 'webhook: p50 of a request that asks it', value: shown(quantile(asked, 0.5), ' ms') },
         {
           what: 'webhook: p50 and p99 without it',

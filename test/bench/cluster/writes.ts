@@ -26,7 +26,7 @@ export async function writes(bench: Bench): Promise<Outcome> {
   const found = (await statusWrites(auditLog)).slice(from);
   return {
     verdicts: [exactly(`${made} new Ingresses: writes of status`, made, found.length)],
-    figures: [
+    measurements: [
       { what: `${made} new Ingresses: all have an address after the last was made`, value: shown(all / 1000, ' s') },
     ],
   };

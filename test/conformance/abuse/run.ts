@@ -39,7 +39,7 @@ const triesAgain = 2;
 const leastSeconds = { judged: 5, told: 2 };
 const betweenMs = 250;
 const quietFloorMs = 20;
-const mostGrowthMb = 64;
+const maxGrowthMb = 64;
 const backWithinMb = 24;
 const backSeconds = 30;
 
@@ -59,7 +59,7 @@ export const abuse: Suite = {
   },
 };
 
-async function runIn(dir: string, attacks: readonly Attack[], judgesLatency: boolean): Promise<SuiteResult> {
+async function runIn(dir: string, attacks: readonly Attack[], checksLatency: boolean): Promise<SuiteResult> {
   await using honest = await HonestOrigin.start();
   await using hostile = await HostileOrigins.start();
   await using fleet = new Fleet({ dir, threads: 2, core: null });
@@ -76,16 +76,16 @@ async function runIn(dir: string, attacks: readonly Attack[], judgesLatency: boo
   const first = await quietP99(second);
   const failures: string[] = [];
   for (const attack of attacks) {
-    let row = await judge(attack, { place, pid, second, honest, quiet: first, judgesLatency });
+    let row = await checkAttack(attack, { place, pid, second, honest, quiet: first, checksLatency });
     for (let again = 0; again < triesAgain && row.mayBeNoise; again++) {
       const quiet = await quietP99(second);
-      row = await judge(attack, { place, pid, second, honest, quiet, judgesLatency });
+      row = await checkAttack(attack, { place, pid, second, honest, quiet, checksLatency });
     }
-    const { faults, figures } = row;
-    console.log(`  ${faults.length === 0 ? 'ok  ' : 'MISS'} ${attack.id}: ${figures}`);
+    const { faults, stats } = row;
+    console.log(`  ${faults.length === 0 ? 'ok  ' : 'MISS'} ${attack.id}: ${stats}`);
     if (faults.length > 0) failures.push(`${attack.id}: ${faults.join('; ')}`);
   }
-  const notes = judgesLatency ? [] : ['the p99 of the second client was told, not judged'];
+  const notes = checksLatency ? [] : ['the p99 of the second client was told, not judged'];
   notes.push(`p99 of the second client in quiet, at first: ${first.toFixed(1)} ms`);
   return { passed: attacks.length - failures.length, of: attacks.length, bar: attacks.length, failures, notes };
 }
@@ -103,13 +103,13 @@ interface Ground {
   readonly honest: HonestOrigin;
   /** The second client's p99 without an attack, in milliseconds. */
   readonly quiet: number;
-  readonly judgesLatency: boolean;
+  readonly checksLatency: boolean;
 }
 
-async function judge(
+async function checkAttack(
   attack: Attack,
-  { place, pid, second, honest, quiet, judgesLatency }: Ground,
-): Promise<{ faults: string[]; figures: string; mayBeNoise: boolean }> {
+  { place, pid, second, honest, quiet, checksLatency }: Ground,
+): Promise<{ faults: string[]; stats: string; mayBeNoise: boolean }> {
   const faults: string[] = [];
   await second.span();
   const before = rssMb(pid);
@@ -117,7 +117,7 @@ async function judge(
   const watch = setInterval(() => (peak = Math.max(peak, rssMb(pid))), 50);
   await honest.hostile();
   let runs = 0;
-  const seconds = judgesLatency ? leastSeconds.judged : leastSeconds.told;
+  const seconds = checksLatency ? leastSeconds.judged : leastSeconds.told;
   for (const end = performance.now() + seconds * 1000; performance.now() < end; runs++) {
     const ending = await attack.run(place).catch((error: unknown) => String(error));
     if (!(attack.ends as readonly string[]).includes(ending)) faults.push(`a hostile connection: ${ending}`);
@@ -134,17 +134,17 @@ async function judge(
   faults.splice(3);
   const seen = await honest.hostile();
   if (seen > runs * attack.requests) faults.push(`${seen} requests of ${runs} connections reached the back end`);
-  if (peak - before >= mostGrowthMb) faults.push(`it grew by ${peak - before} MB`);
+  if (peak - before >= maxGrowthMb) faults.push(`it grew by ${peak - before} MB`);
   if (span.faults.length > 0) faults.push(`${span.faults.length} of the second client failed: ${span.faults[0]}`);
-  const most = 3 * Math.max(quiet, quietFloorMs);
-  const slow = judgesLatency && p99(span) >= most;
+  const maxMs = 3 * Math.max(quiet, quietFloorMs);
+  const slow = checksLatency && p99(span) >= maxMs;
   const mayBeNoise = (slow || !back) && faults.length === 0;
   if (!back) faults.push(`RSS was ${before} MB before and is ${rssMb(pid)} MB after ${backSeconds} s`);
-  if (slow) faults.push(`p99 of the second client ${p99(span).toFixed(1)} ms, most ${most.toFixed(1)} ms`);
-  const figures =
+  if (slow) faults.push(`p99 of the second client ${p99(span).toFixed(1)} ms, most ${maxMs.toFixed(1)} ms`);
+  const stats =
     `${runs} connections, ${seen} requests seen, +${peak - before} MB, back in ${(backMs / 1000).toFixed(1)} s, ` +
     `p99 ${p99(span).toFixed(1)} ms of ${span.times.length} (quiet ${quiet.toFixed(1)} ms)`;
-  return { faults, figures, mayBeNoise };
+  return { faults, stats, mayBeNoise };
 }
 
 function p99({ times }: Span): number {

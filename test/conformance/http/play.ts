@@ -9,7 +9,7 @@ import type { Case, Seen } from './row.ts';
 
 export { OriginSide };
 
-const patienceMs = 8000;
+const timeoutMs = 8000;
 
 /** The client of a case. */
 export class ClientSide {
@@ -75,7 +75,7 @@ export class ClientSide {
   /** Resolves when `holds` is true, the connection has ended, or the timeout has passed. */
   async until(holds: () => boolean): Promise<void> {
     const late = Promise.withResolvers<void>();
-    const timer = setTimeout(() => late.resolve(), patienceMs);
+    const timer = setTimeout(() => late.resolve(), timeoutMs);
     let over = false;
     void late.promise.then(() => (over = true));
     while (!holds() && !this.closed && !over) {

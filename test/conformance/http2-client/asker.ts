@@ -21,7 +21,7 @@ export interface Heard {
   readonly reset: number;
 }
 
-const patienceMs = 20_000;
+const timeoutMs = 20_000;
 
 export class Asker implements AsyncDisposable {
   private readonly session: ClientHttp2Session;
@@ -38,7 +38,7 @@ export class Asker implements AsyncDisposable {
       waitForTrailers: trailers !== undefined,
     });
     stream.setEncoding('latin1');
-    stream.setTimeout(patienceMs, () => stream.close(8));
+    stream.setTimeout(timeoutMs, () => stream.close(8));
     const seen = { status: 0, interim: [] as number[], headers: {}, text: '', trailers: {}, reset: 0 };
     stream.on('wantTrailers', () => stream.sendTrailers(trailers ?? {}));
     stream.on('headers', (interim) => seen.interim.push(Number(interim[':status'])));

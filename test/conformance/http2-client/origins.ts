@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 import path from 'node:path';
 import { reservePort } from '#test/support/ports.ts';
 
-const patienceMs = 20_000;
+const timeoutMs = 20_000;
 
 export interface OriginFiles {
   readonly folder: string;
@@ -63,7 +63,7 @@ async function started(name: string, child: ChildProcess, port: number, tls: boo
 }
 
 async function listening(name: string, port: number): Promise<void> {
-  for (const end = performance.now() + patienceMs; performance.now() < end;) {
+  for (const end = performance.now() + timeoutMs; performance.now() < end;) {
     const open = await new Promise<boolean>((resolve) => {
       const socket = connect({ host: '127.0.0.1', port });
       socket.once('error', () => resolve(false));

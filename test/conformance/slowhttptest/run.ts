@@ -11,7 +11,7 @@ import { install, runTool } from '../tool.ts';
 
 const attackSeconds = 30;
 /** Timeout of one probe, both ours and the tool's. */
-const patienceMs = 3000;
+const timeoutMs = 3000;
 const betweenProbesMs = 200;
 
 interface Attack {
@@ -51,7 +51,7 @@ export const slowhttptest: Suite = {
 
 async function endure(command: string, attack: Attack, port: number): Promise<{ wrongs: string[]; note: string }> {
   const probes = new Probes(port);
-  const load = ['-c', '500', '-r', '200', '-l', String(attackSeconds), '-x', '24', '-p', String(patienceMs / 1000)];
+  const load = ['-c', '500', '-r', '200', '-l', String(attackSeconds), '-x', '24', '-p', String(timeoutMs / 1000)];
   const target = ['-u', `http://127.0.0.1:${port}/`];
   const limitMs = (attackSeconds + 30) * 1000;
   const run = await runTool(command, [...attack.argv, ...load, ...target], { limitMs });
@@ -64,8 +64,8 @@ async function endure(command: string, attack: Attack, port: number): Promise<{ 
   const unavailable = said.filter((word) => word !== 'YES').length;
   if (unavailable > 0) wrongs.push(`slowhttptest found it unavailable ${unavailable} of ${said.length} times`);
   if (attack.closed && exit !== 'No open connections left') wrongs.push(`connections were left open: ${exit}`);
-  const longest = Math.round(own.longestMs);
-  return { wrongs, note: `${exit}; ${own.asked} probes of ours, the longest ${longest} ms` };
+  const maxMs = Math.round(own.maxLatencyMs);
+  return { wrongs, note: `${exit}; ${own.asked} probes of ours, the longest ${maxMs} ms` };
 }
 
 /** A client that keeps sending requests until it is stopped. */
@@ -76,19 +76,19 @@ class Probes {
   private readonly asking: Promise<void>;
   private readonly wrongs: string[] = [];
   private asked = 0;
-  private longestMs = 0;
+  private maxLatencyMs = 0;
 
   constructor(port: number) {
     this.port = port;
     this.asking = this.ask();
   }
 
-  async end(): Promise<{ wrongs: readonly string[]; asked: number; longestMs: number }> {
+  async end(): Promise<{ wrongs: readonly string[]; asked: number; maxLatencyMs: number }> {
     this.ended = true;
     this.over.resolve();
     await this.asking;
     if (this.asked === 0) this.wrongs.push('no probe of ours was made');
-    return { wrongs: this.wrongs, asked: this.asked, longestMs: this.longestMs };
+    return { wrongs: this.wrongs, asked: this.asked, maxLatencyMs: this.maxLatencyMs };
   }
 
   private async ask(): Promise<void> {
@@ -96,7 +96,7 @@ class Probes {
       const began = performance.now();
       const answer = await probe(this.port);
       this.asked++;
-      this.longestMs = Math.max(this.longestMs, performance.now() - began);
+      this.maxLatencyMs = Math.max(this.maxLatencyMs, performance.now() - began);
       if (answer !== '') this.wrongs.push(`probe ${this.asked}: ${answer}`);
       await Promise.race([new Promise((resolve) => setTimeout(resolve, betweenProbesMs)), this.over.promise]);
     }
@@ -113,7 +113,7 @@ function probe(port: number): Promise<string> {
       socket.destroy();
       resolve(wrong);
     };
-    const timer = setTimeout(() => end(`no answer within ${patienceMs} ms`), patienceMs);
+    const timer = setTimeout(() => end(`no answer within ${timeoutMs} ms`), timeoutMs);
     socket.setEncoding('latin1');
     socket.on('connect', () => socket.write('HEAD / HTTP/1.1\r\nHost: probe\r\nConnection: close\r\n\r\n'));
     socket.on('data', (data: string) => (text += data));

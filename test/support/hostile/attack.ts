@@ -33,7 +33,7 @@ export interface Attack {
    * Seconds within which the gateway must close the connection. Longer than the flood for attacks that only a timeout
    * ends.
    */
-  readonly patience: number;
+  readonly timeoutSeconds: number;
   run(place: Place): Promise<Ending>;
 }
 

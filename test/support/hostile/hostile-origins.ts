@@ -86,7 +86,7 @@ function row(id: string, protocol: 'http1' | 'http2'): Attack {
     protocol,
     requests: 0,
     ends: ['told', 'closed'],
-    patience: 30,
+    timeoutSeconds: 30,
     run: ({ port, host }) => askFor(port, host, `/${protocol}/${encodeURIComponent(id)}`),
   };
 }

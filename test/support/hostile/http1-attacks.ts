@@ -6,23 +6,23 @@ import { floodMs, flood, Http1Listener, openSocket, type Attack, type Ending, ty
 interface Row {
   readonly id: string;
   readonly requests?: number;
-  readonly patience?: number;
+  readonly timeoutSeconds?: number;
   readonly act: (socket: Socket, place: Place) => Promise<void>;
 }
 
-function attack({ id, requests = 0, patience = 15, act }: Row): Attack {
+function attack({ id, requests = 0, timeoutSeconds = 15, act }: Row): Attack {
   return {
     id,
     known: '',
     protocol: 'http1',
     requests,
     ends: ['told', 'closed'],
-    patience,
+    timeoutSeconds,
     async run(place): Promise<Ending> {
       const { socket } = await openSocket(place, 'http1');
       const listener = new Http1Listener(socket);
       await act(socket, place);
-      return listener.ending(patience);
+      return listener.ending(timeoutSeconds);
     },
   };
 }
@@ -55,13 +55,13 @@ export const http1Attacks: readonly Attack[] = [
   }),
   attack({
     id: 'a head byte by byte',
-    patience: 25,
+    timeoutSeconds: 25,
     act: (socket, place) => drip(socket, Buffer.from(`${begin(place)}x: ${'a'.repeat(1000)}`)),
   }),
   attack({
     id: 'pipelined requests, answers unread',
     requests: 0,
-    patience: 75,
+    timeoutSeconds: 75,
     act: async (socket, place) => {
       socket.pause();
       const piece = Buffer.from(`${begin(place, 'GET', '/big/100000')}\r\n`.repeat(100));

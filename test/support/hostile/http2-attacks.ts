@@ -29,7 +29,7 @@ interface Row {
   readonly id: string;
   readonly known: string;
   readonly requests?: number;
-  readonly patience?: number;
+  readonly timeoutSeconds?: number;
   readonly ends?: readonly Ending[];
   readonly settings?: readonly (readonly [number, number])[];
   readonly act: (peer: Http2Peer, place: Place) => Promise<void>;
@@ -39,7 +39,7 @@ function attack({
   id,
   known,
   requests = 0,
-  patience = 15,
+  timeoutSeconds = 15,
   ends = ['told', 'closed'],
   settings = [],
   act,
@@ -50,12 +50,12 @@ function attack({
     protocol: 'http2',
     requests,
     ends,
-    patience,
+    timeoutSeconds,
     async run(place) {
       const peer = await openPeer(place);
       peer.hello(settings);
       await act(peer, place).catch(() => {});
-      return endingOf(peer, patience);
+      return endingOf(peer, timeoutSeconds);
     },
   };
 }
@@ -116,7 +116,7 @@ export const http2Attacks: readonly Attack[] = [
     protocol: 'http2',
     requests: 0,
     ends: ['closed'],
-    patience: 15,
+    timeoutSeconds: 15,
     async run(place) {
       for (let n = 0; n < 20; n++) {
         const { socket, raw } = await openSocket(place, 'http2');
@@ -145,7 +145,7 @@ export const http2Attacks: readonly Attack[] = [
     id: 'window stall',
     known: 'CVE-2019-9511, -9517',
     requests: 0,
-    patience: 75,
+    timeoutSeconds: 75,
     settings: [[setting.initialWindowSize, 1]],
     async act(peer, place) {
       peer.raw(repeat(100, (i) => head(2 * i + 1, fieldsOf(place, 'GET', '/big/4000000'))));
@@ -208,7 +208,7 @@ export const http2Attacks: readonly Attack[] = [
     protocol: 'http2',
     requests: 0,
     ends: ['served'],
-    patience: 30,
+    timeoutSeconds: 30,
     run: leakWindow,
   },
 ];

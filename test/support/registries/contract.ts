@@ -6,7 +6,7 @@ import { trimHeap } from '#proxy/process/trim.ts';
 import { AnnouncementKeeper } from '#operator/registries/announce/keeper.ts';
 import type { Announcement } from '#operator/registries/driver.ts';
 import { serviceRegistrySchema } from '#operator/resources/registry/service-registry.ts';
-import { judgesFigures } from '#test/support/judged.ts';
+import { isFullRun } from '#test/support/judged.ts';
 import { testAuthority } from '#test/support/tls.ts';
 import { driverOf, follow, soon, within } from './followed.ts';
 import { gatewayCases } from './gateway-cases.ts';
@@ -117,11 +117,11 @@ function manyServices(server: Server, count: number): void {
     await expect.poll(() => server().list(`d5-${count - 1}`), soon).toHaveLength(5);
     // At this size, a poll every 50 ms would keep the server busy.
     const pollMs = count > 50 ? 1000 : 50;
-    const patient = { ...soon, timeout: 120_000 };
+    const longPollOptions = { ...soon, timeout: 120_000 };
     const held = liveBytes();
     await using seen = await follow(server(), names, { spec: () => ({ syncInterval: `${pollMs}ms`, timeout: '60s' }) });
-    await within(5000, expect.poll(() => seen.watcher.counts().instances, patient).toBe(count * 5));
-    if (judgesFigures) expect(liveBytes() - held).toBeLessThan(150e6);
+    await within(5000, expect.poll(() => seen.watcher.counts().instances, longPollOptions).toBe(count * 5));
+    if (isFullRun) expect(liveBytes() - held).toBeLessThan(150e6);
     const before = seen.history.length;
     await fill(server(), 'd5-1', 6);
     await within(pollMs + changeMs, seen.has('d5-1', at(1, 2, 3, 4, 5, 6)));
@@ -130,7 +130,7 @@ function manyServices(server: Server, count: number): void {
 }
 
 function liveBytes(): number {
-  if (judgesFigures) trimHeap();
+  if (isFullRun) trimHeap();
   const { heapUsed, external } = process.memoryUsage();
   return heapUsed + external;
 }

@@ -8,7 +8,7 @@ import { drivers } from '#operator/registries/drivers.ts';
 import type { Credentials } from '#operator/registries/link.ts';
 import { RegistryWatcher } from '#operator/registries/watcher.ts';
 import { serviceRegistrySchema, type ServiceRegistrySpec } from '#operator/resources/registry/service-registry.ts';
-import { reportFigure } from '#test/support/judged.ts';
+import { reportMeasurement } from '#test/support/judged.ts';
 import type { RegistryServer } from './registry-server.ts';
 import { startRelay, type Relay } from './relay.ts';
 
@@ -31,13 +31,13 @@ export interface Followed extends AsyncDisposable {
 }
 
 export const soon = { interval: 10, timeout: 20_000 };
-const timing = { firstMs: 10, unreachableMs: 80, longestMs: 80, confirmMs: 20, startMs: 60_000 };
+const timing = { firstMs: 10, unreachableMs: 80, maxBackOffMs: 80, confirmMs: 20, startMs: 60_000 };
 
 /** Waits for `outcome`. With EASEGRESS_JUDGE=figures, a wait longer than `ms` is reported. */
 export async function within(ms: number, outcome: Promise<unknown>): Promise<void> {
   const begun = performance.now();
   await outcome;
-  reportFigure('delay in ms', performance.now() - begun, ms);
+  reportMeasurement('delay in ms', performance.now() - begun, ms);
 }
 
 export function driverOf({ type }: ServiceRegistrySpec): Promise<Driver> {

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { judgesFigures } from '#test/support/judged.ts';
+import { isFullRun } from '#test/support/judged.ts';
 import { manifest, object, pipeline, route, server as httpServer } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { serveLocally } from '#test/support/spans.ts';
@@ -13,7 +13,7 @@ import { startRelay } from './relay.ts';
 
 const pollMs = 250;
 const changeMs = 1000 + pollMs;
-const outageMs = judgesFigures ? 60_000 : 1000;
+const outageMs = isFullRun ? 60_000 : 1000;
 
 export function gatewayCases(server: () => RegistryServer): void {
   test('a pool follows it, serves through an outage, and drains', { timeout: 300_000 }, async () => {

@@ -62,7 +62,7 @@ export function TrafficGraphView(props: {
                 <title>{`${from.node.label} → ${to.node.label}: ${trafficText(edge.traffic)}`}</title>
                 <path d={elbow([start, y1], bend, [end, y2])} stroke-width={1.25 + 2.25 * Math.sqrt(weight)} />
                 {labelRow !== null && edge.traffic !== null && (
-                  <EdgeFigures
+                  <EdgeStats
                     traffic={edge.traffic}
                     x={labelRow === to.row ? end - 52 : start + 46}
                     y={middleOf(labelRow)}
@@ -99,7 +99,7 @@ export function TrafficGraphView(props: {
   );
 }
 
-function EdgeFigures({ traffic, x, y }: { readonly traffic: Traffic; readonly x: number; readonly y: number }) {
+function EdgeStats({ traffic, x, y }: { readonly traffic: Traffic; readonly x: number; readonly y: number }) {
   return (
     <>
       <text x={x} y={y - 7}>

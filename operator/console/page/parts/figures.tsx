@@ -1,6 +1,6 @@
 // The stats of one node of the traffic graph, or of all traffic.
 
-import type { NodeFigures, Percentile, WindowName } from '#operator/console/api.ts';
+import type { NodeStats, Percentile, WindowName } from '#operator/console/api.ts';
 import { bytes, clock, count, duration, failureShare, rate, refusalRate, toneOf } from '../format.ts';
 import { linkTo } from '../state/address.ts';
 import { Card, Facts } from './basics.tsx';
@@ -15,17 +15,17 @@ const latencyLines: readonly Line[] = [{ label: 'Mean', color: 'accent', of: (po
 
 const leastPoints = 8;
 
-export function FigureSummary({ figures, window }: { readonly figures: NodeFigures; readonly window: WindowName }) {
-  const { windows, latency, requests } = figures;
+export function StatsSummary({ stats, window }: { readonly stats: NodeStats; readonly window: WindowName }) {
+  const { windows, latency, requests } = stats;
   // The charts begin with the first request, so that new traffic does not end up in a corner.
-  const first = figures.history.findIndex((point) => point.rate > 0);
-  const history = figures.history.slice(Math.max(0, Math.min(first, figures.history.length - leastPoints)));
+  const first = stats.history.findIndex((point) => point.rate > 0);
+  const history = stats.history.slice(Math.max(0, Math.min(first, stats.history.length - leastPoints)));
   const rates = windows[window];
   return (
     <div class="summary">
       <dl class="card tiles">
         <Tile name="Requests" value={rate(rates.rate)} note={`${count(requests)} in total`} />
-        <Tile name="Failed" value={failureShare(rates)} note={failureNote(figures)} tone={toneOf(rates)} />
+        <Tile name="Failed" value={failureShare(rates)} note={failureNote(stats)} tone={toneOf(rates)} />
         <Tile name="Median" value={duration(latency?.p50 ?? null)} note={`P75 ${duration(latency?.p75 ?? null)}`} />
         <Tile name="P99" value={duration(latency?.p99 ?? null)} note={`P99.9 ${duration(latency?.p999 ?? null)}`} />
       </dl>
@@ -45,7 +45,7 @@ function Tile(props: { readonly name: string; readonly value: string; readonly n
   );
 }
 
-function failureNote({ failingForSeconds, history }: NodeFigures): string {
+function failureNote({ failingForSeconds, history }: NodeStats): string {
   if (failingForSeconds === null) {
     const last = history.findLast(({ failureRate }) => failureRate > 0);
     return last === undefined ? 'none recently' : `last at about ${clock(last.time).slice(0, 5)}`;
@@ -66,8 +66,8 @@ const percentiles: readonly (readonly [Percentile, string])[] = [
   ['p999', 'P99.9'],
 ];
 
-export function FigureDetails({ figures }: { readonly figures: NodeFigures }) {
-  const { latency, codes, windows } = figures;
+export function StatsDetails({ stats }: { readonly stats: NodeStats }) {
+  const { latency, codes, windows } = stats;
   const rates = (name: WindowName): string => `${rate(windows[name].rate)}, ${rate(windows[name].errorRate)} errors`;
   const none = <p class="padded muted">No recent requests.</p>;
   const times = percentiles.map(([key, name]) => ({ name, value: latency?.[key] ?? 0, tone: '' }));
@@ -89,10 +89,10 @@ export function FigureDetails({ figures }: { readonly figures: NodeFigures }) {
             ['1 minute', rates('1m')],
             ['5 minutes', rates('5m')],
             ['15 minutes', rates('15m')],
-            ['Requests', count(figures.requests)],
-            ['Errors (4xx and 5xx)', count(figures.errors)],
-            ['Received', bytes(figures.bytesIn)],
-            ['Sent', bytes(figures.bytesOut)],
+            ['Requests', count(stats.requests)],
+            ['Errors (4xx and 5xx)', count(stats.errors)],
+            ['Received', bytes(stats.bytesIn)],
+            ['Sent', bytes(stats.bytesOut)],
           ]}
         />
       </Card>
@@ -108,13 +108,13 @@ interface Bar {
 }
 
 function Bars({ bars, format }: { readonly bars: readonly Bar[]; readonly format: (value: number) => string }) {
-  const most = Math.max(Number.MIN_VALUE, ...bars.map(({ value }) => value));
+  const highest = Math.max(Number.MIN_VALUE, ...bars.map(({ value }) => value));
   return (
     <ul class="bars">
       {bars.map(({ name, value, tone, link }) => (
         <li key={name} class={tone}>
           {link === undefined ? <span>{name}</span> : <a href={link}>{name}</a>}
-          <span class="length" style={{ width: `${(100 * value) / most}%` }} />
+          <span class="length" style={{ width: `${(100 * value) / highest}%` }} />
           <span class="number">{format(value)}</span>
         </li>
       ))}

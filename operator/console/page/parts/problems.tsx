@@ -8,7 +8,7 @@ import { Badge, Card, ObjectLink, Prose } from './basics.tsx';
 
 const tones = { failing: 'error', slower: 'warning', refusing: 'warning', slow: 'warning', recovered: 'ok' } as const;
 /** More would push the graph off the screen. */
-const mostOpen = 3;
+const maxOpen = 3;
 
 export function Problems() {
   const rows = useRead('/api/problems', {}, 5000).value ?? [];
@@ -22,11 +22,11 @@ export function Problems() {
   );
   return (
     <Card title="Problems" aside={<a href={linkTo('failures', { kind: 'error' })}>See the failed requests</a>}>
-      {list(rows.slice(0, mostOpen))}
-      {rows.length > mostOpen && (
+      {list(rows.slice(0, maxOpen))}
+      {rows.length > maxOpen && (
         <details>
-          <summary>{plural(rows.length - mostOpen, 'more problem')}</summary>
-          {list(rows.slice(mostOpen))}
+          <summary>{plural(rows.length - maxOpen, 'more problem')}</summary>
+          {list(rows.slice(maxOpen))}
         </details>
       )}
     </Card>

@@ -5,7 +5,7 @@ import { clock, plural } from '../format.ts';
 import { kindNames, TrafficGraphView } from '../graph/traffic-graph.tsx';
 import { Card, CoverageNotice, Empty, Heading, Loaded, Notice, ObjectLink } from '../parts/basics.tsx';
 import { Choices } from '../parts/controls.tsx';
-import { FigureDetails, FigureSummary } from '../parts/figures.tsx';
+import { StatsDetails, StatsSummary } from '../parts/figures.tsx';
 import { Problems } from '../parts/problems.tsx';
 import { Troubles } from '../parts/troubles.tsx';
 import { linkTo, linkWith, useParam } from '../state/address.ts';
@@ -29,8 +29,8 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
   const limit = useParam('routes') === 'more' ? 100 : 20;
   const order = useParam('order') === 'latency' ? 'latency' : 'failures';
   const graph = useRead('/api/graph', { window, focus, limit, order });
-  const figures = useRead('/api/figures', { id: focus === '' ? 'all' : focus }).value;
-  const node = focus === '' ? undefined : figures?.node;
+  const stats = useRead('/api/figures', { id: focus === '' ? 'all' : focus }).value;
+  const node = focus === '' ? undefined : stats?.node;
   return (
     <>
       <Heading
@@ -54,7 +54,7 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
               {focus === '' && <Problems />}
               {focus === '' && <Warnings overview={overview} />}
               {focus === '' && <Troubles />}
-              {figures !== null && <FigureSummary figures={figures} window={window} />}
+              {stats !== null && <StatsSummary stats={stats} window={window} />}
               <Card
                 title="From listener to server"
                 aside="Edges show the rate and P99 · ✕ failed (5xx) · ⊘ refused (4xx)"
@@ -74,7 +74,7 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
                   </div>
                 )}
               </Card>
-              {figures !== null && figures.requests > 0 && <FigureDetails figures={figures} />}
+              {stats !== null && stats.requests > 0 && <StatsDetails stats={stats} />}
             </>
           )
         }

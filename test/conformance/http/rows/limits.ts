@@ -15,11 +15,11 @@ import {
 import type { Expectation, Row } from '../row.ts';
 import { get, message, post } from './requests.ts';
 
-/** The case took between `least` and `most` milliseconds. */
+/** The case took between `least` and `maxMs` milliseconds. */
 const within =
-  (least: number, most: number): Expectation =>
+  (least: number, maxMs: number): Expectation =>
   ({ tookMs }) =>
-    tookMs >= least && tookMs <= most ? '' : `it took ${Math.round(tookMs)} ms`;
+    tookMs >= least && tookMs <= maxMs ? '' : `it took ${Math.round(tookMs)} ms`;
 
 export const limits: readonly Row[] = [
   {
