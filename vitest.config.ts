@@ -94,7 +94,7 @@ export default defineConfig({
         test: {
           name: 'chart',
           ...shared,
-          include: ['test/chart/**/*.test.ts'],
+          include: ['test/kubernetes/chart/**/*.test.ts'],
           isolate: false,
           ...patience,
           maxWorkers: 2,
@@ -104,9 +104,9 @@ export default defineConfig({
         test: {
           name: 'apiserver',
           ...shared,
-          globalSetup: [bundled, 'test/apiserver/global-setup.ts'],
+          globalSetup: [bundled, 'test/kubernetes/apiserver/global-setup.ts'],
           isolate: false,
-          include: ['test/apiserver/**/*.test.ts'],
+          include: ['test/kubernetes/apiserver/**/*.test.ts'],
           ...longPatience,
           // Some tests start an API server and five gateway processes.
           testTimeout: 300_000,
@@ -118,8 +118,8 @@ export default defineConfig({
         test: {
           name: 'cluster',
           retry,
-          globalSetup: ['test/cluster/global-setup.ts'],
-          include: ['test/cluster/**/*.test.ts'],
+          globalSetup: ['test/kubernetes/cluster/global-setup.ts'],
+          include: ['test/kubernetes/cluster/**/*.test.ts'],
           ...patience,
           // Longer than several waits of a minute, so that a failure names the wait that ran out.
           testTimeout: 300_000,

@@ -6,10 +6,10 @@
 
 import { buffer } from 'node:stream/consumers';
 import { isMainThread, workerData } from 'node:worker_threads';
-import { escapeControlsInLines } from '#proxy/primitives/control-characters.ts';
+import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
-import type { UnitSource } from '#proxy/sources/source.ts';
-import type { Explain } from '#operator/commands/explain/request.ts';
+import type { UnitSource } from '#proxy/runtime/sources/source.ts';
+import type { Explain } from '#operator/admin/explain/request.ts';
 import type { Terminal } from './commands/terminal.ts';
 
 const usage = `easegress: a service gateway
@@ -50,11 +50,11 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   sidecar: runSidecarCommand,
   validate: async (argv) => (await import('./commands/validate.ts')).validate(argv, terminal),
   compile: async (argv) => (await import('./commands/compile.ts')).compileCommand(argv, terminal),
-  status: async (argv) => (await import('./commands/status.ts')).statusCommand(argv, terminal),
+  status: async (argv) => (await import('#operator/commands/status/status.ts')).statusCommand(argv, terminal),
   top: showTop,
   explain: explainRequest,
   console: runConsoleCommand,
-  purge: async (argv) => (await import('./commands/purge.ts')).purgeCommand(argv, terminal),
+  purge: async (argv) => (await import('#operator/commands/purge/purge.ts')).purgeCommand(argv, terminal),
   hosts: async (argv) => (await import('./commands/hosts.ts')).hostsCommand(argv, terminal),
   get: async (argv) => (await import('./commands/objects/read.ts')).getCommand(argv, terminal),
   describe: async (argv) => (await import('./commands/objects/read.ts')).describeCommand(argv, terminal),
@@ -116,7 +116,7 @@ async function main(argv: readonly string[]): Promise<number> {
 }
 
 async function unknownCommand(name: string): Promise<number> {
-  const { nearest } = await import('#proxy/primitives/nearest.ts');
+  const { nearest } = await import('#proxy/common/primitives/text/nearest.ts');
   const near = nearest(name, Object.keys(commands));
   const hint = near === null ? `available commands: ${Object.keys(commands).join(', ')}` : `did you mean ${near}?`;
   return complain(`easegress: unknown command ${name}; ${hint}`, 2);
@@ -124,8 +124,8 @@ async function unknownCommand(name: string): Promise<number> {
 
 async function runDataThread(): Promise<void> {
   const [{ dataThreadRole }, { hashThreadRole, runHashThread }] = await Promise.all([
-    import('#proxy/threads/thread-port.ts'),
-    import('#proxy/passwords/hash-thread.ts'),
+    import('#proxy/runtime/threads/thread-port.ts'),
+    import('#proxy/toolkit/credentials/passwords/hash-thread.ts'),
   ]);
   const { role } = workerData as { role?: string };
   if (role === hashThreadRole) return runHashThread();
@@ -134,7 +134,7 @@ async function runDataThread(): Promise<void> {
 }
 
 async function runOperatorCommand(argv: readonly string[]): Promise<number> {
-  const { readOperatorSettings } = await import('./settings/settings.ts');
+  const { readOperatorSettings } = await import('#operator/startup/settings/settings.ts');
   const settings = readOperatorSettings(argv.map(longFlag), process.env);
   await useJsonLog(settings);
   const { runOperator } = await import('./main.ts');
@@ -154,27 +154,27 @@ async function runProxyCommand(argv: readonly string[]): Promise<number> {
 }
 
 async function runRunnerCommand(argv: readonly string[]): Promise<number> {
-  const { readRunnerSettings } = await import('#proxy/runner/settings.ts');
+  const { readRunnerSettings } = await import('#proxy/features/functions/settings.ts');
   const settings = readRunnerSettings(argv, process.env);
-  const { runRunner } = await import('#proxy/runner/main.ts');
+  const { runRunner } = await import('#proxy/features/functions/main.ts');
   return runRunner(settings);
 }
 
 async function runSidecarCommand(argv: readonly string[]): Promise<number> {
   // runSidecar() resumes them.
-  const { suspendCompilers } = await import('#proxy/threads/engine-flags.ts');
+  const { suspendCompilers } = await import('#proxy/runtime/threads/engine-flags.ts');
   suspendCompilers();
-  const { readSidecarSettings } = await import('#proxy/sidecar/settings.ts');
+  const { readSidecarSettings } = await import('#proxy/features/mesh/sidecar/settings.ts');
   const settings = readSidecarSettings(argv, process.env);
   await useJsonLog(settings);
-  const { runSidecar } = await import('#proxy/sidecar/main.ts');
+  const { runSidecar } = await import('#proxy/features/mesh/sidecar/main.ts');
   await runSidecar(settings);
   return 0;
 }
 
 async function runConsoleCommand(argv: readonly string[]): Promise<number> {
   const { consoleCommand } = await import('./commands/console.ts');
-  const { onShutdown } = await import('#proxy/process/shutdown.ts');
+  const { onShutdown } = await import('#proxy/common/process/shutdown.ts');
   const shutdown = onShutdown(() => process.exit(1));
   return consoleCommand(argv, terminal, shutdown.signal).finally(() => shutdown[Symbol.dispose]());
 }
@@ -192,7 +192,7 @@ async function explainRequest(argv: readonly string[]): Promise<number> {
 }
 
 async function loadRouter(): Promise<Explain> {
-  return (await import('#proxy/data-plane/explain.ts')).explain;
+  return (await import('#proxy/runtime/explain/explain.ts')).explain;
 }
 
 /** Reports missing settings for connecting to the operator, before anything starts. */
@@ -209,18 +209,18 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   const { files, rest, more } = takeFiles(argv);
   if (files === '') return complain('easegress run: set the folder or file with manifests, as in -f config/samples', 2);
   if (more) return complain('easegress run: -f can only be used once; put the files into one folder', 2);
-  const { takeSettings } = await import('#proxy/process/flags.ts');
-  const { besideProxySettings, openBesideProxy } = await import('./startup/open-beside-proxy.ts');
+  const { takeSettings } = await import('#proxy/common/process/flags.ts');
+  const { besideProxySettings, openBesideProxy } = await import('#operator/commands/run/open-beside-proxy.ts');
   const { settings: own, rest: ofProxy } = takeSettings(besideProxySettings, rest, process.env);
   const useless = await remoteFlag(ofProxy);
   if (useless !== undefined)
     return complain(`easegress run: ${useless} is only for \`easegress proxy\`; run includes its operator`, 2);
   const { readProxySettings } = await import('#proxy/settings.ts');
-  const { runEnvironment } = await import('./settings/run-environment.ts');
+  const { runEnvironment } = await import('#operator/commands/run/run-environment.ts');
   const settings = readProxySettings(ofProxy, runEnvironment(process.env, process.stderr));
   await useJsonLog(settings);
   const { runProxy } = await import('#proxy/main.ts');
-  const { localSource } = await import('./startup/local-source.ts');
+  const { localSource } = await import('#operator/commands/run/local-source.ts');
   const operator = await openBesideProxy({ settings: { ...own, files }, loadRouter, proxy: settings });
   try {
     const { control, log, pages } = operator;
@@ -237,7 +237,7 @@ async function runBoth(argv: readonly string[]): Promise<number> {
  * another command.
  */
 async function remoteFlag(argv: readonly string[]): Promise<string | undefined> {
-  const { flagOf } = await import('#proxy/process/flags.ts');
+  const { flagOf } = await import('#proxy/common/process/flags.ts');
   const flags = remoteSettings.map(flagOf);
   return argv.find((argument) => flags.includes(argument.split('=')[0] ?? ''));
 }
@@ -260,20 +260,20 @@ function longFlag(argument: string): string {
 }
 
 async function showVersion(): Promise<number> {
-  const { build } = await import('#proxy/process/build.ts');
+  const { build } = await import('#proxy/common/process/build.ts');
   process.stdout.write(`easegress ${build} (Node ${process.versions.node})\n`);
   return 0;
 }
 
 async function showHelp(argv: readonly string[]): Promise<number> {
-  const { describeFlags } = await import('#proxy/process/flags.ts');
-  const { operatorSettingsSchema } = await import('./settings/settings.ts');
-  const { besideProxySettings } = await import('./startup/open-beside-proxy.ts');
+  const { describeFlags } = await import('#proxy/common/process/flags.ts');
+  const { operatorSettingsSchema } = await import('#operator/startup/settings/settings.ts');
+  const { besideProxySettings } = await import('#operator/commands/run/open-beside-proxy.ts');
   const { proxySettingsSchema } = await import('#proxy/settings.ts');
-  const { runnerSettingsSchema } = await import('#proxy/runner/settings.ts');
-  const { sidecarSettingsSchema } = await import('#proxy/sidecar/settings.ts');
+  const { runnerSettingsSchema } = await import('#proxy/features/functions/settings.ts');
+  const { sidecarSettingsSchema } = await import('#proxy/features/mesh/sidecar/settings.ts');
   const { commandHelp } = await import('./commands/help.ts');
-  const { atTerminal } = await import('./settings/run-environment.ts');
+  const { atTerminal } = await import('#operator/commands/run/run-environment.ts');
   const flags: Readonly<Record<string, string>> = {
     operator: describeFlags(operatorSettingsSchema()),
     proxy: describeFlags(proxySettingsSchema),
@@ -295,7 +295,7 @@ async function showHelp(argv: readonly string[]): Promise<number> {
  * An error that the user can fix is printed as one line. Any other is an internal error and is printed with its stack.
  */
 async function faultOf(command: string, error: unknown): Promise<number> {
-  const { SettingsError } = await import('#proxy/process/flags.ts');
+  const { SettingsError } = await import('#proxy/common/process/flags.ts');
   if (error instanceof SettingsError) return complain(`easegress ${command}: ${error.message}`, 2);
   if (!(error instanceof Error)) throw error;
   const { code, address, port } = error as { code?: string; address?: string; port?: number };
@@ -317,7 +317,7 @@ async function useJsonLog({
   logFormat: format,
 }: Pick<ProxySettings, 'logLevel' | 'logFormat'>): Promise<void> {
   if (format === 'text') return;
-  const { createLogger } = await import('#proxy/process/logger.ts');
+  const { createLogger } = await import('#proxy/common/process/logger.ts');
   printFatal = (text) => createLogger({ level, format }).error({}, text);
 }
 

@@ -5,27 +5,27 @@
 // `Specs`.
 
 import type { z } from 'zod';
-import type { ConnectSettings } from '#proxy/primitives/connect-policy.ts';
-import type { Admin } from '#proxy/process/admin.ts';
-import type { Metrics } from '#proxy/process/metrics.ts';
-import type { Route } from '#operator/admin-api/route.ts';
-import type { Verdict, AdmissionRequest } from '#operator/admission/review.ts';
+import type { ConnectSettings } from '#proxy/common/primitives/net/connect-policy.ts';
+import type { Admin } from '#proxy/common/process/admin.ts';
+import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
+import type { Route } from '#operator/admin/api/route.ts';
+import type { Verdict, AdmissionRequest } from '#operator/control/admission/review.ts';
 import type { CompileHooks } from '#operator/compile/options.ts';
 import type { Tenancy } from '#operator/compile/tenancy/options.ts';
 import type { AccessRule } from '#operator/kubernetes/access.ts';
-import type { ApiClient } from '#operator/kubernetes/client.ts';
-import type { Leadership } from '#operator/kubernetes/leadership.ts';
-import type { FleetSharing } from '#operator/peers/fleet-sharing.ts';
-import type { StreamHandler } from '#operator/publish/door.ts';
-import type { Identity } from '#operator/publish/identity/identity.ts';
-import type { IdentityVerifier } from '#operator/publish/verifier.ts';
-import type { FleetPort } from '#operator/resources/fleet-port.ts';
+import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
+import type { FleetSharing } from '#operator/fleet/replicas/fleet-sharing.ts';
+import type { StreamHandler } from '#operator/fleet/publish/stream-handler.ts';
+import type { Identity } from '#operator/fleet/identity/identity.ts';
+import type { IdentityVerifier } from '#operator/fleet/publish/verifier.ts';
+import type { FleetPort } from '#operator/resources/http-server/fleet-port.ts';
 import type { DocumentReader, ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
-import type { Address } from '#operator/settings/optional-address.ts';
-import type { KubernetesSource } from '#operator/sources/kubernetes.ts';
-import type { ControlCore, ControlPart, Control } from '#operator/startup/control.ts';
-import type { KindStatus } from '#operator/status/status.ts';
-import type { StatusWriting } from '#operator/status/writing/open-writing.ts';
+import type { Address } from '#proxy/common/process/optional-address.ts';
+import type { KubernetesSource } from '#operator/control/sources/kubernetes.ts';
+import type { ControlCore, ControlPart, Control } from '#operator/control/control.ts';
+import type { KindStatus } from '#operator/control/status/status.ts';
+import type { StatusWriting } from '#operator/control/status/writing/open-writing.ts';
 
 export interface Extension {
   /** Kinds that the operator reads from files and watches in a cluster. */

@@ -3,28 +3,28 @@
 //   source ─▶ store ─▶ compile ─▶ publish ═▶ proxies
 //                          └──────▶ status ◀── acks
 
-import { startAdmin } from '#proxy/process/admin.ts';
-import { build } from '#proxy/process/build.ts';
-import { watchClockJumps } from '#proxy/process/clock-jumps.ts';
-import { systemClock } from '#proxy/process/clock.ts';
-import { logFaults } from '#proxy/process/faults.ts';
-import type { Log } from '#proxy/process/log.ts';
-import { createLogger, lineOutlet, linePrinter } from '#proxy/process/logger.ts';
-import { createMetrics } from '#proxy/process/metrics.ts';
-import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
-import type { LoadRouter } from '#operator/commands/explain/request.ts';
+import { startAdmin } from '#proxy/common/process/admin.ts';
+import { build } from '#proxy/common/process/build.ts';
+import { watchClockJumps } from '#proxy/common/process/clock-jumps.ts';
+import { systemClock } from '#proxy/common/process/clock.ts';
+import { logFaults } from '#proxy/common/process/faults.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { createLogger, lineOutlet, linePrinter } from '#proxy/common/process/logger.ts';
+import { createMetrics } from '#proxy/common/process/metrics/metrics.ts';
+import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
+import type { LoadRouter } from '#operator/admin/explain/request.ts';
 import type { StartContext, Extension } from '#operator/extension.ts';
 import { RunningExtensions } from '#operator/startup/combine.ts';
 import { extensions } from '#operator/startup/extensions.ts';
-import { openCluster } from './kubernetes/open-cluster.ts';
-import type { PushServer } from './publish/server.ts';
-import { compilerOptionsOf } from './settings/compiler.ts';
-import type { OperatorSettings } from './settings/settings.ts';
-import { registerWatchMetrics } from './sources/watch-metrics.ts';
-import { startControl, type Control, type ControlOptions } from './startup/control.ts';
+import { openCluster } from '#operator/kubernetes/client/open-cluster.ts';
+import type { PushServer } from '#operator/fleet/publish/server.ts';
+import { compilerOptionsOf } from '#operator/startup/settings/compiler.ts';
+import type { OperatorSettings } from '#operator/startup/settings/settings.ts';
+import { registerWatchMetrics } from '#operator/control/sources/watch-metrics.ts';
+import { startControl, type Control, type ControlOptions } from '#operator/control/control.ts';
 import { registerPages, registerUnitsPage } from './startup/debug-pages.ts';
 import { watchDefaultCertificate } from './startup/default-certificate-watch.ts';
-import type { OperatorDeps } from './startup/kit.ts';
+import type { OperatorDeps } from '#operator/startup/deps.ts';
 import { prepareAdminApi } from './startup/open-admin-api.ts';
 import { openAdmission } from './startup/open-admission.ts';
 import { announceConsole, openConsole } from './startup/open-console.ts';
@@ -32,9 +32,9 @@ import { joinFleet, openPush, type Fleet, type FleetDeps } from './startup/open-
 import { openIdentity } from './startup/open-identity.ts';
 import { joinReplicas } from './startup/open-replicas.ts';
 import { clusterSource, openClient, openSource } from './startup/open-source.ts';
-import { openWriting } from './status/writing/open-writing.ts';
-import { registerWriterMetrics } from './status/writing/writer-metrics.ts';
-import { openHostRecord } from './tenancy/open-host-record.ts';
+import { openWriting } from '#operator/control/status/writing/open-writing.ts';
+import { registerWriterMetrics } from '#operator/control/status/writing/writer-metrics.ts';
+import { openHostRecord } from '#operator/control/tenancy/open-host-record.ts';
 
 export interface Operator extends AsyncDisposable {
   readonly control: Control;

@@ -6,13 +6,13 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { logTo } from '#proxy/process/log.ts';
+import { logTo } from '#proxy/common/process/log.ts';
 import type { Proxy } from '#proxy/runtime/start-proxy.ts';
-import type { UnitSink, UnitSource } from '#proxy/sources/source.ts';
+import type { UnitSink, UnitSource } from '#proxy/runtime/sources/source.ts';
 import { cli } from '#test/support/command.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { listenerUnit, ownerUnit, ruleUnit } from '#test/support/units.ts';
-import { mockPipeline, wire } from '#test/support/wire-units.ts';
+import { listenerUnit, ownerUnit, ruleUnit } from '#test/support/fixtures/units.ts';
+import { mockPipeline, wire } from '#test/support/fixtures/wire-units.ts';
 import { startProxy } from './main.ts';
 import { readProxySettings } from './settings.ts';
 

@@ -1,12 +1,12 @@
 // The composition root of a proxy: the runtime with the list of features, and its life from start to shutdown.
 
-import { logFaults } from '#proxy/process/faults.ts';
-import { createLogger } from '#proxy/process/logger.ts';
-import { onShutdown, onReopen } from '#proxy/process/shutdown.ts';
-import { trimAfterStart } from '#proxy/process/trim.ts';
+import { logFaults } from '#proxy/common/process/faults.ts';
+import { createLogger } from '#proxy/common/process/logger.ts';
+import { onShutdown, onReopen } from '#proxy/common/process/shutdown.ts';
+import { trimAfterStart } from '#proxy/common/process/trim.ts';
 import { type ProxyOptions, startProxyWith } from '#proxy/runtime/start-proxy.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
-import { keepHeapsSmall } from '#proxy/threads/engine-flags.ts';
+import { keepHeapsSmall } from '#proxy/runtime/threads/engine-flags.ts';
 import { features } from './features/index.ts';
 import { type Proxy } from '#proxy/runtime/start-proxy.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SettingsError, describeFlags } from '#proxy/process/flags.ts';
+import { SettingsError, describeFlags } from '#proxy/common/process/flags.ts';
 import { proxySettingsSchema, readProxySettings, usualThreads } from './settings.ts';
 
 function read(line: string, env: Record<string, string> = {}): ReturnType<typeof readProxySettings> {

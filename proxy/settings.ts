@@ -3,13 +3,13 @@
 import { isIP } from 'node:net';
 import { availableParallelism, cpus } from 'node:os';
 import { z } from 'zod';
-import { oneOf, readSettings } from '#proxy/process/flags.ts';
-import { memoryLimit } from '#proxy/process/memory-room.ts';
-import { parseDuration } from '#proxy/primitives/duration.ts';
-import { CidrSet } from '#proxy/primitives/ip.ts';
-import { accessLogFlags } from '#proxy/records/access-log-settings.ts';
-import { type OtelVariables, readOtelVariables } from './otel-variables.ts';
-import { tracingFlags } from './tracing-settings.ts';
+import { oneOf, readSettings } from '#proxy/common/process/flags.ts';
+import { memoryLimit } from '#proxy/common/process/memory-room.ts';
+import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
+import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
+import { accessLogFlags } from '#proxy/telemetry/access-log/access-log-settings.ts';
+import { type OtelVariables, readOtelVariables } from '#proxy/telemetry/tracing/otel-variables.ts';
+import { tracingFlags } from '#proxy/telemetry/tracing/settings.ts';
 
 export const switchField = z.enum(['true', 'false'], 'true or false').transform((text) => text === 'true');
 

@@ -6,7 +6,7 @@ import { chmod, copyFile, mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { build } from '#proxy/process/build.ts';
+import { build } from '#proxy/common/process/build.ts';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '..', '..');
@@ -43,7 +43,7 @@ export async function makeImage(archive: string, tag: string, { files, entry, en
 export async function makeOwnImages(dir: string): Promise<string[]> {
   const [product, echo, nginx] = [join(dir, 'easegress.tar'), join(dir, 'echo.tar'), join(dir, 'nginx.tar')];
   const dist = join(dir, 'dist');
-  await run(process.execPath, [join(root, 'hack', 'bundle.ts'), dist]);
+  await run(process.execPath, [join(root, 'hack/build/bundle.ts'), dist]);
   await run(join(imageFolder, 'image.sh'), [product, productImage, dist]);
   const content = { files: { '/echo': await buildGoProgram(join(import.meta.dirname, 'echo')) }, entry: ['/echo'] };
   await makeImage(echo, echoImage, content);

@@ -3,8 +3,8 @@
 // has an address keeps it, and the address of a deleted Service is not reused within a run.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
-import { clientFor } from '#test/support/api-server.ts';
+import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
+import { clientFor } from '#test/support/kubernetes/api-server.ts';
 
 interface Service {
   readonly metadata: { readonly namespace: string; readonly name: string };

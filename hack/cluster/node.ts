@@ -1,7 +1,7 @@
 // A complete single-node Kubernetes cluster of real programs, in the namespaces that hack/cluster/namespaces.sh
 // created: API server, controllers, scheduler, containerd, kubelet, kube-proxy and DNS. It is ready after about eight
 // seconds and ends with the process that started it. Called by hack/cluster/start.ts for manual use and by
-// test/cluster/global-setup.ts.
+// test/kubernetes/cluster/global-setup.ts.
 //
 // Each unusual setting has its reason beside it. Most are needed because the node is not a separate machine.
 
@@ -10,7 +10,7 @@ import { access, mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { clientFor, clusterPrograms, startApiServer } from '#test/support/api-server.ts';
+import { clientFor, clusterPrograms, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { Program } from '#test/support/program.ts';
 import { importImages, makeImage } from './images.ts';
 

@@ -1,4 +1,4 @@
-// The two Grafana dashboards: one about the traffic, one about the processes that serve it. test/observability runs each
+// The two Grafana dashboards: one about the traffic, one about the processes that serve it. test/interop/observability runs each
 // of their queries in Prometheus.
 
 import { failingShare, gauge, ofGateway, quantile, rate, series, targets, top } from './dashboard-queries.ts';

@@ -5,14 +5,14 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { filterKinds, filterMetrics } from '#proxy/filters/index.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { walkFields } from '#proxy/primitives/shape.ts';
-import { readFilter } from '#operator/resources/filter-entry.ts';
+import { walkFields } from '#proxy/common/primitives/schema/shape.ts';
+import { readFilter } from '#operator/resources/pipeline/filter-entry.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { kinds } from '#operator/startup/extensions.ts';
-import { filters } from '#test/support/all-filters.ts';
+import { filters } from '#test/support/fixtures/all-filters.ts';
 import { parseObject, fileSource } from '#test/support/extensions.ts';
-import { generateAll } from '../generate.ts';
+import { generateAll } from './generate.ts';
 import { folderOf } from './names.ts';
 import { merge, structuralSchema, type Structural } from './structural.ts';
 

@@ -1,66 +1,66 @@
 // Generates the limits page. All numbers are read from the code that enforces them, so the page is always correct.
 
-import { maxSharedBudgets } from '#proxy/contract/budget-use.ts';
-import { maxStates } from '#proxy/contract/live-state.ts';
-import { maxReportBytes, maxUnitBytes } from '#proxy/contract/messages.ts';
-import { proxyErrors, type ProxyErrorCode } from '#proxy/exchange/error.ts';
-import { maxRegoBytes, regoTimeoutMs } from '#operator/sources/rego/opa-build.ts';
-import { maxEncoderStreams } from '#proxy/compression/compressed-body.ts';
-import { mirrorLimits } from '#proxy/filters/mirror-call.ts';
+import { maxSharedBudgets } from '#proxy/common/contract/reports/budget-use.ts';
+import { maxStates } from '#proxy/common/contract/reports/live-state.ts';
+import { maxReportBytes, maxUnitBytes } from '#proxy/common/contract/messages.ts';
+import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import { maxRegoBytes, regoTimeoutMs } from '#operator/control/sources/rego/opa-build.ts';
+import { maxEncoderStreams } from '#proxy/toolkit/compression/compressed-body.ts';
+import { mirrorLimits } from '#proxy/toolkit/pools/mirror-call.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { answerLimits, connectionLimits as http } from '#proxy/http/limits.ts';
-import { maxUntaken } from '#proxy/http2/connection.ts';
-import { http2Limits as http2 } from '#proxy/http2/limits.ts';
-import { maxBudgets } from '#proxy/limits/budget-table.ts';
-import { maxClientHelloBytes } from '#proxy/listeners/client-hello.ts';
+import { answerLimits, connectionLimits as http } from '#proxy/protocols/http/limits.ts';
+import { maxUntaken } from '#proxy/protocols/http2/connection.ts';
+import { http2Limits as http2 } from '#proxy/protocols/http2/limits.ts';
+import { maxBudgets } from '#proxy/upstream/limits/budget-table.ts';
+import { maxClientHelloBytes } from '#proxy/listeners/tls/client-hello.ts';
 import { maxHandshakeMs } from '#proxy/listeners/listener.ts';
 import { maxBlock } from '#proxy/listeners/proxy-header.ts';
-import { builtLimits } from '#proxy/pipeline/built-memory.ts';
-import { durationMs } from '#proxy/primitives/duration.ts';
-import { maxEffort, maxPatternLength } from '#proxy/primitives/regexp.ts';
-import { defaultEntryBytes } from '#proxy/cache/policy.ts';
-import { defaultCacheBytes } from '#proxy/runtime/cache.ts';
-import { maxBytes } from '#proxy/process/memory-room.ts';
-import { defaultMaxBody } from '#proxy/requests/request-run.ts';
+import { builtLimits } from '#proxy/pipeline/build/built-memory.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { maxEffort, maxPatternLength } from '#proxy/common/primitives/text/regexp.ts';
+import { defaultEntryBytes } from '#proxy/toolkit/cache/policy.ts';
+import { defaultCacheBytes } from '#proxy/runtime/main/cache.ts';
+import { maxBytes } from '#proxy/common/process/memory-room.ts';
+import { defaultMaxBody } from '#proxy/runtime/request/request-run.ts';
 import { proxySettingsSchema } from '#proxy/settings.ts';
-import { connectTimeoutMs } from '#proxy/upstream/connect.ts';
-import { concurrentChecks } from '#proxy/upstream/health-checker.ts';
-import { checkedBodyBytes } from '#proxy/upstream/health-probe.ts';
-import { freelyKept, maxIdleConnections } from '#proxy/upstream/idle.ts';
-import { idleTimeoutMs } from '#proxy/upstream/pool.ts';
-import { webhookBounds } from '#operator/admission/server.ts';
-import { defaultTimeout } from '#operator/compile/ingress/backends.ts';
-import { maxMembers } from '#operator/compile/ingress/hosts.ts';
-import { purgeLimits } from '#operator/purge/messages.ts';
-import { httpServerSchema, maxHosts, maxRules } from '#operator/resources/http-server.ts';
-import { pipelineKind } from '#operator/resources/pipeline.ts';
-import { ingressBounds } from '#operator/resources/ingress/bounds.ts';
-import { regexpBounds } from '#operator/resources/regexp-bounds.ts';
-import { maxDepth, maxFiles } from '#operator/sources/manifest-folder.ts';
-import { maxFileBytes } from '#operator/sources/yaml.ts';
-import { accessLogRows } from './access-log-limits.ts';
+import { connectTimeoutMs } from '#proxy/upstream/connections/connect.ts';
+import { concurrentChecks } from '#proxy/upstream/health/health-checker.ts';
+import { checkedBodyBytes } from '#proxy/upstream/health/health-probe.ts';
+import { freelyKept, maxIdleConnections } from '#proxy/upstream/connections/idle.ts';
+import { idleTimeoutMs } from '#proxy/upstream/connections/pool.ts';
+import { webhookBounds } from '#operator/control/admission/server.ts';
+import { defaultTimeout } from '#operator/dialects/ingress/compile/backends.ts';
+import { maxMembers } from '#operator/dialects/ingress/compile/hosts.ts';
+import { purgeLimits } from '#operator/features/purge/messages.ts';
+import { httpServerSchema, maxHosts, maxRules } from '#operator/resources/http-server/http-server.ts';
+import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
+import { ingressBounds } from '#operator/dialects/ingress/resources/bounds.ts';
+import { regexpBounds } from '#operator/resources/validation/regexp-bounds.ts';
+import { maxDepth, maxFiles } from '#operator/control/sources/manifest-folder.ts';
+import { maxFileBytes } from '#operator/resources/yaml/yaml.ts';
+import { accessLogRows } from './limits/access-log-limits.ts';
 import { count, size, time } from './amounts.ts';
-import { loginRows } from './login-limits.ts';
-import { consoleRows } from './console-limits.ts';
-import { mqttSections } from './mqtt-limits.ts';
-import { statsLimitRows } from './figure-limits.ts';
-import { functionRows } from './function-limits.ts';
+import { loginRows } from './limits/login-limits.ts';
+import { consoleRows } from './limits/console-limits.ts';
+import { mqttSections } from './limits/mqtt-limits.ts';
+import { statsLimitRows } from './limits/stats-limits.ts';
+import { functionRows } from './limits/function-limits.ts';
 import { table } from './markdown.ts';
 import { structuralSchema, type Structural } from './structural.ts';
-import { sidecarRows } from './sidecar-limits.ts';
-import { snippetRows } from './snippet-limits.ts';
-import { wasmRows } from './wasm-limits.ts';
-import { gatewayRows } from './gateway-limits.ts';
-import { tenancyRows } from './tenancy-limits.ts';
-import { registryRows } from './registry-limits.ts';
-import { tracingRows } from './tracing-limits.ts';
+import { sidecarRows } from './limits/sidecar-limits.ts';
+import { snippetRows } from './limits/snippet-limits.ts';
+import { wasmRows } from './limits/wasm-limits.ts';
+import { gatewayRows } from './limits/gateway-limits.ts';
+import { tenancyRows } from './limits/tenancy-limits.ts';
+import { registryRows } from './limits/registry-limits.ts';
+import { tracingRows } from './limits/tracing-limits.ts';
 
 type Row = readonly [what: string, maxSize: string, setting: string, above: string];
 
 const head = ['Limit', 'Default', 'Setting', 'When exceeded'];
 
 export function limitsPage(): string {
-  return `<!-- Generated by hack/generate.ts from hack/generate/limits.ts; not to be edited. -->
+  return `<!-- Generated by hack/generate/generate.ts from hack/generate/limits.ts; not to be edited. -->
 
 # Limits
 

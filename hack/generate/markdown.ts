@@ -1,7 +1,14 @@
 // Markdown tables. Cells are not padded, so that a longer word changes only its own line.
 
 import { z } from 'zod';
-import { absenceOf, metaOf, shapeOf, unwrap, walkFields, type WalkedField } from '#proxy/primitives/shape.ts';
+import {
+  absenceOf,
+  metaOf,
+  shapeOf,
+  unwrap,
+  walkFields,
+  type WalkedField,
+} from '#proxy/common/primitives/schema/shape.ts';
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]): string => `| ${cells.map(escapeCell).join(' | ')} |\n`;

@@ -5,10 +5,10 @@
 
 import { z } from 'zod';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { walkFields } from '#proxy/primitives/shape.ts';
-import { openFormat, sourcedFormat } from '#proxy/primitives/sourced-text.ts';
-import { filterSchema } from '#operator/resources/filter.ts';
-import { filterEntrySchema } from '#operator/resources/pipeline.ts';
+import { walkFields } from '#proxy/common/primitives/schema/shape.ts';
+import { openFormat, sourcedFormat } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { filterSchema } from '#operator/resources/pipeline/filter.ts';
+import { filterEntrySchema } from '#operator/resources/pipeline/pipeline.ts';
 
 export type Structural = { [key: string]: unknown };
 

@@ -12,7 +12,7 @@ WORKDIR /src
 COPY . .
 RUN npm ci --ignore-scripts --no-audit --no-fund --include=dev \
  && npm rebuild esbuild \
- && node hack/bundle.ts \
+ && node hack/build/bundle.ts \
  && bash hack/image/root.sh /root-of-image "$(command -v node)" dist
 
 FROM scratch AS gateway

@@ -2,10 +2,10 @@
 // the units can be piped. Anything that fails to compile is omitted, and the exit code is then 1.
 
 import { redactedUnit } from '#operator/resources/redacted.ts';
-import { commandFields, readArguments } from './arguments.ts';
-import { hasErrors, checkInput } from './judge.ts';
+import { commandFields, readArguments } from './input/arguments.ts';
+import { hasErrors, checkInput } from './input/check-input.ts';
 import { findingLines, lines, printed } from './print.ts';
-import { readInput } from './read-input.ts';
+import { readInput } from './input/read-input.ts';
 import type { Terminal } from './terminal.ts';
 
 export async function compileCommand(argv: readonly string[], terminal: Terminal): Promise<number> {

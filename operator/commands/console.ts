@@ -3,18 +3,18 @@
 
 import { once } from 'node:events';
 import { z } from 'zod';
-import { LinkSignIn } from '#operator/console/link-sign-in.ts';
-import { isLoopback } from '#operator/console/local-guard.ts';
-import { relayTo } from '#operator/console/relay.ts';
-import { startConsoleServer } from '#operator/console/server.ts';
-import { createApiClient } from '#operator/kubernetes/client.ts';
-import type { Cluster } from '#operator/kubernetes/cluster.ts';
-import { openCluster } from '#operator/kubernetes/open-cluster.ts';
-import { readSettings, SettingsError } from '#proxy/process/flags.ts';
-import { commandFields } from './arguments.ts';
-import { readOperatorFlags } from './operator-flags.ts';
+import { LinkSignIn } from '#operator/admin/console/access/link-sign-in.ts';
+import { isLoopback } from '#operator/admin/console/access/local-guard.ts';
+import { relayTo } from '#operator/admin/console/relay.ts';
+import { startConsoleServer } from '#operator/admin/console/server.ts';
+import { createApiClient } from '#operator/kubernetes/client/client.ts';
+import type { Cluster } from '#operator/kubernetes/client/cluster.ts';
+import { openCluster } from '#operator/kubernetes/client/open-cluster.ts';
+import { readSettings, SettingsError } from '#proxy/common/process/flags.ts';
+import { commandFields } from './input/arguments.ts';
+import { readOperatorFlags } from './input/operator-flags.ts';
 import { forwardPort, type Forward } from './port-forward.ts';
-import { debugUrl } from './read-debug.ts';
+import { debugUrl } from './input/read-debug.ts';
 import type { Terminal } from './terminal.ts';
 
 export const consoleSettings = z.strictObject({

@@ -2,11 +2,11 @@
 // need no change.
 
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
-import { type Difference, unlikeEasegress } from '#operator/resources/unlike-easegress.ts';
-import { locationOf } from '#operator/sources/field-lines.ts';
-import type { PlacedFinding } from './placed-finding.ts';
+import { type Difference, unlikeEasegress } from '#operator/dialects/easegress/differences.ts';
+import { locationOf } from '#operator/control/sources/field-lines.ts';
+import type { PlacedFinding } from './input/placed-finding.ts';
 import { placeOf } from './print.ts';
-import type { Input } from './read-input.ts';
+import type { Input } from './input/read-input.ts';
 
 export interface FromEasegress {
   readonly differences: readonly (Difference & { readonly object: ObjectKey; readonly location: string })[];

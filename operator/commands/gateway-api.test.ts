@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { explain } from '#proxy/data-plane/explain.ts';
+import { explain } from '#proxy/runtime/explain/explain.ts';
 import {
   gatewayServiceName,
   managedByLabel,
   managedByOperator,
   placementAnnotation,
-} from '#operator/resources/gateway/placement.ts';
+} from '#operator/dialects/gateway-api/resources/placement.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { service } from '#test/support/ingress-manifests.ts';
-import { runCommand } from '#test/support/run-command.ts';
-import { askListeners, publicPortsOf } from './explain/request.ts';
+import { service } from '#test/support/fixtures/ingress-manifests.ts';
+import { runCommand } from '#test/support/gateway/run-command.ts';
+import { askListeners, publicPortsOf } from '#operator/admin/explain/request.ts';
 import { explainCommand } from './explain/explain.ts';
-import { gatewayApiRow } from './gateway-api-rows.ts';
-import { statusCommand } from './status.ts';
+import { gatewayApiRow } from './status/gateway-api-rows.ts';
+import { statusCommand } from './status/status.ts';
 import { validate } from './validate.ts';
 import { compile, type TestOptions, optionsOf } from '#test/support/extensions.ts';
 

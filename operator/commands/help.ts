@@ -1,8 +1,8 @@
 // The `easegress help COMMAND` text for the commands in this folder.
 
 import { z } from 'zod';
-import { describeFlags } from '#proxy/process/flags.ts';
-import { commandFields } from './arguments.ts';
+import { describeFlags } from '#proxy/common/process/flags.ts';
+import { commandFields } from './input/arguments.ts';
 import { compareFields } from './compare/compare.ts';
 import { consoleSettings } from './console.ts';
 import { convertFields } from './convert/convert.ts';
@@ -10,8 +10,8 @@ import { explainFields } from './explain/explain.ts';
 import { hostsSettings } from './hosts.ts';
 import { migrateFields } from './migrate/migrate.ts';
 import { objectSettings } from './objects/client.ts';
-import { purgeSettings } from './purge.ts';
-import { statusFields } from './status.ts';
+import { purgeSettings } from './purge/purge.ts';
+import { statusFields } from './status/status.ts';
 import { topSettings } from './top/top.ts';
 import { wasmSettings } from './wasm-data.ts';
 

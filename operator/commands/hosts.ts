@@ -3,16 +3,16 @@
 import { z } from 'zod';
 import { areaText } from '#operator/compile/tenancy/areas.ts';
 import { type HostEntry, type RecordShard, releaseMinutes } from '#operator/compile/tenancy/record.ts';
-import { ApiError } from '#operator/kubernetes/client.ts';
-import { readShards, reassignInCluster } from '#operator/tenancy/config-maps.ts';
-import { type Reassignment, shardSchema } from '#operator/tenancy/shard.ts';
-import { hostName } from '#proxy/primitives/host-name.ts';
-import { readSettings, SettingsError } from '#proxy/process/flags.ts';
-import { commandFields, flagsOf, sorted } from './arguments.ts';
-import { readOperatorFlags } from './operator-flags.ts';
+import { ApiError } from '#operator/kubernetes/client/client.ts';
+import { readShards, reassignInCluster } from '#operator/control/tenancy/config-maps.ts';
+import { type Reassignment, shardSchema } from '#operator/control/tenancy/shard.ts';
+import { hostName } from '#proxy/common/primitives/net/host-name.ts';
+import { readSettings, SettingsError } from '#proxy/common/process/flags.ts';
+import { commandFields, flagsOf, sorted } from './input/arguments.ts';
+import { readOperatorFlags } from './input/operator-flags.ts';
 import { aligned, lines } from './print.ts';
-import { openClient } from './read-cluster.ts';
-import { debugUrl } from './read-debug.ts';
+import { openClient } from './input/read-cluster.ts';
+import { debugUrl } from './input/read-debug.ts';
 import type { Terminal } from './terminal.ts';
 
 export const hostsSettings = z.strictObject({

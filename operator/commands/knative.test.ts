@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { explain } from '#proxy/data-plane/explain.ts';
-import { service } from '#test/support/ingress-manifests.ts';
-import { knativeIngress, privateRule, publicRule, split } from '#test/support/knative-manifests.ts';
-import { runCommand } from '#test/support/run-command.ts';
+import { explain } from '#proxy/runtime/explain/explain.ts';
+import { service } from '#test/support/fixtures/ingress-manifests.ts';
+import { knativeIngress, privateRule, publicRule, split } from '#test/support/fixtures/knative-manifests.ts';
+import { runCommand } from '#test/support/gateway/run-command.ts';
 import { explainCommand } from './explain/explain.ts';
-import { statusCommand } from './status.ts';
+import { statusCommand } from './status/status.ts';
 import { validate } from './validate.ts';
 
 const path = { splits: [split('new', 10), split('old', 90)] };

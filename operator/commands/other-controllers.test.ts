@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { readableAnnotations, readIngressAnnotations } from '#operator/resources/ingress/annotations.ts';
-import { explain } from '#proxy/data-plane/explain.ts';
-import { manifest } from '#test/support/manifests.ts';
-import { nginxIngress } from '#test/support/nginx-world.ts';
-import { runCommand } from '#test/support/run-command.ts';
+import { readableAnnotations, readIngressAnnotations } from '#operator/dialects/ingress/resources/annotations.ts';
+import { explain } from '#proxy/runtime/explain/explain.ts';
+import { manifest } from '#test/support/fixtures/manifests.ts';
+import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
+import { runCommand } from '#test/support/gateway/run-command.ts';
 import { explainCommand } from './explain/explain.ts';
 import { migrateCommand } from './migrate/migrate.ts';
 import { validate } from './validate.ts';

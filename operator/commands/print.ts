@@ -2,9 +2,9 @@
 // secrets.
 
 import type { ObjectKey } from '#operator/resources/object.ts';
-import { escapeControlsInLines, visible } from '#proxy/primitives/control-characters.ts';
-import { writeYaml } from '#operator/sources/yaml.ts';
-import type { PlacedFinding } from './placed-finding.ts';
+import { escapeControlsInLines, visible } from '#proxy/common/primitives/text/control-characters.ts';
+import { writeYaml } from '#operator/resources/yaml/yaml.ts';
+import type { PlacedFinding } from './input/placed-finding.ts';
 import type { Terminal } from './terminal.ts';
 
 export type Form = 'text' | 'json' | 'yaml';

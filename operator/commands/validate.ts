@@ -3,13 +3,13 @@
 // behaves differently here and which objects work unchanged. Exits with 1 if a finding is an error or a restricting
 // field is misspelt.
 
-import { commandFields, readArguments } from './arguments.ts';
-import { hasErrors, checkInput } from './judge.ts';
+import { commandFields, readArguments } from './input/arguments.ts';
+import { hasErrors, checkInput } from './input/check-input.ts';
 import { findingLines, lines, placeOf, printed } from './print.ts';
-import { whyNotOurs } from './not-ours.ts';
+import { whyNotOurs } from '#operator/admin/explain/not-ours.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import { easegressNotes, fromEasegress } from './from-easegress.ts';
-import { readInput } from './read-input.ts';
+import { readInput } from './input/read-input.ts';
 import type { Terminal } from './terminal.ts';
 
 export async function validate(argv: readonly string[], terminal: Terminal): Promise<number> {

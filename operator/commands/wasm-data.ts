@@ -3,12 +3,12 @@
 
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
-import { decodeText } from '#operator/sources/text.ts';
-import { readYaml, writeYaml } from '#operator/sources/yaml.ts';
-import { dataPage } from '#proxy/contract/shared-data.ts';
-import { readSettings, SettingsError } from '#proxy/process/flags.ts';
-import { flagsOf, sorted } from './arguments.ts';
-import { debugUrl } from './read-debug.ts';
+import { decodeText } from '#operator/resources/yaml/text.ts';
+import { readYaml, writeYaml } from '#operator/resources/yaml/yaml.ts';
+import { dataPage } from '#proxy/common/contract/reports/shared-data.ts';
+import { readSettings, SettingsError } from '#proxy/common/process/flags.ts';
+import { flagsOf, sorted } from './input/arguments.ts';
+import { debugUrl } from './input/read-debug.ts';
 import type { Terminal } from './terminal.ts';
 
 export const wasmSettings = z.strictObject({

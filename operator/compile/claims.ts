@@ -1,16 +1,16 @@
 // Relations of an object to others: a server claims its port and hosts, and an EndpointSlice belongs to a Service.
 // compile.ts updates the groups of claimants incrementally, so that no step has to search all objects.
 
-import { serviceNameLabel } from '#operator/resources/endpoint-slice.ts';
+import { serviceNameLabel } from '#operator/resources/builtin/endpoint-slice.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
-import { defaultCertificateOf } from './certificates.ts';
-import type { Output } from './emit.ts';
-import { referenceGrants } from './grants.ts';
-import type { CellKind, InputKind } from './graph.ts';
-import type { Group } from './group.ts';
-import { hostKeysOf, precedenceOf, precedenceText } from './hosts.ts';
-import { hostClaims, type Parsed, portClaims, serviceSlices, straySlices } from './inputs.ts';
-import { listenerCell, portClaimOf, portOrder } from './listeners.ts';
+import { defaultCertificateOf } from './listeners/certificates.ts';
+import type { Output } from './engine/emit.ts';
+import { referenceGrants } from './tenancy/grants.ts';
+import type { CellKind, InputKind } from './engine/graph.ts';
+import type { Group } from './engine/group.ts';
+import { hostKeysOf, precedenceOf, precedenceText } from './routes/hosts.ts';
+import { hostClaims, type Parsed, portClaims, serviceSlices, straySlices } from './engine/inputs.ts';
+import { listenerCell, portClaimOf, portOrder } from './listeners/listeners.ts';
 import type { AddClaim, CompilerOptions } from './options.ts';
 import { serviceUses, sliceUses } from './tenancy/addresses.ts';
 import { hostAreaClaims, matchesOfServer } from './tenancy/areas.ts';

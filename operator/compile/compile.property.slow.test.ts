@@ -3,10 +3,10 @@
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
-import { canonicalJson } from '#proxy/primitives/canonical.ts';
-import { unitKinds } from '#proxy/contract/units.ts';
+import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { rawObject } from '#test/support/objects.ts';
+import { rawObject } from '#test/support/fixtures/objects.ts';
 import { type CompileChange, type Compiler } from './compile.ts';
 import type { CompiledUnit } from './result.ts';
 import { createCompiler } from '#test/support/extensions.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
-import { rawObject } from '#test/support/objects.ts';
+import { rawObject } from '#test/support/fixtures/objects.ts';
 import { type CompileChange } from './compile.ts';
 import { compile, createCompiler } from '#test/support/extensions.ts';
 

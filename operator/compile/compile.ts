@@ -6,25 +6,25 @@
 //                    ├─▶ filters, pools, flow ─▶ pipelines.ts, upstreams.ts ──┼─▶ routes.ts ─▶ units, findings
 //                    └─▶ Services, slices ─▶ endpoints.ts (live)              ┘
 
-import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { sameValue, sharedValue } from '#proxy/primitives/same-value.ts';
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { sameValue, sharedValue } from '#proxy/common/primitives/same-value.ts';
 import { isOurs } from '#operator/resources/class-name.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { fileKind } from '#operator/resources/named-file.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { parseObject, type ParseResult } from '#operator/resources/parse-object.ts';
+import { parseObject, type ParseResult } from '#operator/resources/validation/parse-object.ts';
 import { type Claim, claimId, claimsOf } from './claims.ts';
-import { digest, type Output, sameOutput, sameUnit, specDigest } from './emit.ts';
-import { moduleNamespace } from './filter-code.ts';
-import { fleetListenerCell } from './fleet-listeners.ts';
-import { fleetInput } from './fleet.ts';
-import { type CellChange, type CellKind, Graph, provide, levels } from './graph.ts';
-import { Group } from './group.ts';
-import { namedFiles, objects, type Parsed, watchedNamespaces, defaultSecret, knownKinds } from './inputs.ts';
+import { digest, type Output, sameOutput, sameUnit, specDigest } from './engine/emit.ts';
+import { moduleNamespace } from './pipelines/filter-code.ts';
+import { fleetListenerCell } from './listeners/fleet-listeners.ts';
+import { fleetInput } from './listeners/fleet.ts';
+import { type CellChange, type CellKind, Graph, provide, levels } from './engine/graph.ts';
+import { Group } from './engine/group.ts';
+import { namedFiles, objects, type Parsed, watchedNamespaces, defaultSecret, knownKinds } from './engine/inputs.ts';
 import type { CompilerOptions } from './options.ts';
-import { globalFilterCell, pipelineCell } from './pipelines.ts';
+import { globalFilterCell, pipelineCell } from './pipelines/pipelines.ts';
 import type { CompiledUnit, CompileDelta } from './result.ts';
-import { serverCell } from './routes.ts';
+import { serverCell } from './routes/routes.ts';
 import { areaClaims } from './tenancy/areas.ts';
 import { changedHostClaims, holderCell } from './tenancy/holders.ts';
 import { lostHostsOf } from './tenancy/hosts.ts';

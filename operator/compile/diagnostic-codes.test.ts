@@ -3,7 +3,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { diagnosticCodes } from '#proxy/contract/diagnostics.ts';
+import { diagnosticCodes } from '#proxy/common/contract/diagnostics.ts';
 
 const root = join(import.meta.dirname, '../..');
 const seen = globSync(

@@ -1,12 +1,12 @@
 // The hooks through which the cells of the core call extensions. An extension fills them with `provides` (options.ts).
 
-import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import type { Origin, HostMatch } from '#proxy/contract/units.ts';
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { Origin, HostMatch } from '#proxy/common/contract/units/units.ts';
 import type { Pool, ExpandedFunction } from '#proxy/filters/schemas.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
-import type { Source } from './emit.ts';
-import type { Hook, Reader } from './graph.ts';
-import type { PortSettings, Place } from './inputs.ts';
+import type { Source } from './engine/emit.ts';
+import type { Hook, Reader } from './engine/graph.ts';
+import type { PortSettings, Place } from './engine/inputs.ts';
 
 /** The backend of a path. */
 export interface PathBackend {

@@ -1,12 +1,12 @@
 // Tests what one namespace can do to the hosts of another by claiming them too.
 
 import { describe, expect, it } from 'vitest';
-import { maxUnitBytes } from '#proxy/contract/messages.ts';
+import { maxUnitBytes } from '#proxy/common/contract/messages.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { rawObject } from '#test/support/objects.ts';
-import { testAuthority } from '#test/support/tls.ts';
-import { base64 } from '#test/support/tls-manifests.ts';
-import { ingressOfFiles } from './ingress/options.ts';
+import { rawObject } from '#test/support/fixtures/objects.ts';
+import { testAuthority } from '#test/support/fixtures/tls.ts';
+import { base64 } from '#test/support/fixtures/tls-manifests.ts';
+import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
 import { compile, createCompiler } from '#test/support/extensions.ts';
 
 const backend = { service: { name: 's', port: { number: 80 } } };

@@ -4,8 +4,8 @@
 
 import { describe, expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
-import { fleetCompiler } from '#test/support/fleet-compiler.ts';
-import { rawObject } from '#test/support/objects.ts';
+import { fleetCompiler } from '#test/support/harness/fleet-compiler.ts';
+import { rawObject } from '#test/support/fixtures/objects.ts';
 
 const claimants = 200;
 const host = 'wanted.test';

@@ -3,15 +3,15 @@
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
-import { canonicalJson } from '#proxy/primitives/canonical.ts';
-import { unitKinds } from '#proxy/contract/units.ts';
-import { readFleetPorts } from '#operator/resources/fleet-port.ts';
+import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { unitKinds } from '#proxy/common/contract/units/units.ts';
+import { readFleetPorts } from '#operator/resources/http-server/fleet-port.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { soundObjects } from '#test/support/mutation-world.ts';
-import { rawObject } from '#test/support/objects.ts';
-import { type Json, mutated } from '#test/support/mutations.ts';
+import { soundObjects } from '#test/support/gateway/mutation-world.ts';
+import { rawObject } from '#test/support/fixtures/objects.ts';
+import { type Json, mutated } from '#test/support/fixtures/mutations.ts';
 import { type Compiler } from './compile.ts';
-import { ingressOfFiles } from './ingress/options.ts';
+import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
 import { createCompiler } from '#test/support/extensions.ts';
 
 const read = readFleetPorts('');

@@ -1,13 +1,13 @@
 // The options of a compiler, and what an extension adds to it. Both are constant for its lifetime.
 
-import type { Mapping } from '#proxy/primitives/mapping.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import type { ReadOptions } from '#operator/resources/kind.ts';
-import type { ParseResult } from '#operator/resources/parse-object.ts';
+import type { ParseResult } from '#operator/resources/validation/parse-object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
-import type { Source, Output } from './emit.ts';
-import type { Fleet } from './fleet.ts';
-import { type Provided, type InputKind, Graph, type CellKind } from './graph.ts';
-import { Group } from './group.ts';
+import type { Source, Output } from './engine/emit.ts';
+import type { Fleet } from './listeners/fleet.ts';
+import { type Provided, type InputKind, Graph, type CellKind } from './engine/graph.ts';
+import { Group } from './engine/group.ts';
 import type { Tenancy } from './tenancy/options.ts';
 import type { RecordShard } from './tenancy/record.ts';
 

@@ -2,11 +2,11 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadAll } from 'js-yaml';
 import { describe, expect, it } from 'vitest';
-import { protectionDiagnostics } from '#proxy/contract/diagnostics/protection.ts';
+import { protectionDiagnostics } from '#proxy/common/contract/diagnostics/protection.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { isMapping } from '#proxy/primitives/mapping.ts';
+import { isMapping } from '#proxy/common/primitives/mapping.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { objectsFromYaml } from '#test/support/objects.ts';
+import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
 import { readDocument, compile, createCompiler } from '#test/support/extensions.ts';
 
 type Spec = Record<string, unknown>;

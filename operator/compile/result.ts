@@ -2,9 +2,9 @@
 // so that a change does not get more expensive with the number of objects. After any sequence of updates, `units` and
 // `diagnostics` equal the result of a single update with all objects (property test).
 
-import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { maxLargeUnitBytes, maxUnitBytes } from '#proxy/contract/messages.ts';
-import { unitKinds, type AnyUnit, type Origin } from '#proxy/contract/units.ts';
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { maxLargeUnitBytes, maxUnitBytes } from '#proxy/common/contract/messages.ts';
+import { unitKinds, type AnyUnit, type Origin } from '#proxy/common/contract/units/units.ts';
 
 /** A unit and the hash of its source objects' specs, independent of the build. */
 export interface CompiledUnit {
@@ -12,7 +12,7 @@ export interface CompiledUnit {
   readonly inputs: string;
   /** Size of the unit as JSON. */
   readonly bytes: number;
-  /** Content of the same kind that proxies before protocol 1.12 get instead (ingress/nginx-substitutes.ts). */
+  /** Content of the same kind that proxies before protocol 1.12 get instead (dialects/ingress/nginx/compile/substitutes.ts). */
   readonly substitute?: AnyUnit['content'];
 }
 

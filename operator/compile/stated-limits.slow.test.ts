@@ -1,12 +1,12 @@
 // An object at a limit of docs/limits.md must be accepted: no limit of what it is compiled to may be lower.
 
 import { expect, it } from 'vitest';
-import { noNginxClass } from '#operator/nginx/options.ts';
-import { snippetLimits } from '#operator/nginx/snippets/parser.ts';
-import { hostRule, ingress, service } from '#test/support/ingress-manifests.ts';
-import { object, pipeline } from '#test/support/manifests.ts';
-import { nginxIngress } from '#test/support/nginx-world.ts';
-import { ingressOfFiles } from './ingress/options.ts';
+import { noNginxClass } from '#operator/dialects/ingress/nginx/annotations/options.ts';
+import { snippetLimits } from '#operator/dialects/ingress/nginx/snippets/parser.ts';
+import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
+import { object, pipeline } from '#test/support/fixtures/manifests.ts';
+import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
+import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
 import { unsendable } from './result.ts';
 import { readDocument, compile } from '#test/support/extensions.ts';
 

@@ -4,7 +4,7 @@ import { meshRules } from '#operator/features/mesh/rbac.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 import { accessRules, knativeRules, mqttRules, registryRules } from '#test/support/extensions.ts';
 import type { AccessRule } from './access.ts';
-import { functionRules } from './function-access.ts';
+import { functionRules } from '#operator/features/functions/rbac.ts';
 
 const verbsOn = (group: string, resource: string): string[] =>
   [...accessRules, ...functionRules, ...knativeRules, ...gatewayApiRules, ...meshRules, ...registryRules, ...mqttRules]

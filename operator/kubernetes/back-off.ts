@@ -1,8 +1,8 @@
 // Exponential backoff with jitter, so that a hundred watches that lose the API server together do not reconnect
 // together. A wait ends early on abort, or when the API server becomes reachable again.
 
-import type { Clock } from '#proxy/process/clock.ts';
-import type { Reach } from './reach.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
+import type { Reach } from './client/reach.ts';
 
 const firstMs = 200;
 const maxBackOffMs = 30_000;

@@ -3,9 +3,9 @@
 // the same bytes. The leader renews it before expiry, and any replica recreates it if it is missing or invalid. Startup
 // waits only briefly: until the Secret is available, a replica uses a certificate of its own.
 
-import { selfMadeCertificate, type KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
-import { readKeyPair } from '#proxy/primitives/crypto/key-pair.ts';
-import type { Leadership } from './leadership.ts';
+import { selfMadeCertificate, type KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
+import { readKeyPair } from '#proxy/common/primitives/crypto/key-pair.ts';
+import type { Leadership } from './election/leadership.ts';
 import { OwnObject, type OwnObjectOptions } from './own-object.ts';
 
 export interface DefaultCertificateOptions extends Omit<OwnObjectOptions, 'kind' | 'name' | 'type'> {

@@ -1,13 +1,13 @@
 // One object that the operator creates, such as its CA's Secret. It is watched, and written so that only one of several
 // competing replicas succeeds. The caller decides what to write and when.
 
-import { mappingOf } from '#proxy/primitives/mapping.ts';
-import type { Clock } from '#proxy/process/clock.ts';
-import type { Log } from '#proxy/process/log.ts';
-import { ApiError, type ApiClient } from './client.ts';
-import { ListWatch } from './list-watch.ts';
-import { isBefore } from './versions.ts';
-import type { ApiObject } from './watch-lines.ts';
+import { mappingOf } from '#proxy/common/primitives/mapping.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { ApiError, type ApiClient } from './client/client.ts';
+import { ListWatch } from './watch/list-watch.ts';
+import { isBefore } from './watch/versions.ts';
+import type { ApiObject } from './watch/watch-lines.ts';
 
 export interface OwnObjectOptions {
   readonly client: ApiClient;

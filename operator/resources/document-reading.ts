@@ -1,7 +1,7 @@
 // The result of reading one document of a file.
 
-import type { DiagnosticCode } from '#proxy/contract/diagnostics.ts';
-import type { FieldPath } from './finding.ts';
+import type { DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
+import type { FieldPath } from './validation/finding.ts';
 import type { RawObject } from './object.ts';
 
 export interface DocumentFinding {

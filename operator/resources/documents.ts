@@ -1,12 +1,12 @@
 // Turns a document of a file into objects. The core reads Kubernetes manifests and lists of them; extensions read other
 // forms. Only the fields that name an object are validated here. parse-object.ts validates the rest.
 
-import type { DiagnosticCode } from '#proxy/contract/diagnostics.ts';
-import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
-import { isObjectName } from '#proxy/primitives/names.ts';
-import { nearest } from '#proxy/primitives/nearest.ts';
-import { metaOf } from '#proxy/primitives/shape.ts';
-import type { FieldPath } from '#operator/resources/finding.ts';
+import type { DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
+import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
+import { isObjectName } from '#proxy/common/primitives/text/names.ts';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { metaOf } from '#proxy/common/primitives/schema/shape.ts';
+import type { FieldPath } from './validation/finding.ts';
 import { kindStated, ownGroup } from '#operator/resources/index.ts';
 import type { ResourceKind, Kinds } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';

@@ -1,6 +1,6 @@
 // Which kinds are read from a cluster, and in which namespaces.
 
-import { configMapKind } from './config-map.ts';
+import { configMapKind } from './builtin/config-map.ts';
 import type { ReadOptions, ResourceKind } from './kind.ts';
 
 /** The namespaces to read the kind in. `` stands for all of them, and an empty list means that it is not read. */

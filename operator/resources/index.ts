@@ -1,25 +1,25 @@
 // The kinds of the core, and the table that joins them with those of the extensions.
 
-import type { Mapping } from '#proxy/primitives/mapping.ts';
-import { sourcesIn } from '#proxy/primitives/sourced-text.ts';
-import { configMapKind } from './config-map.ts';
-import { endpointSliceKind } from './endpoint-slice.ts';
-import { filterKind } from './filter.ts';
-import type { Reading, FieldPath } from './finding.ts';
-import { globalFilterKind } from './global-filter.ts';
-import { httpServerKind } from './http-server.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { configMapKind } from './builtin/config-map.ts';
+import { endpointSliceKind } from './builtin/endpoint-slice.ts';
+import { filterKind } from './pipeline/filter.ts';
+import type { Reading, FieldPath } from './validation/finding.ts';
+import { globalFilterKind } from './pipeline/global-filter.ts';
+import { httpServerKind } from './http-server/http-server.ts';
 import type { DocumentReader, Kinds, ResourceKind } from './kind.ts';
 import { namedByGlobalFilter, namedByPipeline, namedByServer } from './named-objects.ts';
-import { namespaceKind } from './namespace.ts';
-import { pipelineKind } from './pipeline.ts';
-import { readHttpServer } from './read-http-server.ts';
-import { readFilterObject, readGlobalFilter, readPipeline } from './read-pipeline.ts';
-import { referenceGrantKind } from './reference-grant.ts';
+import { namespaceKind } from './builtin/namespace.ts';
+import { pipelineKind } from './pipeline/pipeline.ts';
+import { readHttpServer } from './http-server/read-http-server.ts';
+import { readFilterObject, readGlobalFilter, readPipeline } from './pipeline/read-pipeline.ts';
+import { referenceGrantKind } from './builtin/reference-grant.ts';
 import { certificateReferences, configMapsIn, entries, filterSources } from './references.ts';
-import { readBounded } from './regexp-bounds.ts';
-import { secretKind } from './secret.ts';
-import { serviceKind } from './service.ts';
-import { tracingSchema } from './tracing.ts';
+import { readBounded } from './validation/regexp-bounds.ts';
+import { secretKind } from './builtin/secret.ts';
+import { serviceKind } from './builtin/service.ts';
+import { tracingSchema } from './http-server/tracing.ts';
 
 export const ownGroup = 'easegress.megaease.com';
 

@@ -2,10 +2,10 @@
 // The functions here are pure and take unvalidated objects.
 
 import type { z } from 'zod';
-import type { Mapping } from '#proxy/primitives/mapping.ts';
-import type { SourceUse } from '#proxy/primitives/sourced-text.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import type { SourceUse } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { DocumentReading } from './document-reading.ts';
-import type { Reading } from './finding.ts';
+import type { Reading } from './validation/finding.ts';
 import type { NamedObject } from './named-objects.ts';
 import type { RawObject } from './object.ts';
 

@@ -1,6 +1,6 @@
 // An unvalidated object from any source, in the form of a custom resource.
 
-import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 
 export interface ObjectKey {
   readonly kind: string;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { pipelineUnit, upstreamUnit } from '#test/support/units.ts';
-import { showValue } from './finding.ts';
+import { pipelineUnit, upstreamUnit } from '#test/support/fixtures/units.ts';
+import { showValue } from './validation/finding.ts';
 import type { RawObject } from './object.ts';
 import { redactedUnit } from './redacted.ts';
 import { parseObject, redactedObject } from '#test/support/extensions.ts';

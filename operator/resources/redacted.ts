@@ -3,11 +3,11 @@
 // misspelt secrets.
 
 import type { z } from 'zod';
-import { unitKinds, type AnyUnit } from '#proxy/contract/units.ts';
+import { unitKinds, type AnyUnit } from '#proxy/common/contract/units/units.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { isMapping } from '#proxy/primitives/mapping.ts';
-import { redact, redactedText, shownHash, withoutSecrets } from '#proxy/primitives/redact.ts';
-import { shapeOf } from '#proxy/primitives/shape.ts';
+import { isMapping } from '#proxy/common/primitives/mapping.ts';
+import { redact, redactedText, shownHash, withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
+import { shapeOf } from '#proxy/common/primitives/schema/shape.ts';
 import type { Kinds } from './kind.ts';
 import type { RawObject } from './object.ts';
 

@@ -2,8 +2,13 @@
 // checks whether the references are allowed.
 
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { mappingOf } from '#proxy/primitives/mapping.ts';
-import { isElsewhere, type SourcedText, sourcesIn, type SourceUse } from '#proxy/primitives/sourced-text.ts';
+import { mappingOf } from '#proxy/common/primitives/mapping.ts';
+import {
+  isElsewhere,
+  type SourcedText,
+  sourcesIn,
+  type SourceUse,
+} from '#proxy/common/primitives/schema/sourced-text.ts';
 import { isOurs } from './class-name.ts';
 import type { ReadOptions, Kinds } from './kind.ts';
 import type { RawObject } from './object.ts';

@@ -1,16 +1,16 @@
 // Validated objects, whose fields have types and defaults. Diagnostics contain the errors, and `refused` marks the parts
 // that must answer 503.
 
-import type { ConfigMapSpec } from './config-map.ts';
-import type { EndpointSliceSpec } from './endpoint-slice.ts';
-import type { FilterSpec } from './filter.ts';
-import type { GlobalFilterSpec } from './global-filter.ts';
-import type { HttpServerSpec } from './http-server.ts';
+import type { ConfigMapSpec } from './builtin/config-map.ts';
+import type { EndpointSliceSpec } from './builtin/endpoint-slice.ts';
+import type { FilterSpec } from './pipeline/filter.ts';
+import type { GlobalFilterSpec } from './pipeline/global-filter.ts';
+import type { HttpServerSpec } from './http-server/http-server.ts';
 import type { RawObject } from './object.ts';
-import type { PipelineSpec } from './pipeline.ts';
-import type { ReferenceGrantSpec } from './reference-grant.ts';
-import type { SecretSpec } from './secret.ts';
-import type { ServiceSpec } from './service.ts';
+import type { PipelineSpec } from './pipeline/pipeline.ts';
+import type { ReferenceGrantSpec } from './builtin/reference-grant.ts';
+import type { SecretSpec } from './builtin/secret.ts';
+import type { ServiceSpec } from './builtin/service.ts';
 
 /** The validated `spec` of each kind. Extensions add theirs. */
 export interface Specs {

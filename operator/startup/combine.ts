@@ -1,12 +1,12 @@
 // Turns a list of extensions into what each stage of the core takes.
 
-import type { Route } from '#operator/admin-api/route.ts';
+import type { Route } from '#operator/admin/api/route.ts';
 import type { CompileHooks } from '#operator/compile/options.ts';
 import type { Running, OpenContext, StartContext, Extension, FlagGroup } from '#operator/extension.ts';
 import { kindTable } from '#operator/resources/index.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
-import type { KindStatus } from '#operator/status/status.ts';
-import type { ControlCore, Control, ControlPart } from './control.ts';
+import type { KindStatus } from '#operator/control/status/status.ts';
+import type { ControlCore, Control, ControlPart } from '#operator/control/control.ts';
 
 export function kindsOf(list: readonly Extension[]): Kinds {
   return kindTable(

@@ -1,11 +1,11 @@
 // The pages of the operator's debug port. They redact secrets.
 
-import type { Admin } from '#proxy/process/admin.ts';
-import type { FleetSharing } from '#operator/peers/fleet-sharing.ts';
-import { describeStates } from '#operator/peers/fleet-states.ts';
+import type { Admin } from '#proxy/common/process/admin.ts';
+import type { FleetSharing } from '#operator/fleet/replicas/fleet-sharing.ts';
+import { describeStates } from '#operator/fleet/replicas/fleet-states.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { redactedObject, redactedUnit } from '#operator/resources/redacted.ts';
-import type { Control } from './control.ts';
+import type { Control } from '#operator/control/control.ts';
 
 const statsTimeoutMs = 2_000;
 
@@ -21,10 +21,10 @@ export function registerPages(admin: Admin, control: Control, fleet: FleetSharin
   admin.debug('figures', () => sessions.askAll('figures', null, statsTimeoutMs));
   admin.debug('states', readStates);
   admin.debug('top', async (query) =>
-    (await import('#operator/top/read-top.ts')).readTop({ ...control, readStates }, query),
+    (await import('#operator/admin/traffic/read-top.ts')).readTop({ ...control, readStates }, query),
   );
   admin.collection('/status/objects', async (name, { kind = '', namespace = 'default' }) => {
-    const { objectStatus } = await import('#operator/top/easegress-status.ts');
+    const { objectStatus } = await import('#operator/admin/traffic/easegress-status.ts');
     // In Easegress a name is unique across all kinds.
     const kinds = kind === '' ? kindsWithTraffic : [kind];
     const key = kinds.map((one) => ({ kind: one, namespace, name })).find((one) => statuses.all.has(keyOf(one)));

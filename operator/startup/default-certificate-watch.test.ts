@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { createMetrics } from '#proxy/process/metrics.ts';
-import { logTo } from '#proxy/process/log.ts';
-import { FakeClock } from '#test/support/fake-clock.ts';
-import { rawObject } from '#test/support/objects.ts';
-import { testAuthority } from '#test/support/tls.ts';
+import { createMetrics } from '#proxy/common/process/metrics/metrics.ts';
+import { logTo } from '#proxy/common/process/log.ts';
+import { FakeClock } from '#test/support/harness/fake-clock.ts';
+import { rawObject } from '#test/support/fixtures/objects.ts';
+import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { watchDefaultCertificate } from './default-certificate-watch.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { createStore } from '#operator/store/store.ts';
+import { createStore } from '#operator/control/store.ts';
 
 const pair = testAuthority('default').server('default.test');
 

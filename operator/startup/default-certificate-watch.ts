@@ -2,13 +2,13 @@
 // keep their previous certificate, so the problem would go unnoticed until a new proxy starts. No object refers to this
 // Secret, so no condition can report it. Called by the composition root.
 
-import type { Log } from '#proxy/process/log.ts';
-import type { Metrics } from '#proxy/process/metrics.ts';
-import { pairOf } from '#operator/compile/secret-pairs.ts';
-import type { Clock } from '#proxy/process/clock.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
+import { pairOf } from '#operator/compile/listeners/secret-pairs.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { secretKind } from '#operator/resources/secret.ts';
-import type { Store } from '#operator/store/store.ts';
+import { secretKind } from '#operator/resources/builtin/secret.ts';
+import type { Store } from '#operator/control/store.ts';
 
 export interface CertificateWatchDeps {
   readonly store: Pick<Store, 'get' | 'onChange'>;

@@ -1,11 +1,11 @@
 // Starts the control plane over a folder, for a proxy in the same process.
 
 import type { StartContext } from '#operator/extension.ts';
-import { soleLeadership } from '#operator/kubernetes/leadership.ts';
-import { compilerOptionsOf } from '#operator/settings/compiler.ts';
-import type { OperatorSettings } from '#operator/settings/settings.ts';
+import { soleLeadership } from '#operator/kubernetes/election/leadership.ts';
+import { compilerOptionsOf } from './settings/compiler.ts';
+import type { OperatorSettings } from './settings/settings.ts';
 import { RunningExtensions } from './combine.ts';
-import { type ControlOptions, startControl, type Control } from './control.ts';
+import { type ControlOptions, startControl, type Control } from '#operator/control/control.ts';
 import { extensions } from './extensions.ts';
 import { folderSource } from './open-source.ts';
 

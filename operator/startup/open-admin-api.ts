@@ -1,10 +1,10 @@
 // Opens Easegress's admin API, for the operator and for `easegress run`. Its code is only loaded if it is switched on.
 
-import type { Log } from '#proxy/process/log.ts';
-import type { AdminApiDeps } from '#operator/admin-api/api.ts';
-import type { Address } from '#operator/settings/optional-address.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import type { AdminApiDeps } from '#operator/admin/api/api.ts';
+import type { Address } from '#proxy/common/process/optional-address.ts';
 import { RunningExtensions } from './combine.ts';
-import type { Control } from './control.ts';
+import type { Control } from '#operator/control/control.ts';
 
 export interface PreparedAdminApi {
   /** Use this as the process log, so that the API can show its lines. */
@@ -19,9 +19,9 @@ export interface PreparedAdminApi {
 export async function prepareAdminApi(address: Address | null, processLog: Log): Promise<PreparedAdminApi> {
   if (address === null) return { log: processLog, open: () => Promise.resolve(null) };
   const [{ adminRoutes }, { keepLog }, { startApiServer }] = await Promise.all([
-    import('#operator/admin-api/api.ts'),
-    import('#operator/admin-api/kept-log.ts'),
-    import('#operator/admin-api/server.ts'),
+    import('#operator/admin/api/api.ts'),
+    import('#operator/admin/api/kept-log.ts'),
+    import('#operator/admin/api/server.ts'),
   ]);
   const { log, routes: logRoutes } = keepLog(processLog);
   return {

@@ -1,21 +1,21 @@
 // Opens the operator's admission webhook with its dependencies: the objects for name lookups, a certificate from the
 // operator's CA and, in a cluster, the webhook configuration that must trust that CA. Called by the composition root.
 
-import { systemClock } from '#proxy/process/clock.ts';
-import type { Log } from '#proxy/process/log.ts';
-import type { Metrics } from '#proxy/process/metrics.ts';
-import { registerAdmissionMetrics } from '#operator/admission/admission-metrics.ts';
-import { keepCaBundle } from '#operator/admission/ca-bundle.ts';
-import { validateAdmission } from '#operator/admission/judge.ts';
-import { startWebhook, type Webhook, type WebhookOptions } from '#operator/admission/server.ts';
+import { systemClock } from '#proxy/common/process/clock.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
+import { registerAdmissionMetrics } from '#operator/control/admission/admission-metrics.ts';
+import { keepCaBundle } from '#operator/control/admission/ca-bundle.ts';
+import { validateAdmission } from '#operator/control/admission/validate.ts';
+import { startWebhook, type Webhook, type WebhookOptions } from '#operator/control/admission/server.ts';
 import type { Compiler } from '#operator/compile/compile.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
-import type { ApiClient } from '#operator/kubernetes/client.ts';
-import type { Leadership } from '#operator/kubernetes/leadership.ts';
-import type { Authority } from '#operator/publish/identity/authority.ts';
+import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
+import type { Authority } from '#operator/fleet/identity/authority.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import type { OperatorSettings } from '#operator/settings/settings.ts';
-import type { Store } from '#operator/store/store.ts';
+import type { OperatorSettings } from './settings/settings.ts';
+import type { Store } from '#operator/control/store.ts';
 
 export interface AdmissionDeps {
   readonly store: Store;

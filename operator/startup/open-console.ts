@@ -1,12 +1,12 @@
 // Opens the web console, for the operator and for `easegress run`. Its code is only loaded if it is switched on.
 
-import type { Admin } from '#proxy/process/admin.ts';
-import type { Log } from '#proxy/process/log.ts';
-import { lineOutlet } from '#proxy/process/logger.ts';
-import type { Metrics } from '#proxy/process/metrics.ts';
-import type { ConsoleSource } from '#operator/console/source.ts';
-import type { Cluster } from '#operator/kubernetes/cluster.ts';
-import type { Address } from '#operator/settings/optional-address.ts';
+import type { Admin } from '#proxy/common/process/admin.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { lineOutlet } from '#proxy/common/process/logger.ts';
+import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
+import type { ConsoleSource } from '#operator/admin/console/source.ts';
+import type { Cluster } from '#operator/kubernetes/client/cluster.ts';
+import type { Address } from '#proxy/common/process/optional-address.ts';
 
 export interface OpenConsole extends AsyncDisposable {
   /** The URL to open. Outside a cluster it signs in one browser. */
@@ -24,10 +24,10 @@ export interface ConsoleDeps {
 
 export async function openConsole(address: Address, { source, cluster, log }: ConsoleDeps): Promise<OpenConsole> {
   const [{ startConsoleServer }, { Views }, { LinkSignIn }, { TokenSignIn }] = await Promise.all([
-    import('#operator/console/server.ts'),
-    import('#operator/console/views.ts'),
-    import('#operator/console/link-sign-in.ts'),
-    import('#operator/console/token-sign-in.ts'),
+    import('#operator/admin/console/server.ts'),
+    import('#operator/admin/console/views/views.ts'),
+    import('#operator/admin/console/access/link-sign-in.ts'),
+    import('#operator/admin/console/access/token-sign-in.ts'),
   ]);
   await using run = new AsyncDisposableStack();
   const views = run.use(new Views(source, cluster === null ? 'files' : 'cluster'));

@@ -1,16 +1,16 @@
 // Supplies the fleet's default certificate when no Secret is configured. Compile receives it before the initial compile
 // and on each change, as an object whose name cannot occur in a cluster. Called by the composition root.
 
-import { selfMadeCertificate } from '#proxy/primitives/crypto/certificate.ts';
-import type { Log } from '#proxy/process/log.ts';
-import { selfMadeSecret } from '#operator/compile/fleet.ts';
-import type { ApiClient } from '#operator/kubernetes/client.ts';
+import { selfMadeCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { selfMadeSecret } from '#operator/compile/listeners/fleet.ts';
+import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import { openDefaultCertificate } from '#operator/kubernetes/default-certificate.ts';
-import type { Leadership } from '#operator/kubernetes/leadership.ts';
-import { systemClock } from '#proxy/process/clock.ts';
+import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
+import { systemClock } from '#proxy/common/process/clock.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import type { OperatorSettings } from '#operator/settings/settings.ts';
-import type { ObjectEvent, ObjectSource } from '#operator/sources/object-event.ts';
+import type { OperatorSettings } from './settings/settings.ts';
+import type { ObjectEvent, ObjectSource } from '#operator/control/sources/object-event.ts';
 
 export interface DefaultCertificateDeps {
   readonly client: ApiClient;

@@ -1,20 +1,20 @@
 // Connects the control plane to the proxies, through the push server, and to the other replicas. Called by the
 // composition root.
 
-import { systemClock } from '#proxy/process/clock.ts';
-import type { Sample } from '#proxy/process/metrics.ts';
+import { systemClock } from '#proxy/common/process/clock.ts';
+import type { Sample } from '#proxy/common/process/metrics/metrics.ts';
 import type { FleetContext } from '#operator/extension.ts';
-import { datedReader } from '#operator/loop/dated.ts';
-import { registerFleetMetrics } from '#operator/peers/fleet-metrics.ts';
-import { FleetSharing } from '#operator/peers/fleet-sharing.ts';
-import type { Peers } from '#operator/peers/peers.ts';
-import type { StreamHandler } from '#operator/publish/door.ts';
-import type { Identity } from '#operator/publish/identity/identity.ts';
-import { registerPushMetrics } from '#operator/publish/push-metrics.ts';
-import { startPushServer, type PushServer } from '#operator/publish/server.ts';
-import type { OperatorSettings } from '#operator/settings/settings.ts';
-import type { Control } from './control.ts';
-import type { OperatorDeps } from './kit.ts';
+import { datedReader } from '#operator/control/loop/dated.ts';
+import { registerFleetMetrics } from '#operator/fleet/replicas/fleet-metrics.ts';
+import { FleetSharing } from '#operator/fleet/replicas/fleet-sharing.ts';
+import type { Peers } from '#operator/fleet/replicas/peers.ts';
+import type { StreamHandler } from '#operator/fleet/publish/stream-handler.ts';
+import type { Identity } from '#operator/fleet/identity/identity.ts';
+import { registerPushMetrics } from '#operator/fleet/publish/push-metrics.ts';
+import { startPushServer, type PushServer } from '#operator/fleet/publish/server.ts';
+import type { OperatorSettings } from './settings/settings.ts';
+import type { Control } from '#operator/control/control.ts';
+import type { OperatorDeps } from './deps.ts';
 import { followIdentity } from './open-identity.ts';
 import { openPeers, openYielding, type Replica } from './open-replicas.ts';
 

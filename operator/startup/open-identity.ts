@@ -3,20 +3,20 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { systemClock } from '#proxy/process/clock.ts';
-import type { Log } from '#proxy/process/log.ts';
-import type { Metrics } from '#proxy/process/metrics.ts';
-import { anyService } from '#proxy/contract/sidecar.ts';
-import type { ApiClient } from '#operator/kubernetes/client.ts';
-import type { Leadership } from '#operator/kubernetes/leadership.ts';
-import { openAuthority } from '#operator/publish/identity/authority.ts';
-import { openClusterIdentity } from '#operator/publish/identity/cluster-identity.ts';
-import { registerIdentityMetrics } from '#operator/publish/identity/identity-metrics.ts';
-import type { Identity } from '#operator/publish/identity/identity.ts';
-import { tokenFileVerifier } from '#operator/publish/identity/token-file.ts';
-import type { PushServer } from '#operator/publish/server.ts';
-import type { Sessions } from '#operator/publish/sessions.ts';
-import type { OperatorSettings } from '#operator/settings/settings.ts';
+import { systemClock } from '#proxy/common/process/clock.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
+import { anyService } from '#proxy/common/contract/sidecar.ts';
+import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
+import { openAuthority } from '#operator/fleet/identity/authority.ts';
+import { openClusterIdentity } from '#operator/fleet/identity/cluster-identity.ts';
+import { registerIdentityMetrics } from '#operator/fleet/identity/identity-metrics.ts';
+import type { Identity } from '#operator/fleet/identity/identity.ts';
+import { tokenFileVerifier } from '#operator/fleet/identity/token-file.ts';
+import type { PushServer } from '#operator/fleet/publish/server.ts';
+import type { Sessions } from '#operator/fleet/publish/sessions/sessions.ts';
+import type { OperatorSettings } from './settings/settings.ts';
 
 export interface IdentityDeps {
   /** Null when objects come from files. */

@@ -2,29 +2,29 @@
 // namespace there is a single replica, which always writes. Called by the composition root.
 
 import { readFile } from 'node:fs/promises';
-import type { Admin } from '#proxy/process/admin.ts';
-import { build } from '#proxy/process/build.ts';
-import { systemClock } from '#proxy/process/clock.ts';
-import type { Log } from '#proxy/process/log.ts';
-import type { Metrics } from '#proxy/process/metrics.ts';
-import type { ApiClient } from '#operator/kubernetes/client.ts';
-import { joinElection, type Election } from '#operator/kubernetes/election.ts';
-import { newHolderIdentity, readHolder } from '#operator/kubernetes/holder.ts';
-import { soleLeadership, type Leadership } from '#operator/kubernetes/leadership.ts';
-import { readyAddresses, readyReplicas } from '#operator/kubernetes/live-replicas.ts';
-import { podHasEnded } from '#operator/kubernetes/pod-end.ts';
-import { peerPath } from '#operator/peers/messages.ts';
-import { registerPeerMetrics } from '#operator/peers/peer-metrics.ts';
-import { startPeers, type Peers } from '#operator/peers/peers.ts';
-import { QuestionClient } from '#operator/peers/question-client.ts';
-import { questionHandler } from '#operator/peers/question-door.ts';
-import { questionPath } from '#operator/peers/question-messages.ts';
-import { yieldWhenStalled } from '#operator/peers/yielding.ts';
-import type { FleetQuestions } from '#operator/publish/ask-fleet.ts';
-import type { StreamHandler } from '#operator/publish/door.ts';
-import type { Identity } from '#operator/publish/identity/identity.ts';
-import type { Sessions } from '#operator/publish/sessions.ts';
-import type { OperatorSettings } from '#operator/settings/settings.ts';
+import type { Admin } from '#proxy/common/process/admin.ts';
+import { build } from '#proxy/common/process/build.ts';
+import { systemClock } from '#proxy/common/process/clock.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
+import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import { joinElection, type Election } from '#operator/kubernetes/election/election.ts';
+import { newHolderIdentity, readHolder } from '#operator/kubernetes/election/holder.ts';
+import { soleLeadership, type Leadership } from '#operator/kubernetes/election/leadership.ts';
+import { readyAddresses, readyReplicas } from '#operator/kubernetes/election/live-replicas.ts';
+import { podHasEnded } from '#operator/kubernetes/election/pod-end.ts';
+import { peerPath } from '#operator/fleet/replicas/messages.ts';
+import { registerPeerMetrics } from '#operator/fleet/replicas/peer-metrics.ts';
+import { startPeers, type Peers } from '#operator/fleet/replicas/peers.ts';
+import { QuestionClient } from '#operator/fleet/replicas/question-client.ts';
+import { questionHandler } from '#operator/fleet/replicas/question-handler.ts';
+import { questionPath } from '#operator/fleet/replicas/question-messages.ts';
+import { yieldWhenStalled } from '#operator/fleet/replicas/yielding.ts';
+import type { FleetQuestions } from '#operator/fleet/publish/ask-fleet.ts';
+import type { StreamHandler } from '#operator/fleet/publish/stream-handler.ts';
+import type { Identity } from '#operator/fleet/identity/identity.ts';
+import type { Sessions } from '#operator/fleet/publish/sessions/sessions.ts';
+import type { OperatorSettings } from './settings/settings.ts';
 
 export interface Replica {
   readonly leadership: Leadership;

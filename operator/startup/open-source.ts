@@ -1,20 +1,20 @@
 // Opens the source of objects: the Kubernetes API or a folder of manifests. Called by the composition root.
 
 import { access } from 'node:fs/promises';
-import { systemClock } from '#proxy/process/clock.ts';
-import type { Log } from '#proxy/process/log.ts';
-import { editValidator } from '#operator/admission/edit-judge.ts';
+import { systemClock } from '#proxy/common/process/clock.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { editValidator } from '#operator/control/admission/edit-validator.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
-import { createApiClient, type ApiClient } from '#operator/kubernetes/client.ts';
-import { openCluster } from '#operator/kubernetes/open-cluster.ts';
-import { keepReach } from '#operator/kubernetes/reach-keeper.ts';
-import type { OperatorSettings } from '#operator/settings/settings.ts';
-import { fileSource } from '#operator/sources/files.ts';
-import { kubernetesSource, type KubernetesSource } from '#operator/sources/kubernetes.ts';
-import { withNamedFiles } from '#operator/sources/named-files.ts';
-import type { ObjectSource } from '#operator/sources/object-event.ts';
-import { withCompiledPolicies } from '#operator/sources/rego/compiled-policies.ts';
-import type { OperatorDeps } from './kit.ts';
+import { createApiClient, type ApiClient } from '#operator/kubernetes/client/client.ts';
+import { openCluster } from '#operator/kubernetes/client/open-cluster.ts';
+import { keepReach } from '#operator/kubernetes/client/reach-keeper.ts';
+import type { OperatorSettings } from './settings/settings.ts';
+import { fileSource } from '#operator/control/sources/files.ts';
+import { kubernetesSource, type KubernetesSource } from '#operator/control/sources/kubernetes.ts';
+import { withNamedFiles } from '#operator/control/sources/named-files.ts';
+import type { ObjectSource } from '#operator/control/sources/object-event.ts';
+import { withCompiledPolicies } from '#operator/control/sources/rego/compiled-policies.ts';
+import type { OperatorDeps } from './deps.ts';
 import { withDefaultCertificate } from './open-default-certificate.ts';
 
 /** The users' objects, with their policies compiled and with the default certificate if the fleet needs one. */

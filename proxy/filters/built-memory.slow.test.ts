@@ -1,9 +1,9 @@
 import { gzipSync } from 'node:zlib';
 import { afterEach, describe, expect, it } from 'vitest';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { keptBytes, memoryBudget } from '#proxy/exchange/memory-budget.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { keptBytes, memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { dataBuilder } from './data-builder/filter.ts';
 import { headerToJson } from './header-to-json/filter.ts';
 import { requestAdaptor } from './request-adaptor/filter.ts';

@@ -3,7 +3,7 @@
 // A thread loads a kind when a pipeline first names it, because most proxies use few kinds and every thread has its own
 // copy of their code and schemas.
 
-import type { FilterMetrics } from '#proxy/contract/filter-schema.ts';
+import type { FilterMetrics } from '#proxy/common/contract/filter-schema.ts';
 import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
 import { functionMetrics } from './function/metrics.ts';
 

@@ -42,26 +42,26 @@ import { validatorSchema } from './validator/schema.ts';
 import { wafSchema } from './waf/schema.ts';
 import { wasmHostSchema } from './wasm-host/schema.ts';
 import { webSocketProxySchema } from './web-socket-proxy/schema.ts';
-import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
+import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 
-export { cacheWarnings } from './memory-cache-schema.ts';
-export { asHttp, poolSchema, type Pool } from './pool-schema.ts';
-export { balancingPolicies } from './load-balance-schema.ts';
+export { cacheWarnings } from '#proxy/toolkit/cache/schema.ts';
+export { asHttp, poolSchema, type Pool } from '#proxy/toolkit/pools/pool-schema.ts';
+export { balancingPolicies } from '#proxy/toolkit/pools/load-balance-schema.ts';
 export { requestAdaptorSchema, requestChangesSchema } from './request-adaptor/schema.ts';
 export { splitAuthUrl } from './forward-auth/schema.ts';
 export { asyncSchema, coldStartSchema, functionRetrySchema } from './function/fields.ts';
 export { expandedFunctionSchema, functionSchema, tagHeader, type ExpandedFunction } from './function/schema.ts';
 export { type Action, type Condition, fromServer, type Step } from './rewriter/schema.ts';
-export { mtlsSchema } from './mtls-schema.ts';
-export { headerName } from './header-schema.ts';
+export { mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
+export { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 export { mockRuleSchema } from './mock/schema.ts';
 export { rateLimiterSchema } from './rate-limiter/schema.ts';
-export { stringMatcherSchema } from './string-matcher-schema.ts';
-export { checkPool } from './pool-rules.ts';
-export { checkRate, rateFields, rateOf } from './rate-schema.ts';
+export { stringMatcherSchema } from '#proxy/toolkit/fields/string-matcher-schema.ts';
+export { checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
+export { checkRate, rateFields, rateOf } from '#proxy/toolkit/pools/rate-schema.ts';
 // The formats of fields that the operator fills in when it translates annotations.
-export { hashFault, isHash } from '#proxy/passwords/password-hash.ts';
-export { isBuiltIn, literal, variablesIn } from '#proxy/variables/text.ts';
+export { hashFault, isHash } from '#proxy/toolkit/credentials/passwords/password-hash.ts';
+export { isBuiltIn, literal, variablesIn } from '#proxy/toolkit/variables/text.ts';
 
 // The schemas have different types. Each `check` expects the output of its own `spec`, which only the caller can
 // guarantee.

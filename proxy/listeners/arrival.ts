@@ -2,9 +2,9 @@
 // and is passed on. Connections from load balancers with the PROXY protocol start with its header, before TLS.
 
 import type { Socket } from 'node:net';
-import { deadlineIn } from '#proxy/http/clock.ts';
-import type { ServedConnection } from '#proxy/http/server-context.ts';
-import { ownSocket, resetSocket, type SocketOwner } from '#proxy/http/socket-events.ts';
+import { deadlineIn } from '#proxy/protocols/http/clock.ts';
+import type { ServedConnection } from '#proxy/protocols/http/server-context.ts';
+import { ownSocket, resetSocket, type SocketOwner } from '#proxy/protocols/http/socket-events.ts';
 import type { ProtocolName } from './protocols.ts';
 import { readProxyHeader, type Relayed } from './proxy-header.ts';
 import { sniff } from './sniff.ts';

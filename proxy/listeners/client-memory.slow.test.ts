@@ -1,13 +1,13 @@
 // A client that fills the memory of a thread is cut back, and no other client is affected.
 
 import { afterEach, describe, expect, it } from 'vitest';
-import { clientsWithMemory } from '#proxy/exchange/client-memory.ts';
-import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
-import type { Exchange } from '#proxy/exchange/exchange.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { errorCode, frameType } from '#proxy/http2/frames.ts';
-import { answer, startHttp1 } from '#test/support/http1-kit.ts';
-import { type Fields, get as getFields, number, post as postFields } from '#test/support/http2-peer.ts';
+import { clientsWithMemory } from '#proxy/protocols/exchange/client-memory.ts';
+import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { errorCode, frameType } from '#proxy/protocols/http2/frames.ts';
+import { answer, startHttp1 } from '#test/support/harness/http1-harness.ts';
+import { type Fields, get as getFields, number, post as postFields } from '#test/support/clients/http2-peer.ts';
 
 const mebibyte = 1024 * 1024;
 const hostile = '127.0.0.2';

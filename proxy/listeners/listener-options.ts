@@ -1,17 +1,17 @@
 // What a listener needs from the thread that opens it.
 
-import type { ListenerContent } from '#proxy/contract/units.ts';
-import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { ExchangeHandler, Peer } from '#proxy/exchange/exchange.ts';
-import type { ConnectionLimits } from '#proxy/http/limits.ts';
-import type { TunnelEnd } from '#proxy/http/server-context.ts';
-import type { Http2Limits } from '#proxy/http2/limits.ts';
-import type { CidrSet } from '#proxy/primitives/ip.ts';
-import type { AddressSlots } from './address-places.ts';
-import type { ClientSlots } from './client-places.ts';
+import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { ExchangeHandler, Peer } from '#proxy/protocols/exchange/exchange.ts';
+import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
+import type { TunnelEnd } from '#proxy/protocols/http/server-context.ts';
+import type { Http2Limits } from '#proxy/protocols/http2/limits.ts';
+import type { CidrSet } from '#proxy/common/primitives/net/ip.ts';
+import type { AddressSlots } from './address-slots.ts';
+import type { ClientSlots } from './client-slots.ts';
 import type { RawService } from './raw-connection.ts';
-import type { TlsDeps } from './tls-acceptor.ts';
-import type { HostTlsSource } from './tls-dispatcher.ts';
+import type { TlsDeps } from './tls/tls-acceptor.ts';
+import type { HostTlsSource } from './tls/tls-dispatcher.ts';
 
 export interface ListenerOptions {
   readonly content: ListenerContent;
@@ -38,7 +38,7 @@ export interface ListenerOptions {
   readonly addressSlots?: AddressSlots;
   /** Connections of all clients on all ports. */
   readonly clients?: ClientSlots;
-  /** Metrics of this thread (figures.ts). */
+  /** Metrics of this thread (stats.ts). */
   readonly stats?: Int32Array;
   /** The thread was out of memory for clients and closed a connection with a slow request head. */
   readonly onHeadDropped?: () => void;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { Exchange } from '#proxy/exchange/exchange.ts';
-import { connectionLimits } from '#proxy/http/limits.ts';
-import { answer, startHttp1, type Http1Harness } from '#test/support/http1-kit.ts';
-import { listenerContent } from '#test/support/listener-content.ts';
+import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
+import { connectionLimits } from '#proxy/protocols/http/limits.ts';
+import { answer, startHttp1, type Http1Harness } from '#test/support/harness/http1-harness.ts';
+import { listenerContent } from '#test/support/fixtures/listener-content.ts';
 import { openListener } from './listener.ts';
 
 const get = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';

@@ -5,36 +5,36 @@
 import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
-import type { ListenerContent, PortLimits, TlsContent } from '#proxy/contract/units.ts';
-import { endGreediest } from '#proxy/exchange/client-memory.ts';
-import { nothingCut, type Cut } from '#proxy/exchange/cut.ts';
-import type { Exchange } from '#proxy/exchange/exchange.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { memoryBudget, overBudget } from '#proxy/exchange/memory-budget.ts';
-import { unwatchClock, watchClock, type Swept } from '#proxy/http/clock.ts';
+import type { ListenerContent, PortLimits, TlsContent } from '#proxy/common/contract/units/units.ts';
+import { endGreediest } from '#proxy/protocols/exchange/client-memory.ts';
+import { nothingCut, type Cut } from '#proxy/protocols/exchange/cut.ts';
+import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { memoryBudget, overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import { unwatchClock, watchClock, type Swept } from '#proxy/protocols/http/clock.ts';
 import {
   addressOf,
   keepClient,
   tellClient,
   type ServedConnection,
   type ServerContext,
-} from '#proxy/http/server-context.ts';
-import { readCheaply } from '#proxy/http/socket-events.ts';
-import { CidrSet, clientNetwork } from '#proxy/primitives/ip.ts';
-import { AddressLimiter, type AddressLimiterOwner } from './address-door.ts';
-import { AddressSlots } from './address-places.ts';
-import { ClientSlots } from './client-places.ts';
-import { statIndex, turnedAway, type TurnedAway } from './figures.ts';
+} from '#proxy/protocols/http/server-context.ts';
+import { readCheaply } from '#proxy/protocols/http/socket-events.ts';
+import { CidrSet, clientNetwork } from '#proxy/common/primitives/net/ip.ts';
+import { AddressLimiter, type AddressLimiterOwner } from './address-limiter.ts';
+import { AddressSlots } from './address-slots.ts';
+import { ClientSlots } from './client-slots.ts';
+import { statIndex, turnedAway, type TurnedAway } from './stats.ts';
 import { Arrival, type ArrivalOwner } from './arrival.ts';
 import { ListenSockets } from './listen-sockets.ts';
 import type { ListenerOptions } from './listener-options.ts';
-import { closeAtExpiry, MeshAcceptor } from './mesh-acceptor.ts';
-import { Passthrough, type PassthroughRoute } from './passthrough.ts';
+import { closeAtExpiry, MeshAcceptor } from './tls/mesh-acceptor.ts';
+import { Passthrough, type PassthroughRoute } from './tls/passthrough.ts';
 import { limitsOf, policyOf } from './port-policy.ts';
 import { protocolOf, type ProtocolName, protocols } from './protocols.ts';
 import type { Relayed } from './proxy-header.ts';
 import { RawConnection, type RawService } from './raw-connection.ts';
-import { type DispatcherOwner, TlsDispatcher } from './tls-dispatcher.ts';
+import { type DispatcherOwner, TlsDispatcher } from './tls/tls-dispatcher.ts';
 
 export interface Listener {
   readonly port: number;
@@ -132,7 +132,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.sockets = new ListenSockets(
       (socket) => this.onConnection(socket),
       // The loop continues with the next connection after any error. A lack of file descriptors is not reported here,
-      // because libuv closes such connections itself (proxy/process/descriptors.ts).
+      // because libuv closes such connections itself (proxy/common/process/descriptors.ts).
       () => {},
     );
   }

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { memoryBudget, overBudget } from '#proxy/exchange/memory-budget.ts';
-import type { Exchange } from '#proxy/exchange/exchange.ts';
-import { answer, startHttp1 } from '#test/support/http1-kit.ts';
-import { get as getFields } from '#test/support/http2-peer.ts';
+import { memoryBudget, overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
+import { answer, startHttp1 } from '#test/support/harness/http1-harness.ts';
+import { get as getFields } from '#test/support/clients/http2-peer.ts';
 
 const mebibyte = 1024 * 1024;
 const get = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';

@@ -1,13 +1,13 @@
 // The limits that a port sets in its own content to override those of the process, and their effects.
 
 import { describe, expect, it } from 'vitest';
-import type { Body } from '#proxy/exchange/exchange.ts';
-import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
-import { flag, frameType } from '#proxy/http2/frames.ts';
-import { answer, type Http1Options, startHttp1 } from '#test/support/http1-kit.ts';
-import { get as getFields, post as postFields } from '#test/support/http2-peer.ts';
-import { listenerContent } from '#test/support/listener-content.ts';
-import { AddressSlots } from './address-places.ts';
+import type { Body } from '#proxy/protocols/exchange/exchange.ts';
+import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import { flag, frameType } from '#proxy/protocols/http2/frames.ts';
+import { answer, type Http1Options, startHttp1 } from '#test/support/harness/http1-harness.ts';
+import { get as getFields, post as postFields } from '#test/support/clients/http2-peer.ts';
+import { listenerContent } from '#test/support/fixtures/listener-content.ts';
+import { AddressSlots } from './address-slots.ts';
 
 const get = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';
 const post = (length: number): string => `POST / HTTP/1.1\r\nHost: a.test\r\nContent-Length: ${length}\r\n\r\n`;

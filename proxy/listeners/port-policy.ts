@@ -1,7 +1,7 @@
 // Converts the content of a listener unit to the policy and limits of its connections.
 
-import type { ListenerContent, PortLimits } from '#proxy/contract/units.ts';
-import { type ConnectionLimits, requestHeadLimits } from '#proxy/http/limits.ts';
+import type { ListenerContent, PortLimits } from '#proxy/common/contract/units/units.ts';
+import { type ConnectionLimits, requestHeadLimits } from '#proxy/protocols/http/limits.ts';
 
 /** Does not include certificates, which are replaced without closing connections. */
 export function policyOf({ protocol, tls, mqtt }: ListenerContent): string {

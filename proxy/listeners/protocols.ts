@@ -1,10 +1,10 @@
 // Protocols that ports support. A new protocol needs an entry here, with its ALPN name, and its first bytes in sniff.ts.
 
 import type { Socket } from 'node:net';
-import type { ServedConnection, ServerContext } from '#proxy/http/server-context.ts';
-import { ServerConnection } from '#proxy/http1/server.ts';
-import type { Http2Limits } from '#proxy/http2/limits.ts';
-import { Http2ServerConnection } from '#proxy/http2/server.ts';
+import type { ServedConnection, ServerContext } from '#proxy/protocols/http/server-context.ts';
+import { ServerConnection } from '#proxy/protocols/http1/server.ts';
+import type { Http2Limits } from '#proxy/protocols/http2/limits.ts';
+import { Http2ServerConnection } from '#proxy/protocols/http2/server.ts';
 
 interface ProtocolSettings {
   readonly http2?: Http2Limits;

@@ -1,13 +1,13 @@
 import { connect as connectTls } from 'node:tls';
 import { describe, expect, it } from 'vitest';
-import { CidrSet } from '#proxy/primitives/ip.ts';
-import { newTicketSecret, TicketSecrets } from '#proxy/primitives/crypto/ticket-keys.ts';
-import { connectionLimits } from '#proxy/http/limits.ts';
-import { answer, startHttp1, type Http1Harness } from '#test/support/http1-kit.ts';
-import { listenerContent } from '#test/support/listener-content.ts';
-import { certificateContent, testAuthority, tlsContent } from '#test/support/tls.ts';
+import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
+import { newTicketSecret, TicketSecrets } from '#proxy/common/primitives/crypto/ticket-keys.ts';
+import { connectionLimits } from '#proxy/protocols/http/limits.ts';
+import { answer, startHttp1, type Http1Harness } from '#test/support/harness/http1-harness.ts';
+import { listenerContent } from '#test/support/fixtures/listener-content.ts';
+import { certificateContent, testAuthority, tlsContent } from '#test/support/fixtures/tls.ts';
 import { connect } from 'node:net';
-import { AddressSlots } from './address-places.ts';
+import { AddressSlots } from './address-slots.ts';
 import { openListener } from './listener.ts';
 
 const get = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';

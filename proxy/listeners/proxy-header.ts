@@ -2,7 +2,7 @@
 // first, with the address of the client. The listener decides which peers are trusted.
 
 import { isIPv4, isIPv6, SocketAddress } from 'node:net';
-import { unmapped } from '#proxy/primitives/ip.ts';
+import { unmapped } from '#proxy/common/primitives/net/ip.ts';
 
 export interface Relayed {
   readonly address: string;

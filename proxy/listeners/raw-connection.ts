@@ -1,8 +1,8 @@
 // A connection of a port that does not speak HTTP. The listener admits and counts it, and a service reads and writes it.
 
 import type { Socket } from 'node:net';
-import type { ServedConnection, ServerContext } from '#proxy/http/server-context.ts';
-import { disownSocket, resetSocket } from '#proxy/http/socket-events.ts';
+import type { ServedConnection, ServerContext } from '#proxy/protocols/http/server-context.ts';
+import { disownSocket, resetSocket } from '#proxy/protocols/http/socket-events.ts';
 
 export interface RawService {
   /** The protocols that TLS offers instead of those of HTTP. */

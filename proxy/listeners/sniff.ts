@@ -1,6 +1,6 @@
 // Detects the protocol of a connection by its first bytes: HTTP/1.1, or HTTP/2 with prior knowledge (RFC 9113 3.3).
 
-import { preface } from '#proxy/http2/frames.ts';
+import { preface } from '#proxy/protocols/http2/frames.ts';
 import type { ProtocolName } from './protocols.ts';
 
 const handshakeRecord = 0x16;

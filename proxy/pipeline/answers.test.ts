@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { BodyProbe } from '#test/support/body-probe.ts';
-import { RequestWorld, answer } from '#test/support/request-world.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { BodyProbe } from '#test/support/harness/body-probe.ts';
+import { RequestWorld, answer } from '#test/support/gateway/request-world.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith, reject, rejection } from './answers.ts';
 
 describe('a response that a filter sends in place of a server', () => {

@@ -1,8 +1,8 @@
 // Responses that a filter generates in place of a server.
 
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { FilterScope, RequestContext } from './filter.ts';
 
 /**

@@ -1,7 +1,7 @@
 // A request as the client sent it, before its route and filters changed it. It is only recorded on routes with a cache.
 
-import type { Exchange } from '#proxy/exchange/exchange.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 
 export interface Arrival {
   readonly authority: string;

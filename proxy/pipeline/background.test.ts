@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pipelineText, scriptedFilter, TestDeps } from '#test/support/pipeline-kit.ts';
+import { pipelineText, scriptedFilter, TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import type { Background } from './background.ts';
 import type { FilterDefinition } from './filter.ts';
 import { buildPipeline, type PipelineInstance } from './pipeline.ts';

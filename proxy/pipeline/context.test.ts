@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { BodyProbe } from '#test/support/body-probe.ts';
-import { nodesOf, startFlow, testContext, testPeer, testRequest } from '#test/support/pipeline-kit.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { BodyProbe } from '#test/support/harness/body-probe.ts';
+import { nodesOf, startFlow, testContext, testPeer, testRequest } from '#test/support/harness/pipeline-deps.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { Context } from './context.ts';
 import type { PipelineResponse, RequestContext } from './filter.ts';
 

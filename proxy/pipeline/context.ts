@@ -6,10 +6,10 @@
 // A node that completes asynchronously holds the token that defer() gave it. Only the context's current token is valid.
 // A token becomes invalid when its node ends, when it is used, or when the client disconnects.
 
-import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { Exchange, Peer, RepeatableBody } from '#proxy/exchange/exchange.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
-import { repeatable } from '#proxy/exchange/repeatable-body.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Exchange, Peer, RepeatableBody } from '#proxy/protocols/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { repeatable } from '#proxy/protocols/exchange/repeatable-body.ts';
 import type { Arrival } from './arrival.ts';
 import { DeferredNode } from './deferred-node.ts';
 import type {
@@ -22,12 +22,12 @@ import type {
 } from './filter.ts';
 import { misuse } from './misuse.ts';
 import type { Packet } from './packet.ts';
-import { shareBody } from './shared-body.ts';
+import { shareBody } from './bodies/shared-body.ts';
 import type { PipelineTrace, TraceStep } from './trace.ts';
 import { readTraceContext, type TraceContext } from './trace-context.ts';
 import { processNow } from './clock.ts';
 import type { AttemptSpan, RequestTrace } from './request-trace.ts';
-import { noReaders, type Reader } from './whole-response.ts';
+import { noReaders, type Reader } from './bodies/whole-response.ts';
 
 export const defaultNamespace = 'DEFAULT';
 export const anyPath: RoutePath = { exact: '', prefix: '', regexp: null };

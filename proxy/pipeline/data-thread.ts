@@ -1,7 +1,7 @@
 // The data thread as filters see it, for state that is not bound to one build of one filter: what several filters share,
 // what outlives an update, and what is exchanged with the fleet.
 
-import type { FleetValues, TopicName } from '#proxy/contract/fleet-topics.ts';
+import type { FleetValues, TopicName } from '#proxy/common/contract/reports/fleet-topics.ts';
 import type { Warn } from './rare-warning.ts';
 
 export interface ThreadDeps {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { text } from '#proxy/primitives/fields.ts';
-import { sourced } from '#proxy/primitives/sourced-text.ts';
-import { pipelineText, TestDeps } from '#test/support/pipeline-kit.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { text } from '#proxy/common/primitives/schema/fields.ts';
+import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { pipelineText, TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { defineFilter, type FilterDefinition, type FilterScope } from './filter.ts';
 import { buildPipeline } from './pipeline.ts';
 

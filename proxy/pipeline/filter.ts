@@ -6,14 +6,14 @@
 //                            │ returns a result at once, a promise of one, or the token of ctx.defer()
 
 import type { z } from 'zod';
-import type { Body, Peer, RequestHead, ResponseHead } from '#proxy/exchange/exchange.ts';
-import type { ProxyError, ProxyErrorCode } from '#proxy/exchange/error.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
-import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
-import type { HasStates } from '#proxy/contract/live-state.ts';
-import type { SourcedText } from '#proxy/primitives/sourced-text.ts';
+import type { Body, Peer, RequestHead, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { ProxyError, ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import type { HasStates } from '#proxy/common/contract/reports/live-state.ts';
+import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
-import type { Regexp } from '#proxy/primitives/regexp.ts';
+import type { Regexp } from '#proxy/common/primitives/text/regexp.ts';
 import type { Forwarder, ForwarderSettings, Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { Arrival } from './arrival.ts';
 import type { Background } from './background.ts';
@@ -91,7 +91,7 @@ export interface RequestContext {
   readonly responses: ReadonlyMap<string, PipelineResponse>;
   /** `data.PIPELINE` is the pipeline's data. */
   readonly data: Record<string, unknown>;
-  /** Belongs to `proxy/variables`, which creates it on first use. */
+  /** Belongs to `proxy/toolkit/variables`, which creates it on first use. */
   variables: object | null;
   /** Whether the request gets a line in the access log. */
   isLogged: boolean;

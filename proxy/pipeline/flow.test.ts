@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { type PipelineText, type Script, nodesOf, startFlow, testContext } from '#test/support/pipeline-kit.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
+import {
+  type PipelineText,
+  type Script,
+  nodesOf,
+  startFlow,
+  testContext,
+} from '#test/support/harness/pipeline-deps.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Deferred, RequestContext } from './filter.ts';
 import { misuse } from './misuse.ts';
 import type { FlowEnd } from './context.ts';

@@ -5,18 +5,18 @@
 // Instances are reference-counted. The creator holds one reference and so does each running request. The last release()
 // disposes the filters that no newer instance reuses.
 
-import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { PathError } from '#proxy/primitives/path-readings.ts';
-import { EffortError } from '#proxy/primitives/regexp.ts';
+import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
+import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
 import { type Context, defaultNamespace, type FlowEnd, type RunningFlow } from './context.ts';
 import { DeferredNode } from './deferred-node.ts';
 import type { Deferred, FilterInstance } from './filter.ts';
 import type { HeldFilter } from './held-filter.ts';
 import { misuse } from './misuse.ts';
 import type { PipelineTrace, TraceStep } from './trace.ts';
-import { askForWhole, isRead, type Reader } from './whole-response.ts';
+import { askForWhole, isRead, type Reader } from './bodies/whole-response.ts';
 
 /** The node index that represents END. */
 export const endOfFlow = -1;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { BodyProbe, SinkProbe } from '#test/support/body-probe.ts';
-import { FakeClock } from '#test/support/fake-clock.ts';
-import { nodesOf, startFlow, testContext, testRequest } from '#test/support/pipeline-kit.ts';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { BodyProbe, SinkProbe } from '#test/support/harness/body-probe.ts';
+import { FakeClock } from '#test/support/harness/fake-clock.ts';
+import { nodesOf, startFlow, testContext, testRequest } from '#test/support/harness/pipeline-deps.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith } from './answers.ts';
 import { afterDelay, withRequestBody, withResponseBody } from './later.ts';
 

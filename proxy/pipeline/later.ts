@@ -1,9 +1,9 @@
 // Helpers for filters that continue after a delay or once a body has been read. handle() returns their result: `return
 // afterDelay(…)`. If the client disconnects meanwhile, the work is cancelled and the callback is not called.
 
-import type { ProxyError } from '#proxy/exchange/error.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Deferred, FilterScope, HandleResult, RequestContext } from './filter.ts';
-import { type WholeBodyDone, wholeRequest, wholeResponse } from './whole-body.ts';
+import { type WholeBodyDone, wholeRequest, wholeResponse } from './bodies/whole-body.ts';
 
 export interface Delay {
   readonly ms: number;

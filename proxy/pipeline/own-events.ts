@@ -2,7 +2,7 @@
 // its counters. The threads agree on each event's cell through shared memory, and the cell is stable across versions of
 // the filter.
 
-import { fnv1 } from '#proxy/primitives/fnv.ts';
+import { fnv1 } from '#proxy/common/primitives/fnv.ts';
 
 const maxEvents = 40;
 

@@ -1,6 +1,6 @@
 // An MQTT packet as filters see it. It comes from the broker, so neither an HTTP client nor a header can forge it.
 
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 
 export interface Packet {
   readonly type: 'Connect' | 'Publish' | 'Subscribe' | 'Unsubscribe' | 'Disconnect';

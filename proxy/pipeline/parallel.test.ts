@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { BodyProbe } from '#test/support/body-probe.ts';
+import { BodyProbe } from '#test/support/harness/body-probe.ts';
 import {
   type PipelineText,
   type Script,
@@ -9,11 +9,11 @@ import {
   scriptedFilter,
   testContext,
   testRequest,
-} from '#test/support/pipeline-kit.ts';
-import { BufferBody, readWhole } from '#proxy/exchange/body.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import type { Body } from '#proxy/exchange/exchange.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+} from '#test/support/harness/pipeline-deps.ts';
+import { BufferBody, readWhole } from '#proxy/protocols/exchange/body.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { FlowEnd } from './context.ts';
 import type { Deferred, PipelineRequest, RequestContext } from './filter.ts';
 import { buildPipeline } from './pipeline.ts';

@@ -5,11 +5,11 @@
 //                                                    ├─▶ timeout ────▶ abort those that still run
 //                                                    └─▶ client gone ▶ abort all
 
-import { ProxyError } from '#proxy/exchange/error.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Context, FlowEnd } from './context.ts';
 import type { AbortListener, Deferred, FilterInstance, FilterScope, HandleResult } from './filter.ts';
 import type { PipelineInstance } from './instance.ts';
-import { isRead, noReaders, type Reader } from './whole-response.ts';
+import { isRead, noReaders, type Reader } from './bodies/whole-response.ts';
 
 /** The only result of the node, other than ``. */
 export const branchFailed = 'branchFailed';

@@ -8,7 +8,7 @@ import {
   pipelineText,
   scriptedFilter,
   testContext,
-} from '#test/support/pipeline-kit.ts';
+} from '#test/support/harness/pipeline-deps.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import type { FilterDefinition, FilterScope } from './filter.ts';
 import { PipelineBuildError, type PipelineInstance, buildPipeline } from './pipeline.ts';

@@ -2,15 +2,15 @@
 // operator), builds or reuses the filters, and puts them into the flow. The runtime calls it while preparing a change.
 // A throw rejects this unit and does not affect running pipelines.
 
-import type { PipelineContent, Unit } from '#proxy/contract/units.ts';
-import { PipelineBuildError } from './build-error.ts';
-import { buildFilter, type PipelineDeps } from './build-filter.ts';
-import { buildNodes, checkFlow, checkOwnResults, flowOf, schemasOf } from './build-flow.ts';
+import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
+import { PipelineBuildError } from './build/build-error.ts';
+import { buildFilter, type PipelineDeps } from './build/build-filter.ts';
+import { buildNodes, checkFlow, checkOwnResults, flowOf, schemasOf } from './build/build-flow.ts';
 import type { HeldFilter } from './held-filter.ts';
 import { PipelineInstance } from './instance.ts';
 
-export { PipelineBuildError } from './build-error.ts';
-export type { PipelineDeps } from './build-filter.ts';
+export { PipelineBuildError } from './build/build-error.ts';
+export type { PipelineDeps } from './build/build-filter.ts';
 export type { PipelineInstance } from './instance.ts';
 
 /** Like `preparePipeline`, for filters that are created synchronously. */

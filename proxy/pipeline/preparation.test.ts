@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Life, pipelineText, scriptedFilter, TestDeps, testContext } from '#test/support/pipeline-kit.ts';
+import { type Life, pipelineText, scriptedFilter, TestDeps, testContext } from '#test/support/harness/pipeline-deps.ts';
 import type { FilterDefinition, FilterInstance } from './filter.ts';
 import { preparePipeline } from './pipeline.ts';
 

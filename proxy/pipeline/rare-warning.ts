@@ -1,6 +1,6 @@
 // Logs at most one line a minute about a server that a filter depends on, however many requests hit the same failure.
 
-import { withoutSecrets } from '#proxy/primitives/redact.ts';
+import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 
 export type Warn = (fields: Readonly<Record<string, unknown>>, message: string) => void;
 

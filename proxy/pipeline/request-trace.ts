@@ -1,6 +1,6 @@
-// The distributed trace of a request, as far as pipelines and filters take part in it. proxy/tracing implements it.
+// The distributed trace of a request, as far as pipelines and filters take part in it. proxy/telemetry/tracing implements it.
 
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { TraceStep } from './trace.ts';
 
 export interface RequestTrace {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { RequestWorld, answer } from '#test/support/request-world.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { RequestWorld, answer } from '#test/support/gateway/request-world.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { RequestContext } from './filter.ts';
 import { readTraceContext } from './trace-context.ts';
 

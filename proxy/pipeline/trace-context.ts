@@ -1,6 +1,6 @@
 // Reads a request's trace context (W3C Trace Context, https://www.w3.org/TR/trace-context/).
 
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 
 export interface TraceContext {
   /** 32 hexadecimal digits. */

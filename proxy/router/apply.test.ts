@@ -1,12 +1,12 @@
 import { X509Certificate } from 'node:crypto';
 import { fc } from '#test/support/property.ts';
-import { testAuthority } from '#test/support/tls.ts';
+import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { describe, expect, it } from 'vitest';
-import type { PathContent } from '#proxy/contract/units.ts';
-import type { PeerTls, RequestHead } from '#proxy/exchange/exchange.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { owner, path, request, rule } from '#test/support/routes.ts';
+import type { PathContent } from '#proxy/common/contract/units/units.ts';
+import type { PeerTls, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { owner, path, request, rule } from '#test/support/fixtures/routes.ts';
 import { applyRoute } from './apply.ts';
 import { RouteMatch } from './route-match.ts';
 

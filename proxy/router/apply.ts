@@ -2,11 +2,22 @@
 // `rewriteTarget`. The query is kept. A rewritten path is built from the decoded text that matched (for a prefix, from
 // the raw bytes after it) and then escaped, so the upstream sees the path that was routed.
 
-import type { Peer, RequestHead } from '#proxy/exchange/exchange.ts';
+import type { Peer, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { renderTemplate } from './header-template.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { joinedPath, replacedPath, withMarkedEscapes, withoutHost } from '#proxy/primitives/path-rewrite.ts';
-import { escapeInPath, escapePath, rawPathOf, rawQueryOf, rawRest } from '#proxy/primitives/request-path.ts';
+import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
+import {
+  joinedPath,
+  replacedPath,
+  withMarkedEscapes,
+  withoutHost,
+} from '#proxy/common/primitives/paths/path-rewrite.ts';
+import {
+  escapeInPath,
+  escapePath,
+  rawPathOf,
+  rawQueryOf,
+  rawRest,
+} from '#proxy/common/primitives/paths/request-path.ts';
 import type { RouteMatch } from './route-match.ts';
 import type { CompiledPath } from './rule.ts';
 

@@ -2,11 +2,11 @@
 // is the empty string. With match-all, every entry must match, on both `values` and `regexp` if both are set. Otherwise
 // one matching entry is enough, even across different headers.
 
-import { type Regexp, compile } from '#proxy/primitives/regexp.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
-import type { PathContent } from '#proxy/contract/units.ts';
+import { type Regexp, compile } from '#proxy/common/primitives/text/regexp.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { PathContent } from '#proxy/common/contract/units/units.ts';
 import { buildAt } from './build-error.ts';
-import { headerText, queryValue } from '#proxy/primitives/request-path.ts';
+import { headerText, queryValue } from '#proxy/common/primitives/paths/request-path.ts';
 
 interface Condition {
   readonly key: string;

@@ -2,11 +2,11 @@
 // `${name:default}`, whose default applies to an empty value. An unknown variable is empty, and a dollar sign without a
 // name is literal. Control characters are replaced, because captures and query parameters are percent-decoded.
 
-import type { PeerCertificate, PeerTls, RequestHead } from '#proxy/exchange/exchange.ts';
-import { hostOf } from './host.ts';
+import type { PeerCertificate, PeerTls, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import { hostOf } from './hosts/host.ts';
 import type { Captures } from './captures.ts';
-import { sameAddress } from '#proxy/primitives/ip.ts';
-import { headerBytes, queryValue, rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
+import { sameAddress } from '#proxy/common/primitives/net/ip.ts';
+import { headerBytes, queryValue, rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 
 /** The source of variable values: the request before it is rewritten. */
 export interface TemplateScope {

@@ -1,9 +1,9 @@
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
-import type { PathContent } from '#proxy/contract/units.ts';
-import { compiled, owner, path, request, rule } from '#test/support/routes.ts';
+import type { PathContent } from '#proxy/common/contract/units/units.ts';
+import { compiled, owner, path, request, rule } from '#test/support/fixtures/routes.ts';
 import { applyRoute } from './apply.ts';
-import { HostTable } from './host-table.ts';
+import { HostTable } from './hosts/host-table.ts';
 import type { OwnerRouter } from './owner.ts';
 import { RouteMatch } from './route-match.ts';
 

@@ -5,11 +5,11 @@
 // The specification does not define where expressions rank. If they came after prefixes, a rule for `/` would hide all
 // of them. A lookup costs one map access per path segment. Expressions are tried one by one.
 
-import type { RequestHead } from '#proxy/exchange/exchange.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
-import { hasQuery } from '#proxy/primitives/request-path.ts';
+import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { hasQuery } from '#proxy/common/primitives/paths/request-path.ts';
 import { type Conditions, headersHold, queriesHold } from './conditions.ts';
-import type { CompiledHost } from './host.ts';
+import type { CompiledHost } from './hosts/host.ts';
 import { comparePrecedence, type OwnerRouter } from './owner.ts';
 import type { CompiledPath, CompiledRule } from './rule.ts';
 

@@ -3,10 +3,10 @@
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
-import type { PathContent, RuleContent } from '#proxy/contract/units.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { compiled, hosts, owner, path, request, rule } from '#test/support/routes.ts';
-import { HostTable } from './host-table.ts';
+import type { PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { compiled, hosts, owner, path, request, rule } from '#test/support/fixtures/routes.ts';
+import { HostTable } from './hosts/host-table.ts';
 import type { OwnerRouter } from './owner.ts';
 import { RouteMatch } from './route-match.ts';
 

@@ -5,11 +5,11 @@
 //   Ingresses ('longest')   by the same rule: host, then path, then conditions. The compiler has settled ties by age.
 //   any other owner         keeps the whole host, unless a route has a more specific host and a matching path.
 
-import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
-import type { RequestHead } from '#proxy/exchange/exchange.ts';
-import { beginEffort } from '#proxy/primitives/regexp.ts';
-import { hostOf } from './host.ts';
-import { HostIndex, regexpSpecificity, specificityOf } from './host-index.ts';
+import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import { beginEffort } from '#proxy/common/primitives/text/regexp.ts';
+import { hostOf } from './hosts/host.ts';
+import { HostIndex, regexpSpecificity, specificityOf } from './hosts/host-index.ts';
 import { type Asked, compareConditions, type Entry, MatchIndex, pathRank } from './match-index.ts';
 import type { OwnerRouter } from './owner.ts';
 import type { RouteMatch } from './route-match.ts';

@@ -3,11 +3,11 @@
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
-import type { IpFilterContent, OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
-import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
-import type { RequestHead } from '#proxy/exchange/exchange.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { compiled, hosts, owner, ownerContent, path, request, rule } from '#test/support/routes.ts';
+import type { IpFilterContent, OwnerContent, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
+import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { compiled, hosts, owner, ownerContent, path, request, rule } from '#test/support/fixtures/routes.ts';
 import { compileOwner } from './owner.ts';
 import { RouteMatch } from './route-match.ts';
 

@@ -1,9 +1,9 @@
 // Each statement of the reference about rules, paths, conditions, filters and status codes is a row here.
 
 import { describe, expect, it } from 'vitest';
-import type { OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { compiled, hosts, owner, ownerContent, path, request, rule } from '#test/support/routes.ts';
+import type { OwnerContent, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { compiled, hosts, owner, ownerContent, path, request, rule } from '#test/support/fixtures/routes.ts';
 import { type OwnerRouter, compileOwner } from './owner.ts';
 import { RouteMatch } from './route-match.ts';
 import { compileRule } from './rule.ts';

@@ -7,14 +7,14 @@
 // A rule can be replaced without rebuilding the others. There is no route cache: Easegress's cache ignores conditions,
 // and a lookup here costs less than building a cache key.
 
-import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
-import type { RequestHead } from '#proxy/exchange/exchange.ts';
-import type { OwnerContent } from '#proxy/contract/units.ts';
-import { SharedValues } from '#proxy/primitives/shared-texts.ts';
-import { beginEffort } from '#proxy/primitives/regexp.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { type CompiledHost, hostOf } from './host.ts';
-import { type IpFilter, compileIpFilter } from './ip-filter.ts';
+import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
+import { SharedValues } from '#proxy/common/primitives/text/shared-texts.ts';
+import { beginEffort } from '#proxy/common/primitives/text/regexp.ts';
+import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { type CompiledHost, hostOf } from './hosts/host.ts';
+import { type IpFilter, compileIpFilter } from './clients/ip-filter.ts';
 import { RuleGroups } from './rule-groups.ts';
 import { Search } from './search.ts';
 import type { CompiledRule } from './rule.ts';

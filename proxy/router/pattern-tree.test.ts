@@ -1,9 +1,9 @@
 // RadixTree semantics: each documented statement and the documented example.
 
 import { describe, expect, it } from 'vitest';
-import type { PathContent } from '#proxy/contract/units.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { owner, path, request, rule } from '#test/support/routes.ts';
+import type { PathContent } from '#proxy/common/contract/units/units.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { owner, path, request, rule } from '#test/support/fixtures/routes.ts';
 import { RouteMatch } from './route-match.ts';
 
 const match = new RouteMatch<string>();

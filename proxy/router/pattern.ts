@@ -1,7 +1,7 @@
 // Parses RadixTree path patterns (`/users/list`, `/users/{id}`, `/users/{id:[0-9]+}`, `/users/*`) and their rewrite
 // targets. Patterns that make Easegress panic are reported as errors.
 
-import { type Regexp, compile } from '#proxy/primitives/regexp.ts';
+import { type Regexp, compile } from '#proxy/common/primitives/text/regexp.ts';
 
 export const wildcardName = 'EG_WILDCARD';
 

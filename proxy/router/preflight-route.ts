@@ -1,8 +1,8 @@
 // A CORS preflight uses OPTIONS to ask whether another method is allowed. A path that matches only that other method
 // never sees OPTIONS, so the preflight is routed like the request that it announces.
 
-import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
-import type { RequestHead } from '#proxy/exchange/exchange.ts';
+import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { RouteMatch } from './route-match.ts';
 
 interface Routing<T> {

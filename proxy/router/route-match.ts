@@ -1,7 +1,7 @@
 // The routing result for one request. The caller reuses one per connection or thread, and each lookup overwrites all
 // fields.
 
-import type { OwnerContent } from '#proxy/contract/units.ts';
+import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
 import type { Captures } from './captures.ts';
 import type { CompiledPath, CompiledRule } from './rule.ts';
 import type { RewritePart } from './pattern.ts';

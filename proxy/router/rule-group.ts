@@ -2,8 +2,8 @@
 // Expressions and pattern trees are in a second trie, keyed by their literal prefix. Each index yields candidates in
 // order, so a scan stops once it cannot beat the best match. The expensive indexes are scanned last.
 
-import type { OwnerContent } from '#proxy/contract/units.ts';
-import type { CompiledHost } from './host.ts';
+import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
+import type { CompiledHost } from './hosts/host.ts';
 import { type Listed, OrderedList, addAt, removeAt } from './ordered-list.ts';
 import { type TrieNode, addToTrie, byOrder, createTrie, entryOf, removeFromTrie } from './prefix-trie.ts';
 import { type CompiledPath, type CompiledRule, type PatternPath, isPlain } from './rule.ts';

@@ -1,9 +1,9 @@
 // Finds an owner's rule groups by host. Most owners have one group with one host, which needs a single comparison and
 // no table.
 
-import type { OwnerContent } from '#proxy/contract/units.ts';
-import type { CompiledHost } from './host.ts';
-import { HostIndex } from './host-index.ts';
+import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
+import type { CompiledHost } from './hosts/host.ts';
+import { HostIndex } from './hosts/host-index.ts';
 import { RuleGroup } from './rule-group.ts';
 import type { CompiledRule } from './rule.ts';
 import type { Search } from './search.ts';

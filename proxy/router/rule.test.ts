@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
-import { hosts, ownerContent, path, readySlot, request, rule } from '#test/support/routes.ts';
+import type { OwnerContent, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
+import { hosts, ownerContent, path, readySlot, request, rule } from '#test/support/fixtures/routes.ts';
 import { RouterBuildError } from './build-error.ts';
 import { compileOwner } from './owner.ts';
 import { RouteMatch } from './route-match.ts';

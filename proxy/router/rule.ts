@@ -1,14 +1,14 @@
 // A compiled rule. It depends only on its own unit and does not know its owner or position, so it can be rebuilt on its
 // own.
 
-import { openPath } from '#proxy/contract/open-path.ts';
-import { anchoredLiteral, type Regexp, compile } from '#proxy/primitives/regexp.ts';
-import type { OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
+import { openPath } from '#proxy/common/contract/units/open-path.ts';
+import { anchoredLiteral, type Regexp, compile } from '#proxy/common/primitives/text/regexp.ts';
+import type { OwnerContent, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
 import { RouterBuildError, buildAt } from './build-error.ts';
 import { type Conditions, compileConditions } from './conditions.ts';
 import { type HeaderSetter, compileHeaderSetters } from './header-template.ts';
-import { type CompiledHost, anyHost, compileHost } from './host.ts';
-import { type IpFilter, compileIpFilter } from './ip-filter.ts';
+import { type CompiledHost, anyHost, compileHost } from './hosts/host.ts';
+import { type IpFilter, compileIpFilter } from './clients/ip-filter.ts';
 import { type PathPattern, type RewritePart, parsePattern, parseRewriteTarget } from './pattern.ts';
 import { PatternTree } from './pattern-tree.ts';
 import type { PipelineSlot } from './pipeline-slot.ts';

@@ -1,10 +1,10 @@
 // The state of one lookup: the best candidate so far and the conditions that failed. The latter determine the status if
 // nothing matches, in the order 403, 400, 405, 404.
 
-import { anonymousCaller } from '#proxy/contract/mesh-identity.ts';
-import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
-import type { RequestHead } from '#proxy/exchange/exchange.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { anonymousCaller } from '#proxy/common/contract/mesh-identity.ts';
+import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { headersHold, queriesHold } from './conditions.ts';
 import { Captures } from './captures.ts';
 import type { RouteMatch } from './route-match.ts';

@@ -1,11 +1,11 @@
 // Routes a path that is not plain: once for each of its readings, and then in the form on which they agree.
 
-import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { normalPath } from '#proxy/primitives/normal-path.ts';
-import { isAmbiguous, settledPath } from '#proxy/primitives/path-readings.ts';
-import { hasParentSegment } from '#proxy/primitives/path-rewrite.ts';
-import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
+import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { normalPath } from '#proxy/common/primitives/paths/normal-path.ts';
+import { isAmbiguous, settledPath } from '#proxy/common/primitives/paths/path-readings.ts';
+import { hasParentSegment } from '#proxy/common/primitives/paths/path-rewrite.ts';
+import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { rewrittenPath } from './apply.ts';
 import { wildcardName } from './pattern.ts';
 import { RouteMatch } from './route-match.ts';

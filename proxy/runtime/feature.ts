@@ -1,12 +1,12 @@
 // The contract between the proxy's core and its features. The core imports none of them: features/index.ts lists them. Both
 // functions run once, so a feature adds nothing to the path of a request.
 
-import type { ThreadFeature } from '#proxy/data-plane/thread-feature.ts';
-import type { Log } from '#proxy/process/log.ts';
-import type { Metrics } from '#proxy/process/metrics.ts';
+import type { ThreadFeature } from '#proxy/runtime/worker/thread-feature.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
-import type { Serving } from './serving.ts';
-import type { StreamSourceOptions } from '#proxy/sources/stream.ts';
+import type { Serving } from '#proxy/runtime/main/serving.ts';
+import type { StreamSourceOptions } from '#proxy/runtime/sources/stream.ts';
 
 export interface ProxyFeature {
   /** Runs in the main thread once the units from disk are served. Import the code here, to keep it out of data threads. */

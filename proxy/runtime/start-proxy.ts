@@ -2,21 +2,21 @@
 // operator's push stream.
 
 import { readFile } from 'node:fs/promises';
-import { operatorName } from '#proxy/contract/messages.ts';
-import { unitKinds } from '#proxy/contract/units.ts';
-import type { RequestHooks } from '#proxy/data-plane/thread-settings.ts';
-import { registerTlsMetrics } from '#proxy/data-plane/tls-cells.ts';
+import { operatorName } from '#proxy/common/contract/messages.ts';
+import { unitKinds } from '#proxy/common/contract/units/units.ts';
+import type { RequestHooks } from '#proxy/runtime/worker/thread-settings.ts';
+import { registerTlsMetrics } from '#proxy/runtime/worker/tls-cells.ts';
 import { filterKinds } from '#proxy/filters/index.ts';
-import { startAdmin, type Admin } from '#proxy/process/admin.ts';
-import { build } from '#proxy/process/build.ts';
-import { watchClockJumps } from '#proxy/process/clock-jumps.ts';
-import { watchDescriptors } from '#proxy/process/descriptors.ts';
-import { SettingsError } from '#proxy/process/flags.ts';
-import type { Log } from '#proxy/process/log.ts';
-import { createLogger } from '#proxy/process/logger.ts';
-import { createMetrics, type Metrics } from '#proxy/process/metrics.ts';
-import { accessLogSettings } from '#proxy/records/access-log-settings.ts';
-import { manageCache } from '#proxy/runtime/cache.ts';
+import { startAdmin, type Admin } from '#proxy/common/process/admin.ts';
+import { build } from '#proxy/common/process/build.ts';
+import { watchClockJumps } from '#proxy/common/process/clock-jumps.ts';
+import { watchDescriptors } from '#proxy/common/process/descriptors.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { createLogger } from '#proxy/common/process/logger.ts';
+import { createMetrics, type Metrics } from '#proxy/common/process/metrics/metrics.ts';
+import { accessLogSettings } from '#proxy/telemetry/access-log/access-log-settings.ts';
+import { manageCache } from '#proxy/runtime/main/cache.ts';
 import {
   crashThread,
   describeMemory,
@@ -24,23 +24,23 @@ import {
   describeThreads,
   describeUnits,
   describeRequest,
-} from '#proxy/runtime/debug.ts';
-import { registerEasegressMetrics } from '#proxy/runtime/easegress-metrics.ts';
-import { registerLimitMetrics } from '#proxy/runtime/fleet-limits.ts';
-import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/runtime-metrics.ts';
-import type { Runtime } from '#proxy/runtime/runtime.ts';
-import { startServing } from '#proxy/runtime/serving.ts';
-import { handOverData, manageSharedData } from '#proxy/runtime/shared-data.ts';
-import { registerDemandMetrics } from '#proxy/runtime/thread-parts.ts';
-import { answerAboutRequests } from '#proxy/sample/questions.ts';
+} from '#proxy/runtime/main/debug.ts';
+import { registerEasegressMetrics } from '#proxy/runtime/main/metrics/easegress-metrics.ts';
+import { registerLimitMetrics } from '#proxy/runtime/main/fleet/fleet-limits.ts';
+import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/main/metrics/runtime-metrics.ts';
+import type { Runtime } from '#proxy/runtime/main/runtime.ts';
+import { startServing } from '#proxy/runtime/main/serving.ts';
+import { handOverData, manageSharedData } from '#proxy/runtime/main/shared-data.ts';
+import { registerDemandMetrics } from '#proxy/runtime/main/fleet/thread-parts.ts';
+import { answerAboutRequests } from '#proxy/telemetry/samples/questions.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
-import { fileSource } from '#proxy/sources/file.ts';
-import { type Freshness, openFreshness } from '#proxy/sources/freshness.ts';
-import type { UnitSink, UnitSource } from '#proxy/sources/source.ts';
-import type { ProxySelf } from '#proxy/sources/stream-conversation.ts';
-import { StreamSource, streamSource } from '#proxy/sources/stream.ts';
-import { proxyTracingOf } from '#proxy/tracing-settings.ts';
-import { registerSpanMetrics } from '#proxy/tracing/span-metrics.ts';
+import { fileSource } from '#proxy/runtime/sources/file.ts';
+import { type Freshness, openFreshness } from '#proxy/runtime/sources/freshness.ts';
+import type { UnitSink, UnitSource } from '#proxy/runtime/sources/source.ts';
+import type { ProxySelf } from '#proxy/runtime/sources/stream-conversation.ts';
+import { StreamSource, streamSource } from '#proxy/runtime/sources/stream.ts';
+import { proxyTracingOf } from '#proxy/telemetry/tracing/settings.ts';
+import { registerSpanMetrics } from '#proxy/telemetry/tracing/span-metrics.ts';
 import type { MainPart, ProxyFeature } from './feature.ts';
 
 export interface ProxyOptions {

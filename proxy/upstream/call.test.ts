@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { Http2Origin } from '#test/support/http2-origin.ts';
-import { answer, type RawConnection, type RawOrigin, startRawOrigin } from '#test/support/raw-origin.ts';
-import { startThreadOrigin } from '#test/support/thread-origin.ts';
-import { TestUpstreams } from '#test/support/test-upstream.ts';
-import { Answer, ask, makeRequest, PushBody, textBody } from '#test/support/upstream-call.ts';
-import { upstreamContentOf } from '#test/support/upstream-content.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { Http2Origin } from '#test/support/servers/http2-origin.ts';
+import { answer, type RawConnection, type RawOrigin, startRawOrigin } from '#test/support/servers/raw-origin.ts';
+import { startThreadOrigin } from '#test/support/servers/thread-origin.ts';
+import { TestUpstreams } from '#test/support/servers/test-upstream.ts';
+import { Answer, ask, makeRequest, PushBody, textBody } from '#test/support/harness/upstream-call.ts';
+import { upstreamContentOf } from '#test/support/fixtures/upstream-content.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
 
 /**

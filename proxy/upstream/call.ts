@@ -6,21 +6,21 @@
 //     │            │ dead, nothing lost        ▲
 //     └─▶ connect ─┴───────────────────────────┘      connect refused ─▶ next address, other target
 
-import type { Body, RepeatableBody, ResponseHead } from '#proxy/exchange/exchange.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { isGrpc, writeTimeout } from '#proxy/exchange/grpc.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
-import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
-import { repeatable } from '#proxy/exchange/repeatable-body.ts';
-import { takeUndelivered } from '#proxy/exchange/undelivered.ts';
-import { asksUpgrade, type ExchangeObserver } from '#proxy/http/client-exchange.ts';
-import type { AwaitedCalls, AwaitingCall, Withdrawal } from './awaited.ts';
-import { type Clock, type Deadline, type DeadlineQueue, maxTimerMs } from './deadlines.ts';
-import type { FailureTally } from './failure-tally.ts';
-import type { ConnectionWaiter, OriginConnection, OriginExchange, Pool } from './pool.ts';
-import type { Selector } from './selector.ts';
-import type { SilentEndpoints } from './silent.ts';
-import type { Target } from './target.ts';
+import type { Body, RepeatableBody, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { isGrpc, writeTimeout } from '#proxy/protocols/exchange/grpc.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
+import { repeatable } from '#proxy/protocols/exchange/repeatable-body.ts';
+import { takeUndelivered } from '#proxy/protocols/exchange/undelivered.ts';
+import { asksUpgrade, type ExchangeObserver } from '#proxy/protocols/http/client-exchange.ts';
+import type { AwaitedCalls, AwaitingCall, Withdrawal } from './health/awaited.ts';
+import { type Clock, type Deadline, type DeadlineQueue, maxTimerMs } from './resilience/deadlines.ts';
+import type { FailureTally } from './health/failure-tally.ts';
+import type { ConnectionWaiter, OriginConnection, OriginExchange, Pool } from './connections/pool.ts';
+import type { Selector } from './balancing/selector.ts';
+import type { SilentEndpoints } from './health/silent.ts';
+import type { Target } from './balancing/target.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 
 /** What calls need from their upstream. */

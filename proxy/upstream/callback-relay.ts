@@ -1,9 +1,9 @@
 // The base class of policies that sit between a caller and its call. It forwards everything that they do not override.
 
-import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
-import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
 import type { ClientLink, FailedAttempt, RelayedClient, UpstreamCall, UpstreamCallbacks } from './upstream.ts';
 
 export abstract class CallbackRelay implements UpstreamCallbacks {

@@ -1,8 +1,8 @@
 // Discards a response because the request is retried. A short response is read to the end, so that the connection can
 // be reused.
 
-import type { Body } from '#proxy/exchange/exchange.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
+import type { Body } from '#proxy/protocols/exchange/exchange.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { UpstreamCall, UpstreamRequest } from './upstream.ts';
 
 const maxDiscardedBytes = 64 * 1024;

@@ -4,12 +4,12 @@
 
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { connect } from './connect.ts';
-import { maxTimerMs } from './deadlines.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { connect } from './connections/connect.ts';
+import { maxTimerMs } from './resilience/deadlines.ts';
 import { TcpTunnel } from './tcp-tunnel.ts';
 import type { Forwarder, ForwarderSettings, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
-import type { UpstreamDeps, UpstreamQueues } from './kit.ts';
+import type { UpstreamDeps, UpstreamQueues } from './deps.ts';
 import { createUpstream, type UpstreamInstance } from './upstream-instance.ts';
 
 /** Upstreams beyond this number are closed, least recently used first. Requests in progress still complete. */

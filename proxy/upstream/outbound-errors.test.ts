@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { allowAll } from '#proxy/primitives/connect-policy.ts';
-import { explained } from '#proxy/primitives/outbound-errors.ts';
+import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
+import { explained } from '#proxy/common/primitives/net/outbound-errors.ts';
 import { Outbound } from './outbound.ts';
 
 const { signal } = new AbortController();

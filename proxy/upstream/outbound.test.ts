@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { allowAll, clusterConnectPolicy, tenantConnectPolicy } from '#proxy/primitives/connect-policy.ts';
+import { allowAll, clusterConnectPolicy, tenantConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { Outbound } from './outbound.ts';
 
 let server: Server;

@@ -6,9 +6,9 @@ import { lookup } from 'node:dns';
 import { Agent as HttpAgent, type IncomingMessage, request as requestPlainly } from 'node:http';
 import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
-import type { ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
-import { contentDecoders, isGzip } from '#proxy/primitives/content-codings.ts';
-import { explained, statusError } from '#proxy/primitives/outbound-errors.ts';
+import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
+import { contentDecoders, isGzip } from '#proxy/common/primitives/content-codings.ts';
+import { explained, statusError } from '#proxy/common/primitives/net/outbound-errors.ts';
 
 /** Bytes. Key sets and verdicts are a few KB. */
 const maxBodyBytes = 1024 * 1024;

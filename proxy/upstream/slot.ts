@@ -1,9 +1,9 @@
 // The stable handle of an upstream that pipelines hold. A change to the upstream swaps `current` in place, so pipelines
 // that refer to it need no rebuild. Calls in progress stay with the instance that took them.
 
-import { ProxyError } from '#proxy/exchange/error.ts';
-import type { PoolRate } from './pool-rate.ts';
-import { isOwnCookie } from './sticky.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { PoolRate } from './resilience/pool-rate.ts';
+import { isOwnCookie } from './balancing/sticky.ts';
 import type { Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { errorCode } from '#proxy/http2/frames.ts';
-import { startRawOrigin } from '#test/support/raw-origin.ts';
-import { Http2Origin } from '#test/support/http2-origin.ts';
-import { TestUpstreams } from '#test/support/test-upstream.ts';
-import { Answer, makeRequest, PushBody } from '#test/support/upstream-call.ts';
-import { upstreamContentOf } from '#test/support/upstream-content.ts';
+import { errorCode } from '#proxy/protocols/http2/frames.ts';
+import { startRawOrigin } from '#test/support/servers/raw-origin.ts';
+import { Http2Origin } from '#test/support/servers/http2-origin.ts';
+import { TestUpstreams } from '#test/support/servers/test-upstream.ts';
+import { Answer, makeRequest, PushBody } from '#test/support/harness/upstream-call.ts';
+import { upstreamContentOf } from '#test/support/fixtures/upstream-content.ts';
 
 const chunkedHead = 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n';
 const chunk = '2\r\nok\r\n';

@@ -2,10 +2,10 @@
 // from the request's tunnel.
 
 import type { Socket } from 'node:net';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import type { Body, BodySink } from '#proxy/exchange/exchange.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { ownSocket, resetSocket, type SocketOwner } from '#proxy/http/socket-events.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { ownSocket, resetSocket, type SocketOwner } from '#proxy/protocols/http/socket-events.ts';
 import type { UpstreamCallbacks } from './upstream.ts';
 
 export class TcpTunnel implements Body, SocketOwner {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { createAuthority, issueServer } from '#proxy/primitives/crypto/certificate.ts';
-import { answer, type RawOrigin, startRawOrigin } from '#test/support/raw-origin.ts';
-import { TestUpstreams } from '#test/support/test-upstream.ts';
-import { ask, textBody } from '#test/support/upstream-call.ts';
-import { upstreamContentOf } from '#test/support/upstream-content.ts';
-import { allowAll, clusterConnectPolicy, tenantConnectPolicy } from '#proxy/primitives/connect-policy.ts';
+import { createAuthority, issueServer } from '#proxy/common/primitives/crypto/certificate.ts';
+import { answer, type RawOrigin, startRawOrigin } from '#test/support/servers/raw-origin.ts';
+import { TestUpstreams } from '#test/support/servers/test-upstream.ts';
+import { ask, textBody } from '#test/support/harness/upstream-call.ts';
+import { upstreamContentOf } from '#test/support/fixtures/upstream-content.ts';
+import { allowAll, clusterConnectPolicy, tenantConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { UpstreamSlot } from './slot.ts';
 import { createUpstream } from './upstream-instance.ts';
 

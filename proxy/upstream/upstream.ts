@@ -2,12 +2,12 @@
 // connection pools, timeouts and a retry on a dead keep-alive connection. A retry by the pipeline's policies is a
 // second send().
 
-import type { UpstreamContent } from '#proxy/contract/units.ts';
-import type { Body, RequestHead, ResponseHead } from '#proxy/exchange/exchange.ts';
-import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
-import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
-import type { Destination } from '#proxy/http/client-exchange.ts';
+import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import type { Body, RequestHead, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
+import type { Destination } from '#proxy/protocols/http/client-exchange.ts';
 
 export interface UpstreamRequest extends RequestHead {
   body: Body | null;

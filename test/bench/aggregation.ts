@@ -5,9 +5,9 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { get } from '#test/support/answers.ts';
+import { get } from '#test/support/clients/answers.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { startWorld } from '#test/support/world.ts';
+import { startWorld } from '#test/support/gateway/world.ts';
 
 const serviceMs = 20;
 const warmUp = 100;

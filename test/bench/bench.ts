@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { saveBenchResults } from '#test/support/figures.ts';
+import { saveBenchResults } from '#test/support/bench-results.ts';
 import { checkBars, looseFactor, peersOfShortRun, type Measured } from './bars.ts';
 import { makeCertificates } from './certificates.ts';
 import { runRow, type RowResult } from './contest.ts';

@@ -10,8 +10,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { clientFor, installCrds, startApiServer } from '#test/support/api-server.ts';
-import { saveBenchResults, measuredOn } from '#test/support/figures.ts';
+import { clientFor, installCrds, startApiServer } from '#test/support/kubernetes/api-server.ts';
+import { saveBenchResults, measuredOn } from '#test/support/bench-results.ts';
 import { annotations } from './cluster/annotations.ts';
 import { away } from './cluster/away.ts';
 import { change } from './cluster/change.ts';
@@ -127,7 +127,7 @@ function broken(name: string, error: unknown): Outcome {
  */
 function bundle(dir: string): string {
   const folder = path.join(dir, 'dist');
-  execFileSync(process.execPath, [path.join(root, 'hack', 'bundle.ts'), folder], { cwd: root, stdio: 'inherit' });
+  execFileSync(process.execPath, [path.join(root, 'hack/build/bundle.ts'), folder], { cwd: root, stdio: 'inherit' });
   writeFileSync(path.join(folder, 'package.json'), '{ "type": "module" }');
   return folder;
 }

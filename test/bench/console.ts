@@ -1,9 +1,9 @@
 // The console in Chromium, with 10,000 objects and routes: how soon it shows the traffic, and how fast it searches.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { launchChromium, openConsole } from '#test/support/console-browser.ts';
-import { manyRoutes } from '#test/support/console-shop.ts';
-import { measuredOn } from '#test/support/figures.ts';
+import { launchChromium, openConsole } from '#test/support/clients/console-browser.ts';
+import { manyRoutes } from '#test/support/fixtures/console-shop.ts';
+import { measuredOn } from '#test/support/bench-results.ts';
 import { reservePort } from '#test/support/ports.ts';
 
 /** Milliseconds from the start of the navigation until the graph is painted. */

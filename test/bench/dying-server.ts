@@ -10,9 +10,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { saveBenchResults, measuredOn } from '#test/support/figures.ts';
-import { Fleet, until } from '#test/support/fleet.ts';
-import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
+import { saveBenchResults, measuredOn } from '#test/support/bench-results.ts';
+import { Fleet, until } from '#test/support/gateway/fleet.ts';
+import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { accepts } from './processes.ts';
 

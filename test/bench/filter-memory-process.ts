@@ -2,13 +2,13 @@
 // resident megabytes that they add. The filters have typical specs, and three of the ten differ from route to route.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { filters } from '#test/support/all-filters.ts';
+import { filters } from '#test/support/fixtures/all-filters.ts';
 import { buildPipeline, type PipelineInstance } from '#proxy/pipeline/pipeline.ts';
-import { HostTable } from '#proxy/router/host-table.ts';
+import { HostTable } from '#proxy/router/hosts/host-table.ts';
 import { compileOwner } from '#proxy/router/owner.ts';
 import { compileRule } from '#proxy/router/rule.ts';
-import { pipelineText, TestDeps } from '#test/support/pipeline-kit.ts';
-import { hosts, ownerContent, path, rule } from '#test/support/routes.ts';
+import { pipelineText, TestDeps } from '#test/support/harness/pipeline-deps.ts';
+import { hosts, ownerContent, path, rule } from '#test/support/fixtures/routes.ts';
 import { answering } from './filters.ts';
 
 type FilterText = Readonly<Record<string, unknown>> & { readonly kind: string };

@@ -5,16 +5,22 @@
 import { createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { noNginxClass } from '#operator/nginx/options.ts';
-import { pipelineOf } from '#operator/nginx/pipeline.ts';
-import { translate } from '#operator/nginx/translate.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { filters } from '#test/support/all-filters.ts';
-import { FilterTemplate } from '#proxy/filters/template-run.ts';
+import { noNginxClass } from '#operator/dialects/ingress/nginx/annotations/options.ts';
+import { pipelineOf } from '#operator/dialects/ingress/nginx/annotations/pipeline.ts';
+import { translate } from '#operator/dialects/ingress/nginx/annotations/translate.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { filters } from '#test/support/fixtures/all-filters.ts';
+import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
 import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
 import { buildPipeline, preparePipeline } from '#proxy/pipeline/pipeline.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
-import { pipelineText, scriptedFilter, testContext, TestDeps, testRequest } from '#test/support/pipeline-kit.ts';
+import {
+  pipelineText,
+  scriptedFilter,
+  testContext,
+  TestDeps,
+  testRequest,
+} from '#test/support/harness/pipeline-deps.ts';
 import { measurePolicies } from './policies.ts';
 import { measureSelection } from './selection.ts';
 

@@ -4,12 +4,12 @@
 import { createServer as createTcp, type AddressInfo, connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls, createServer as createTls } from 'node:tls';
-import { mock, manifest, route, server } from '#test/support/manifests.ts';
-import { fieldBlock, frame } from '#test/support/http2-peer.ts';
+import { mock, manifest, route, server } from '#test/support/fixtures/manifests.ts';
+import { fieldBlock, frame } from '#test/support/clients/http2-peer.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { testAuthority } from '#test/support/tls.ts';
-import { inline } from '#test/support/tls-manifests.ts';
-import { startWorld } from '#test/support/world.ts';
+import { testAuthority } from '#test/support/fixtures/tls.ts';
+import { inline } from '#test/support/fixtures/tls-manifests.ts';
+import { startWorld } from '#test/support/gateway/world.ts';
 import type { IdleKind } from './idle-memory.ts';
 
 const [role, kind] = process.argv.slice(2) as ['bare' | 'gateway' | 'clients', IdleKind];

@@ -6,9 +6,9 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { GatewayProcess } from '#test/support/gateway-process.ts';
-import { installKafka, startKafka } from '#test/support/kafka-server.ts';
-import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
+import { GatewayProcess } from '#test/support/gateway/gateway-process.ts';
+import { installKafka, startKafka } from '#test/support/servers/kafka-server.ts';
+import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { accepts } from './processes.ts';
 

@@ -2,12 +2,12 @@
 // parser would create them. It runs in this process, without sockets. The result is the minimum of several batches,
 // because the machine is noisy.
 
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { HostTable } from '#proxy/router/host-table.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { HostTable } from '#proxy/router/hosts/host-table.ts';
 import { compileOwner } from '#proxy/router/owner.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
 import { compileRule } from '#proxy/router/rule.ts';
-import { hosts, ownerContent, path, readySlot, rule } from '#test/support/routes.ts';
+import { hosts, ownerContent, path, readySlot, rule } from '#test/support/fixtures/routes.ts';
 
 export interface LookupStats {
   readonly what: string;

@@ -4,10 +4,10 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { protocolVersion } from '#proxy/contract/messages.ts';
-import { instanceTopic, serviceClaimHeader, type InstanceReport } from '#proxy/contract/sidecar.ts';
-import { Fleet, until } from '#test/support/fleet.ts';
-import { PushClient, type PushClientOptions } from '#test/support/push-client.ts';
+import { protocolVersion } from '#proxy/common/contract/messages.ts';
+import { instanceTopic, serviceClaimHeader, type InstanceReport } from '#proxy/common/contract/sidecar.ts';
+import { Fleet, until } from '#test/support/gateway/fleet.ts';
+import { PushClient, type PushClientOptions } from '#test/support/clients/push-client.ts';
 import { cpuMicros, peakMb } from './processes.ts';
 import { bundleIn, tableOf, writeMesh, type Line, type Table } from './sidecars.ts';
 

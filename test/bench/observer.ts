@@ -5,21 +5,21 @@
 import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { trafficQuery } from '#proxy/contract/traffic.ts';
-import { openAccessLog } from '#proxy/data-plane/open-access-log.ts';
-import { maxStatsBytes, openStats } from '#proxy/figures/open-figures.ts';
-import { logTo } from '#proxy/process/log.ts';
-import { SeriesPages, threadCell } from '#proxy/process/series.ts';
-import { SeriesTable } from '#proxy/process/series-table.ts';
-import { trimHeap } from '#proxy/process/trim.ts';
-import { createObserver } from '#proxy/records/observer.ts';
-import type { RequestRecord } from '#proxy/records/record.ts';
-import { familyOf, seriesFamilies } from '#proxy/records/series-names.ts';
-import { keepRequestsYoung } from '#proxy/threads/engine-flags.ts';
-import { createArena, SharedArena } from '#proxy/threads/shared-arena.ts';
-import { FakeClock } from '#test/support/fake-clock.ts';
-import { measuredOn } from '#test/support/figures.ts';
-import { requestTo } from '#test/support/traffic.ts';
+import { trafficQuery } from '#proxy/common/contract/reports/traffic.ts';
+import { openAccessLog } from '#proxy/runtime/worker/open-access-log.ts';
+import { maxStatsBytes, openStats } from '#proxy/telemetry/traffic/open-stats.ts';
+import { logTo } from '#proxy/common/process/log.ts';
+import { SeriesPages, threadCell } from '#proxy/common/process/metrics/series.ts';
+import { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
+import { trimHeap } from '#proxy/common/process/trim.ts';
+import { createObserver } from '#proxy/telemetry/observer.ts';
+import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { familyOf, seriesFamilies } from '#proxy/telemetry/metrics/series-names.ts';
+import { keepRequestsYoung } from '#proxy/runtime/threads/engine-flags.ts';
+import { createArena, SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
+import { FakeClock } from '#test/support/harness/fake-clock.ts';
+import { measuredOn } from '#test/support/bench-results.ts';
+import { requestTo } from '#test/support/clients/traffic.ts';
 
 interface Setup {
   readonly title: string;

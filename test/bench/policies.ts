@@ -1,14 +1,14 @@
 // The CPU that resilience policies add to a request that succeeds at once. The server is a function, because 1 us would be
 // lost in the noise of real sockets.
 
-import type { UpstreamContent } from '#proxy/contract/units.ts';
+import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
-import { DeadlineQueue } from '#proxy/upstream/deadlines.ts';
-import { Policies } from '#proxy/upstream/policies.ts';
-import { RetryBudget } from '#proxy/upstream/retry-budget.ts';
+import { DeadlineQueue } from '#proxy/upstream/resilience/deadlines.ts';
+import { Policies } from '#proxy/upstream/resilience/policies.ts';
+import { RetryBudget } from '#proxy/upstream/resilience/retry-budget.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
-import { testRequest } from '#test/support/pipeline-kit.ts';
-import { upstreamContentOf } from '#test/support/upstream-content.ts';
+import { testRequest } from '#test/support/harness/pipeline-deps.ts';
+import { upstreamContentOf } from '#test/support/fixtures/upstream-content.ts';
 
 const batch = 50_000;
 const batches = 12;

@@ -4,12 +4,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ask, get } from '#test/support/answers.ts';
-import { startEchoUpstream } from '#test/support/echo-upstream.ts';
-import { measuredOn } from '#test/support/figures.ts';
-import { manifest, object, pipeline, route, server } from '#test/support/manifests.ts';
+import { ask, get } from '#test/support/clients/answers.ts';
+import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
+import { measuredOn } from '#test/support/bench-results.ts';
+import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { type EtcdServer, startEtcd } from '#test/support/registries/etcd-server.ts';
+import { type EtcdServer, startEtcd } from '#test/support/servers/registries/etcd-server.ts';
 import { cpuMicros, peakMb, residentMb, startPinned } from './processes.ts';
 import { bundleIn } from './sidecars.ts';
 

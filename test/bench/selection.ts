@@ -1,12 +1,12 @@
 // The CPU needed to select one of five servers and evaluate its response. It uses no sockets, whose noise would hide
 // the result.
 
-import type { UpstreamContent } from '#proxy/contract/units.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { Concurrency } from '#proxy/upstream/concurrency.ts';
-import { TestUpstreams } from '#test/support/test-upstream.ts';
-import { makeRequest } from '#test/support/upstream-call.ts';
-import { upstreamContentOf } from '#test/support/upstream-content.ts';
+import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { Concurrency } from '#proxy/upstream/resilience/concurrency.ts';
+import { TestUpstreams } from '#test/support/servers/test-upstream.ts';
+import { makeRequest } from '#test/support/harness/upstream-call.ts';
+import { upstreamContentOf } from '#test/support/fixtures/upstream-content.ts';
 
 const batch = 50_000;
 const batches = 12;

@@ -9,11 +9,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { RateLimit } from '#proxy/limits/rate-limit.ts';
-import { saveBenchResults, measuredOn } from '#test/support/figures.ts';
-import { debugPage, Fleet, type Member } from '#test/support/fleet.ts';
-import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
-import { TestDeps } from '#test/support/pipeline-kit.ts';
+import { RateLimit } from '#proxy/upstream/limits/rate-limit.ts';
+import { saveBenchResults, measuredOn } from '#test/support/bench-results.ts';
+import { debugPage, Fleet, type Member } from '#test/support/gateway/fleet.ts';
+import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
+import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
 
 type Row = readonly [what: string, stat: string, met: boolean];

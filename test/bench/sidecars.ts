@@ -6,9 +6,9 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { measuredOn } from '#test/support/figures.ts';
-import { Fleet, until } from '#test/support/fleet.ts';
-import { callPort } from '#test/support/mesh.ts';
+import { measuredOn } from '#test/support/bench-results.ts';
+import { Fleet, until } from '#test/support/gateway/fleet.ts';
+import { callPort } from '#test/support/gateway/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { parseH2load, parseWrk, type LoadResult } from './load.ts';
 import { startOrigin } from './origin.ts';
@@ -126,7 +126,7 @@ export function writeMesh({ manifests }: Fleet, services: readonly object[]): vo
 /** Builds the bundle only once. */
 export function bundleIn(dir: string): string {
   const folder = path.join(dir, 'bundle');
-  const script = path.join(import.meta.dirname, '..', '..', 'hack', 'bundle.ts');
+  const script = path.join(import.meta.dirname, '../../hack/build/bundle.ts');
   if (!existsSync(folder)) execFileSync(process.execPath, [script, folder], { stdio: 'inherit' });
   return path.join(folder, 'easegress.js');
 }

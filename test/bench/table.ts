@@ -7,7 +7,7 @@ import type { IdleMemory } from './idle-memory.ts';
 import type { LookupStats } from './lookup.ts';
 import type { MemoryResult } from './memory.ts';
 import type { RestStats } from './rest.ts';
-import { measuredOn } from '#test/support/figures.ts';
+import { measuredOn } from '#test/support/bench-results.ts';
 
 export interface TableInput extends Measured {
   readonly memory: readonly MemoryResult[];

@@ -3,16 +3,16 @@
 // the machine is noisy, minus that of the same loop without tracing.
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import type { TracingContent } from '#proxy/contract/tracing.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { logTo } from '#proxy/process/log.ts';
-import { keepRequestsYoung } from '#proxy/threads/engine-flags.ts';
-import { Tracing } from '#proxy/tracing/tracing.ts';
-import { allowAll } from '#proxy/primitives/connect-policy.ts';
+import type { TracingContent } from '#proxy/common/contract/units/tracing.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { logTo } from '#proxy/common/process/log.ts';
+import { keepRequestsYoung } from '#proxy/runtime/threads/engine-flags.ts';
+import { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
+import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
-import { measuredOn } from '#test/support/figures.ts';
-import { serveLocally } from '#test/support/spans.ts';
-import { requestTo } from '#test/support/traffic.ts';
+import { measuredOn } from '#test/support/bench-results.ts';
+import { serveLocally } from '#test/support/servers/spans.ts';
+import { requestTo } from '#test/support/clients/traffic.ts';
 
 interface Setup {
   readonly title: string;

@@ -1,7 +1,7 @@
 // The interfaces that the exchange contract suite needs from an adapter and its client.
 
-import type { ExchangeHandler } from '#proxy/exchange/exchange.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { ExchangeHandler } from '#proxy/protocols/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 
 export interface ContractRequest {
   readonly method?: string;

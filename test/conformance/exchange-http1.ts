@@ -1,11 +1,11 @@
 // HTTP/1.1 under the contract suite: a real listener, and a client that is a bare socket and our own parser.
 
 import { connect, type Socket } from 'node:net';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { connectionLimits, parserLimits } from '#proxy/http/limits.ts';
-import { MessageParser, parseEvent } from '#proxy/http1/parser.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { connectionLimits, parserLimits } from '#proxy/protocols/http/limits.ts';
+import { MessageParser, parseEvent } from '#proxy/protocols/http1/parser.ts';
 import { openListener } from '#proxy/listeners/listener.ts';
-import { listenerContent } from '#test/support/listener-content.ts';
+import { listenerContent } from '#test/support/fixtures/listener-content.ts';
 import { Changes, type ContractAdapter, type ContractClient, type ContractRequest } from './exchange-contract.ts';
 
 export const http1Adapter: ContractAdapter = {

@@ -7,10 +7,10 @@ import {
   type ClientHttp2Stream,
   type IncomingHttpHeaders,
 } from 'node:http2';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { connectionLimits } from '#proxy/http/limits.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { connectionLimits } from '#proxy/protocols/http/limits.ts';
 import { openListener } from '#proxy/listeners/listener.ts';
-import { listenerContent } from '#test/support/listener-content.ts';
+import { listenerContent } from '#test/support/fixtures/listener-content.ts';
 import { Changes, type ContractAdapter, type ContractClient, type ContractRequest } from './exchange-contract.ts';
 
 export const http2Adapter: ContractAdapter = {

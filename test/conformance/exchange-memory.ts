@@ -1,6 +1,6 @@
 // The in-memory adapter under the contract suite.
 
-import { requestInMemory } from '#proxy/exchange/memory.ts';
+import { requestInMemory } from '#test/support/suites/memory-exchange.ts';
 import { Changes, type ContractAdapter, type ContractClient, type ContractRequest } from './exchange-contract.ts';
 
 export const memoryAdapter: ContractAdapter = {

@@ -1,8 +1,8 @@
 // Probes for the contract suite: an exchange that records its events, and an endless body source.
 
-import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { Body, BodySink, Exchange, Outcome } from '#proxy/exchange/exchange.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, BodySink, Exchange, Outcome } from '#proxy/protocols/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { Changes } from './exchange-contract.ts';
 
 export const block: Buffer = Buffer.alloc(64 * 1024, 0x61);

@@ -1,11 +1,11 @@
-// The rules of proxy/exchange/exchange.ts as tests, to be run over every adapter.
+// The rules of proxy/protocols/exchange/exchange.ts as tests, to be run over every adapter.
 
 import { afterEach, describe, expect, it } from 'vitest';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import type { ExchangeHandler } from '#proxy/exchange/exchange.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { PushBody } from '#proxy/exchange/memory.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { ExchangeHandler } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { PushBody } from '#test/support/suites/memory-exchange.ts';
 import {
   Changes,
   type ContractAdapter,

@@ -1,12 +1,12 @@
 // The gateway under test for third-party suites: operator and proxy in one process, with one data thread and default
 // settings. It has a cleartext port and a TLS port, and routes all paths to one origin.
 
-import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
-import { manifest, proxying, route, server } from '#test/support/manifests.ts';
+import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
+import { manifest, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { testAuthority } from '#test/support/tls.ts';
-import { inline } from '#test/support/tls-manifests.ts';
-import { startWorld, type World } from '#test/support/world.ts';
+import { testAuthority } from '#test/support/fixtures/tls.ts';
+import { inline } from '#test/support/fixtures/tls-manifests.ts';
+import { startWorld, type World } from '#test/support/gateway/world.ts';
 
 /** The host name that the certificate lists in addition to the IP address. */
 export const host = 'localhost';

@@ -20,7 +20,7 @@ it('a summary line shows the suite, counts, threshold, result and duration', () 
 });
 
 it('a suite without an installer cannot be installed', async () => {
-  await expect(install('no-such-suite')).rejects.toThrow('hack/conformance/no-such-suite.sh');
+  await expect(install('no-such-suite')).rejects.toThrow('hack/install/conformance/no-such-suite.sh');
 });
 
 it('a tool that hangs is killed', async () => {

@@ -1,4 +1,4 @@
-// Installs third-party tools with their scripts in hack/conformance, and runs them with a timeout. A failed
+// Installs third-party tools with their scripts in hack/install/conformance, and runs them with a timeout. A failed
 // installation or a timeout throws, which fails the suite.
 
 import { spawn, type StdioOptions } from 'node:child_process';
@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-const installers = path.join(import.meta.dirname, '../../hack/conformance');
+const installers = path.join(import.meta.dirname, '../../hack/install/conformance');
 const installMs = 15 * 60_000;
 const kept = 1 << 24;
 
@@ -22,14 +22,14 @@ export interface ToolOptions {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Returns the commands that `hack/conformance/<suite>.sh` prints, one per line. */
+/** Returns the commands that `hack/install/conformance/<suite>.sh` prints, one per line. */
 export async function install(suite: string): Promise<string[]> {
   const command = path.join(installers, `${suite}.sh`);
   const { code, stdout, stderr } = await runTool('bash', [command], { limitMs: installMs });
   const lines = stdout.split('\n').filter((line) => line !== '');
   if (code === 0 && lines.length > 0) return lines;
   const said = stderr.trim().split('\n').slice(-12).join('\n    ');
-  throw new Error(`it cannot be installed: hack/conformance/${suite}.sh ended with ${code}\n    ${said}`);
+  throw new Error(`it cannot be installed: hack/install/conformance/${suite}.sh ended with ${code}\n    ${said}`);
 }
 
 /** Accepts any exit code. The process and its children are killed at the timeout. */

@@ -13,7 +13,7 @@ export const cli = process.env['EASEGRESS_TEST_COMMAND'] ?? path.join(root, 'ope
 export function setup(): (() => void) | undefined {
   if (process.env['EASEGRESS_TEST_COMMAND'] !== undefined) return undefined;
   const folder = mkdtempSync(path.join(tmpdir(), 'easegress-bundle-'));
-  execFileSync(process.execPath, [path.join(root, 'hack', 'bundle.ts'), folder], { stdio: 'inherit' });
+  execFileSync(process.execPath, [path.join(root, 'hack/build/bundle.ts'), folder], { stdio: 'inherit' });
   process.env['EASEGRESS_TEST_COMMAND'] = path.join(folder, 'easegress.js');
   return () => rmSync(folder, { recursive: true, force: true });
 }

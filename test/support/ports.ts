@@ -2,7 +2,7 @@
 // range and locked until this process exits, so concurrent tests never get the same one.
 
 import { createServer } from 'node:net';
-import { takeLock } from '#proxy/runtime/address-lock.ts';
+import { takeLock } from '#proxy/runtime/main/address-lock.ts';
 
 const first = 12_000;
 const count = 8_000;

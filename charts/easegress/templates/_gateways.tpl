@@ -10,7 +10,7 @@
 {{- if or (include "easegress.gateways.separate" .) (.Values.gatewayAPI).fleets -}}true{{- end -}}
 {{- end -}}
 
-{{- /* The ports that the operator allocates on the Pods, as in operator/gateways/port-ledger.ts. */ -}}
+{{- /* The ports that the operator allocates on the Pods, as in operator/dialects/gateway-api/services/port-ledger.ts. */ -}}
 {{- define "easegress.gateways.podPorts" -}}
 { port: 20000, endPort: 21999, protocol: TCP }
 {{- end -}}

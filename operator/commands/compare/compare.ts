@@ -2,19 +2,19 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
-import { ClusterError } from '#operator/kubernetes/cluster.ts';
-import { SettingsError } from '#proxy/process/flags.ts';
-import { type CommandArguments, commandFields, readArguments } from '../arguments.ts';
+import { ClusterError } from '#operator/kubernetes/client/cluster.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
+import { type CommandArguments, commandFields, readArguments } from '../input/arguments.ts';
 import { readHeader } from '../explain/explain.ts';
 import { readNginxInput } from '../migrate/nginx-input.ts';
 import { lines, printed, tellUnread } from '../print.ts';
-import type { Input } from '../read-input.ts';
+import type { Input } from '../input/read-input.ts';
 import type { Terminal } from '../terminal.ts';
 import { type Difference, differences, lastingDifferences, statusOf } from './differences.ts';
 import { IngressPaths } from './ingress-paths.ts';
 import { type GroupedProbe, selectProbes } from './probes.ts';
 import { send } from './send.ts';
-import { ingressFields } from '#operator/settings/ingress.ts';
+import { ingressFields } from '#operator/dialects/ingress/settings.ts';
 
 const address = 'the address of a gateway without a path, such as https://203.0.113.7';
 const gateway = z

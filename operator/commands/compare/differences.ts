@@ -1,6 +1,6 @@
 // Compares two responses, ignoring the parts that always differ. Bodies and cookie values are never shown.
 
-import { sha256 } from '#proxy/primitives/crypto/digest.ts';
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import type { Result } from './send.ts';
 
 export interface Difference {

@@ -1,14 +1,14 @@
 // The hosts and paths of Ingresses, used to generate requests and group results. Grouping only approximates the routing
 // of the two gateways: the longest matching path wins.
 
-import { wwwCounterpart } from '#operator/compile/ingress/nginx-claims.ts';
-import type { IngressSpec } from '#operator/resources/ingress/ingress.ts';
-import { readIngress } from '#operator/resources/ingress/read-ingress.ts';
-import { regexpProblem } from '#operator/nginx/values.ts';
-import { compile } from '#proxy/primitives/regexp.ts';
-import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
+import { wwwCounterpart } from '#operator/dialects/ingress/nginx/compile/claims.ts';
+import type { IngressSpec } from '#operator/dialects/ingress/resources/ingress.ts';
+import { readIngress } from '#operator/dialects/ingress/resources/read-ingress.ts';
+import { regexpProblem } from '#operator/dialects/ingress/nginx/annotations/values.ts';
+import { compile } from '#proxy/common/primitives/text/regexp.ts';
+import { hasNginxClass } from '#operator/dialects/ingress/nginx/annotations/class.ts';
 import { keyOf } from '#operator/resources/object.ts';
-import type { Input } from '../read-input.ts';
+import type { Input } from '../input/read-input.ts';
 
 export interface IngressPlace {
   /** `namespace/name`. */

@@ -2,8 +2,8 @@
 
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
-import { decodeText } from '#operator/sources/text.ts';
-import { SettingsError } from '#proxy/process/flags.ts';
+import { decodeText } from '#operator/resources/yaml/text.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
 import type { Terminal } from '../terminal.ts';
 import type { IngressPaths } from './ingress-paths.ts';
 import type { LoggedRequest } from './request-lines.ts';

@@ -1,9 +1,9 @@
 import { loadAll } from 'js-yaml';
 import { describe, expect, it } from 'vitest';
-import { hostRule, ingress, service } from '#test/support/ingress-manifests.ts';
-import { manifest } from '#test/support/manifests.ts';
-import { nginxIngress } from '#test/support/nginx-world.ts';
-import { runCommand } from '#test/support/run-command.ts';
+import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
+import { manifest } from '#test/support/fixtures/manifests.ts';
+import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
+import { runCommand } from '#test/support/gateway/run-command.ts';
 import { convertCommand } from './convert.ts';
 
 interface Written {

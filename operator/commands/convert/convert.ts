@@ -2,14 +2,14 @@
 // reports on standard error what they cannot express. The command is read-only.
 
 import { z } from 'zod';
-import { statedClass } from '#operator/resources/ingress/nginx-class.ts';
+import { statedClass } from '#operator/dialects/ingress/nginx/annotations/class.ts';
 import { keyOf } from '#operator/resources/object.ts';
-import { parseObject } from '#operator/resources/parse-object.ts';
-import { writeYaml } from '#operator/sources/yaml.ts';
-import { SettingsError } from '#proxy/process/flags.ts';
-import { type CommandArguments, commandFields, readArguments } from '../arguments.ts';
+import { parseObject } from '#operator/resources/validation/parse-object.ts';
+import { writeYaml } from '#operator/resources/yaml/yaml.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
+import { type CommandArguments, commandFields, readArguments } from '../input/arguments.ts';
 import { lines, placeOf, printed, tellUnread } from '../print.ts';
-import { type Input, readInput } from '../read-input.ts';
+import { type Input, readInput } from '../input/read-input.ts';
 import type { Terminal } from '../terminal.ts';
 import { convertIngress } from './ingress-objects.ts';
 import { Names } from './names.ts';

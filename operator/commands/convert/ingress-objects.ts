@@ -1,8 +1,8 @@
 // The objects that replace one Ingress: a Gateway with its certificates, HTTPRoutes for its hosts, and their Pipelines.
 // They refer to nothing that another conversion writes, so Ingresses can be converted and applied one by one.
 
-import { anyHost, hostsOfIngress } from '#operator/compile/ingress/claims.ts';
-import type { Fields } from '#operator/nginx/route.ts';
+import { anyHost, hostsOfIngress } from '#operator/dialects/ingress/compile/claims.ts';
+import type { Fields } from '#operator/dialects/ingress/nginx/annotations/route.ts';
 import { differencesOf, obstaclesOf } from './limits.ts';
 import type { Names } from './names.ts';
 import { RuleWriter } from './rules.ts';

@@ -1,8 +1,8 @@
 // What routes cannot express. An obstacle keeps the whole Ingress from being converted, because a route without it could let in
 // requests that the Ingress refuses, or break the application. A difference is only reported.
 
-import { anyHost, hostsOfIngress } from '#operator/compile/ingress/claims.ts';
-import type { Translation } from '#operator/nginx/translate.ts';
+import { anyHost, hostsOfIngress } from '#operator/dialects/ingress/compile/claims.ts';
+import type { Translation } from '#operator/dialects/ingress/nginx/annotations/translate.ts';
 import type { ReadIngress, Survey, SurveyedHost } from './survey.ts';
 
 export function obstaclesOf(ingress: ReadIngress, survey: Survey): string[] {

@@ -1,18 +1,18 @@
 // The rules of an HTTPRoute for one host of an Ingress. A rule names its Service directly where the Gateway API has fields for
 // all settings. Otherwise its backend is a Pipeline, built from the same parts as the pipeline of the Ingress.
 
-import { defaultTimeout, withSettings } from '#operator/compile/ingress/backends.ts';
-import { hostsOfIngress } from '#operator/compile/ingress/claims.ts';
-import { isRegexp } from '#operator/compile/ingress/nginx-claims.ts';
-import { type PathReading, plainMatch, readPath } from '#operator/compile/ingress/nginx-paths.ts';
-import { placeValues } from '#operator/compile/ingress/nginx-pipelines.ts';
-import { spokenOf } from '#operator/compile/references.ts';
-import { accessPlace } from '#operator/nginx/access.ts';
-import { needsOf, pipelineOf } from '#operator/nginx/pipeline.ts';
-import { type Fields, restricts, type Route } from '#operator/nginx/route.ts';
-import type { IngressBackend, IngressPath } from '#operator/resources/ingress/ingress.ts';
-import { pipelineKind } from '#operator/resources/pipeline.ts';
-import { normalPath } from '#proxy/primitives/normal-path.ts';
+import { defaultTimeout, withSettings } from '#operator/dialects/ingress/compile/backends.ts';
+import { hostsOfIngress } from '#operator/dialects/ingress/compile/claims.ts';
+import { isRegexp } from '#operator/dialects/ingress/nginx/compile/claims.ts';
+import { type PathReading, plainMatch, readPath } from '#operator/dialects/ingress/nginx/compile/paths.ts';
+import { placeValues } from '#operator/dialects/ingress/nginx/compile/pipelines.ts';
+import { spokenOf } from '#operator/compile/tenancy/references.ts';
+import { accessPlace } from '#operator/dialects/ingress/nginx/annotations/access.ts';
+import { needsOf, pipelineOf } from '#operator/dialects/ingress/nginx/annotations/pipeline.ts';
+import { type Fields, restricts, type Route } from '#operator/dialects/ingress/nginx/annotations/route.ts';
+import type { IngressBackend, IngressPath } from '#operator/dialects/ingress/resources/ingress.ts';
+import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
+import { normalPath } from '#proxy/common/primitives/paths/normal-path.ts';
 import type { Names } from './names.ts';
 import { type ReadIngress, rootKey, type Survey } from './survey.ts';
 

@@ -1,13 +1,13 @@
 // What Ingresses jointly determine for a host: which Ingress serves each path, and which certificate is used. Routes
 // have no such dependencies on each other, so the converter writes the outcome into each route.
 
-import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { anyHost, hostsOfIngress, placeKey } from '#operator/compile/ingress/claims.ts';
-import { certifiedHosts, coveredByTls } from '#operator/compile/ingress/tls-hosts.ts';
-import type { IngressSpec } from '#operator/resources/ingress/ingress.ts';
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { anyHost, hostsOfIngress, placeKey } from '#operator/dialects/ingress/compile/claims.ts';
+import { certifiedHosts, coveredByTls } from '#operator/dialects/ingress/compile/tls-hosts.ts';
+import type { IngressSpec } from '#operator/dialects/ingress/resources/ingress.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { parseObject } from '#operator/resources/parse-object.ts';
-import type { ServiceSpec } from '#operator/resources/service.ts';
+import { parseObject } from '#operator/resources/validation/parse-object.ts';
+import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 
 export interface ReadIngress {

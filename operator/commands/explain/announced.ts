@@ -2,12 +2,12 @@
 
 import { z } from 'zod';
 import { keyOf } from '#operator/resources/object.ts';
-import { sliceOf } from '#operator/sidecars/instances.ts';
-import type { ExplainedUpstream } from '#proxy/contract/explanation.ts';
-import { instanceReport, sidecarEndpointsPrefix } from '#proxy/contract/sidecar.ts';
-import { debugUrl, readPage } from '../read-debug.ts';
-import type { Input } from '../read-input.ts';
-import type { ListenerAnswer } from './request.ts';
+import { sliceOf } from '#operator/features/mesh/instances/instances.ts';
+import type { ExplainedUpstream } from '#proxy/common/contract/reports/explanation.ts';
+import { instanceReport, sidecarEndpointsPrefix } from '#proxy/common/contract/sidecar.ts';
+import { debugUrl, readPage } from '../input/read-debug.ts';
+import type { Input } from '../input/read-input.ts';
+import type { ListenerAnswer } from '#operator/admin/explain/request.ts';
 
 const instancesPage = z.array(
   z.object({

@@ -3,14 +3,14 @@
 // is injected because the operator does not depend on the proxy. Without a port, every listener is queried.
 
 import { z } from 'zod';
-import { ipVersion } from '#proxy/primitives/ip.ts';
-import { unitsOnPath, type ExplainedUpstream, type Explanation } from '#proxy/contract/explanation.ts';
-import type { StatesPage } from '#proxy/contract/live-state.ts';
-import { SettingsError } from '#proxy/process/flags.ts';
+import { ipVersion } from '#proxy/common/primitives/net/ip.ts';
+import { unitsOnPath, type ExplainedUpstream, type Explanation } from '#proxy/common/contract/reports/explanation.ts';
+import type { StatesPage } from '#proxy/common/contract/reports/live-state.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
 import { keyOf } from '#operator/resources/object.ts';
-import { commandFields, readArguments, settingField } from '../arguments.ts';
+import { commandFields, readArguments, settingField } from '../input/arguments.ts';
 import { awaitingSidecars, withAnnounced } from './announced.ts';
-import { askSidecars } from './mesh-call.ts';
+import { askSidecars } from '#operator/features/mesh/explain.ts';
 import {
   askListeners,
   headerOf,
@@ -21,16 +21,16 @@ import {
   type Explain,
   type ListenerAnswer,
   publicPortsOf,
-} from './request.ts';
-import { callText } from './function-calls.ts';
-import { hostsOfListener, claimsByObject } from './host-claims.ts';
-import { checkInput, type CheckResult } from '../judge.ts';
-import type { PlacedFinding } from '../placed-finding.ts';
+} from '#operator/admin/explain/request.ts';
+import { callText } from '#operator/admin/explain/function-calls.ts';
+import { hostsOfListener, claimsByObject } from '#operator/admin/explain/host-claims.ts';
+import { checkInput, type CheckResult } from '../input/check-input.ts';
+import type { PlacedFinding } from '../input/placed-finding.ts';
 import { findingLines, lines, printed, tellUnread } from '../print.ts';
-import { routeFindings } from './route-findings.ts';
-import { debugAddresses, readStates } from '../read-debug.ts';
-import { readInput, type Input } from '../read-input.ts';
-import { stateLines } from '../state-lines.ts';
+import { routeFindings } from '#operator/admin/explain/route-findings.ts';
+import { debugAddresses, readStates } from '../input/read-debug.ts';
+import { readInput, type Input } from '../input/read-input.ts';
+import { stateLines } from '#operator/admin/explain/state-lines.ts';
 import type { Terminal } from '../terminal.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 

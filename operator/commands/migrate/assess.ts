@@ -1,12 +1,12 @@
 // What would happen to each Ingress of ingress-nginx, from the findings of the real compiler.
 
-import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
-import { nginxPrefix } from '#operator/nginx/catalogue.ts';
-import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
+import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
+import { nginxPrefix } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
+import { hasNginxClass } from '#operator/dialects/ingress/nginx/annotations/class.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import type { Diagnostic, DiagnosticCode } from '#proxy/contract/diagnostics.ts';
-import { checkInput } from '../judge.ts';
-import type { Input } from '../read-input.ts';
+import type { Diagnostic, DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
+import { checkInput } from '../input/check-input.ts';
+import type { Input } from '../input/read-input.ts';
 
 /** From best to worst. `incomplete`: served without one of its annotations. `closed`: some or all paths are not served. */
 export const outcomes = ['works', 'differs', 'incomplete', 'closed'] as const;

@@ -1,13 +1,19 @@
 // Turns the options of the controller's ConfigMap into values of the chart, with a verdict for each option.
 
-import { catalogue } from '#operator/nginx/catalogue.ts';
-import { configOptions, configVerdicts } from '#operator/nginx/config.ts';
-import { differs, meaningless, unsupported, works } from '#operator/nginx/feature.ts';
-import type { Annotations, KeyFacts } from '#operator/nginx/keys.ts';
-import { configMapOptions } from '#operator/nginx/options.ts';
-import type { Fields } from '#operator/nginx/route.ts';
-import { isNetwork, parseFlag, parseList, parseTime, quoted } from '#operator/nginx/values.ts';
-import { unknownCiphers, unknownCurves } from '#proxy/primitives/crypto/key-pair.ts';
+import { catalogue } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
+import { configOptions, configVerdicts } from '#operator/dialects/ingress/nginx/annotations/config.ts';
+import { differs, meaningless, unsupported, works } from '#operator/dialects/ingress/nginx/annotations/feature.ts';
+import type { Annotations, KeyFacts } from '#operator/dialects/ingress/nginx/annotations/keys.ts';
+import { configMapOptions } from '#operator/dialects/ingress/nginx/annotations/options.ts';
+import type { Fields } from '#operator/dialects/ingress/nginx/annotations/route.ts';
+import {
+  isNetwork,
+  parseFlag,
+  parseList,
+  parseTime,
+  quoted,
+} from '#operator/dialects/ingress/nginx/annotations/values.ts';
+import { unknownCiphers, unknownCurves } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { otherOption } from './other-options.ts';
 
 export interface OptionVerdict {

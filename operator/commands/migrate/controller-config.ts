@@ -1,11 +1,11 @@
 // Finds the ConfigMap of the ingress-nginx controller, in files or in the cluster.
 
 import { z } from 'zod';
-import { troubleOf } from '#operator/kubernetes/trouble.ts';
-import type { Annotations } from '#operator/nginx/keys.ts';
-import type { CommandArguments } from '../arguments.ts';
-import { readPlaces } from '../read-files.ts';
-import { openClientOrSay } from '../read-input.ts';
+import { troubleOf } from '#operator/kubernetes/watch/trouble.ts';
+import type { Annotations } from '#operator/dialects/ingress/nginx/annotations/keys.ts';
+import type { CommandArguments } from '../input/arguments.ts';
+import { readPlaces } from '../input/read-files.ts';
+import { openClientOrSay } from '../input/read-input.ts';
 import type { Terminal } from '../terminal.ts';
 
 export type ControllerConfig = { readonly title: string; readonly data: Annotations } | { readonly problem: string };

@@ -1,8 +1,8 @@
 import { load } from 'js-yaml';
 import { describe, expect, it } from 'vitest';
-import { manifest } from '#test/support/manifests.ts';
-import { nginxIngress } from '#test/support/nginx-world.ts';
-import { runCommand } from '#test/support/run-command.ts';
+import { manifest } from '#test/support/fixtures/manifests.ts';
+import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
+import { runCommand } from '#test/support/gateway/run-command.ts';
 import { validate } from '../validate.ts';
 import { migrateCommand } from './migrate.ts';
 import { chartValues } from './chart-values.ts';

@@ -2,19 +2,19 @@
 // values for the controller's global options. The command is read-only.
 
 import { z } from 'zod';
-import { hasNginxClass, statedClass } from '#operator/resources/ingress/nginx-class.ts';
+import { hasNginxClass, statedClass } from '#operator/dialects/ingress/nginx/annotations/class.ts';
 import { keyOf } from '#operator/resources/object.ts';
-import { SettingsError } from '#proxy/process/flags.ts';
-import { type CommandArguments, commandFields, readArguments } from '../arguments.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
+import { type CommandArguments, commandFields, readArguments } from '../input/arguments.ts';
 import { lines, printed, tellUnread } from '../print.ts';
-import type { Input } from '../read-input.ts';
+import type { Input } from '../input/read-input.ts';
 import type { Terminal } from '../terminal.ts';
 import { assess, type Assessment, canMove } from './assess.ts';
 import { type ChartValues, chartValues } from './chart-values.ts';
 import { type ControllerConfig, findControllerConfig } from './controller-config.ts';
 import { readNginxInput } from './nginx-input.ts';
 import { ingressReport, optionLine, valuesFile } from './report.ts';
-import { ingressFields } from '#operator/settings/ingress.ts';
+import { ingressFields } from '#operator/dialects/ingress/settings.ts';
 
 export const migrateFields = {
   configmap: z

@@ -1,7 +1,7 @@
 // Reads objects as an operator serving the nginx class would, even before such an operator is installed.
 
-import type { CommandArguments } from '../arguments.ts';
-import { type Input, readInput } from '../read-input.ts';
+import type { CommandArguments } from '../input/arguments.ts';
+import { type Input, readInput } from '../input/read-input.ts';
 import type { Terminal } from '../terminal.ts';
 
 /**

@@ -1,11 +1,11 @@
 // Verdicts on the options of the controller's ConfigMap that do not become a chart value.
 
-import { catalogue } from '#operator/nginx/catalogue.ts';
-import { configOptions } from '#operator/nginx/config.ts';
-import { differs, meaningless, unsupported, works } from '#operator/nginx/feature.ts';
-import type { KeyFacts } from '#operator/nginx/keys.ts';
-import { parseFlag } from '#operator/nginx/values.ts';
-import { nearest } from '#proxy/primitives/nearest.ts';
+import { catalogue } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
+import { configOptions } from '#operator/dialects/ingress/nginx/annotations/config.ts';
+import { differs, meaningless, unsupported, works } from '#operator/dialects/ingress/nginx/annotations/feature.ts';
+import type { KeyFacts } from '#operator/dialects/ingress/nginx/annotations/keys.ts';
+import { parseFlag } from '#operator/dialects/ingress/nginx/annotations/values.ts';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 
 const protects = { protects: true } as const;
 

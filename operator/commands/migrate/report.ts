@@ -1,7 +1,7 @@
 // The output of `easegress migrate nginx`. The worst outcomes come last, so that they stay on the screen.
 
-import { nginxPrefix } from '#operator/nginx/catalogue.ts';
-import { writeYaml } from '#operator/sources/yaml.ts';
+import { nginxPrefix } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
+import { writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { lines } from '../print.ts';
 import { type Assessment, canMove, type Outcome, outcomes } from './assess.ts';
 import type { ChartValues, OptionVerdict } from './chart-values.ts';

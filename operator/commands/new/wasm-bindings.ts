@@ -1,5 +1,5 @@
 // The AssemblyScript side of the functions of WasmHost. `easegress new wasm` puts it into each project, and
-// hack/wasm-samples.ts next to the samples.
+// hack/dev/wasm-samples.ts next to the samples.
 
 export const bindingsText = `// The functions of the gateway's WasmHost filter, for AssemblyScript. Written by "easegress new wasm".
 

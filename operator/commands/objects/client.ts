@@ -1,9 +1,9 @@
 // The client of the admin API, and the arguments that `get`, `describe`, `apply` and `delete` share.
 
 import { z } from 'zod';
-import { oneOf, readSettings, SettingsError } from '#proxy/process/flags.ts';
-import { flagsOf, sorted } from '../arguments.ts';
-import { conditionRow, debugUrl } from '../read-debug.ts';
+import { oneOf, readSettings, SettingsError } from '#proxy/common/process/flags.ts';
+import { flagsOf, sorted } from '../input/arguments.ts';
+import { conditionRow, debugUrl } from '../input/read-debug.ts';
 import type { Terminal } from '../terminal.ts';
 
 export const objectSettings = z.strictObject({

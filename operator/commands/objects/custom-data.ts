@@ -1,8 +1,8 @@
 // Custom data in `get`, `describe`, `apply` and `delete`. As with egctl, entries are named by `customdata KIND [ID …]`.
 
 import { z } from 'zod';
-import { writeYaml } from '#operator/sources/yaml.ts';
-import { SettingsError } from '#proxy/process/flags.ts';
+import { writeYaml } from '#operator/resources/yaml/yaml.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
 import { aligned, printed } from '../print.ts';
 import { callApi, Refusal, type Change, type ObjectArguments } from './client.ts';
 

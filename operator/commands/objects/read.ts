@@ -1,8 +1,8 @@
 // `easegress get` and `easegress describe`: the objects of a gateway that runs from a folder.
 
 import { z } from 'zod';
-import { writeYaml } from '#operator/sources/yaml.ts';
-import { SettingsError } from '#proxy/process/flags.ts';
+import { writeYaml } from '#operator/resources/yaml/yaml.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
 import { aligned, lines, printed } from '../print.ts';
 import type { Terminal } from '../terminal.ts';
 import { callApi, findingLine, objectRow, readObjectArguments, selection } from './client.ts';

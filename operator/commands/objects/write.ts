@@ -4,12 +4,12 @@
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
-import { SettingsError } from '#proxy/process/flags.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
 import { readDocument } from '#operator/resources/documents.ts';
 import type { ObjectKey, RawObject } from '#operator/resources/object.ts';
-import { listFolder } from '#operator/sources/manifest-folder.ts';
-import { decodeText } from '#operator/sources/text.ts';
-import { documentTexts, readYaml, writeYaml } from '#operator/sources/yaml.ts';
+import { listFolder } from '#operator/control/sources/manifest-folder.ts';
+import { decodeText } from '#operator/resources/yaml/text.ts';
+import { documentTexts, readYaml, writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 import { lines } from '../print.ts';
 import type { Terminal } from '../terminal.ts';

@@ -1,7 +1,7 @@
 // Lays out one screen of `top`: totals, problems, the table, the selected row in detail, and the keys.
 
-import { visible } from '#proxy/primitives/control-characters.ts';
-import { viewNames, type TopPage, type TopQuery } from '#operator/top/page.ts';
+import { visible } from '#proxy/common/primitives/text/control-characters.ts';
+import { viewNames, type TopPage, type TopQuery } from '#operator/admin/traffic/page.ts';
 import { labelled, labelWidth, problemLines, summaryLines, timeOf, type Line } from './report.ts';
 import { detailLines, tableLines } from './table.ts';
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { topQuery, type Problem, type TopPage, type TopQuery, type TopRow } from '#operator/top/page.ts';
+import { topQuery, type Problem, type TopPage, type TopQuery, type TopRow } from '#operator/admin/traffic/page.ts';
 import { runInteractive, type Screen } from './interactive.ts';
 
 const hostile = 'evil\u001B[2J\r\n\u202E';

@@ -1,7 +1,7 @@
 // `top` in a terminal: refreshes the page and handles key presses. If a refresh fails, the last page stays, marked as
 // stale.
 
-import { sortNames, viewNames, type TopPage, type TopQuery } from '#operator/top/page.ts';
+import { sortNames, viewNames, type TopPage, type TopQuery } from '#operator/admin/traffic/page.ts';
 import { frameOf, type FrameState } from './frame.ts';
 import type { Line } from './report.ts';
 

@@ -1,10 +1,10 @@
 // The upper part of `top`: the totals, and the problems in sentences.
 
-import { amount, counted, duration, percent } from '#operator/top/amounts.ts';
-import { titleOf } from '#operator/top/names.ts';
-import type { Problem, TopPage } from '#operator/top/page.ts';
-import { rateWindows } from '#proxy/contract/traffic.ts';
-import { stateLines } from '../state-lines.ts';
+import { amount, counted, duration, percent } from '#operator/admin/traffic/amounts.ts';
+import { titleOf } from '#operator/admin/traffic/names.ts';
+import type { Problem, TopPage } from '#operator/admin/traffic/page.ts';
+import { rateWindows } from '#proxy/common/contract/reports/traffic.ts';
+import { stateLines } from '#operator/admin/explain/state-lines.ts';
 
 /** Its text may still contain control characters. */
 export interface Line {

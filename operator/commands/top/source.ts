@@ -1,13 +1,13 @@
 // Reads /debug/top of an operator: at the address of --debug, or in the cluster through `kubectl port-forward`.
 
 import { z } from 'zod';
-import { ClusterError } from '#operator/kubernetes/cluster.ts';
-import { topPage, type TopPage, type TopQuery } from '#operator/top/page.ts';
-import { SettingsError } from '#proxy/process/flags.ts';
-import { readOperatorFlags } from '../operator-flags.ts';
+import { ClusterError } from '#operator/kubernetes/client/cluster.ts';
+import { topPage, type TopPage, type TopQuery } from '#operator/admin/traffic/page.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
+import { readOperatorFlags } from '../input/operator-flags.ts';
 import { forwardPort, type Forward, type ForwardTarget } from '../port-forward.ts';
-import { openClient } from '../read-cluster.ts';
-import { debugUrl, readPage } from '../read-debug.ts';
+import { openClient } from '../input/read-cluster.ts';
+import { debugUrl, readPage } from '../input/read-debug.ts';
 import type { Terminal } from '../terminal.ts';
 
 export interface SourceSettings {

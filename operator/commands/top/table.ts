@@ -1,8 +1,8 @@
 // The table of `top`, and the details of one row.
 
-import { amount, bytes, duration, percent } from '#operator/top/amounts.ts';
-import { titleOf } from '#operator/top/names.ts';
-import type { TopPage, TopQuery, TopRow } from '#operator/top/page.ts';
+import { amount, bytes, duration, percent } from '#operator/admin/traffic/amounts.ts';
+import { titleOf } from '#operator/admin/traffic/names.ts';
+import type { TopPage, TopQuery, TopRow } from '#operator/admin/traffic/page.ts';
 import type { Line } from './report.ts';
 
 export interface TableLayout {

@@ -2,11 +2,11 @@
 // refreshes until the user quits; otherwise it prints once.
 
 import { z } from 'zod';
-import { sortNames, viewNames, type TopPage, type TopQuery } from '#operator/top/page.ts';
-import { maxRows } from '#proxy/contract/traffic.ts';
-import { durationField, durationMs } from '#proxy/primitives/duration.ts';
-import { oneOf, readSettings, SettingsError } from '#proxy/process/flags.ts';
-import { commandFields, flagsOf, sorted } from '../arguments.ts';
+import { sortNames, viewNames, type TopPage, type TopQuery } from '#operator/admin/traffic/page.ts';
+import { maxRows } from '#proxy/common/contract/reports/traffic.ts';
+import { durationField, durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { oneOf, readSettings, SettingsError } from '#proxy/common/process/flags.ts';
+import { commandFields, flagsOf, sorted } from '../input/arguments.ts';
 import { lines, printed } from '../print.ts';
 import type { Terminal } from '../terminal.ts';
 import { runInteractive, type Screen } from './interactive.ts';

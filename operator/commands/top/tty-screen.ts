@@ -3,7 +3,7 @@
 import { emitKeypressEvents, type Key } from 'node:readline';
 import type { ReadStream, WriteStream } from 'node:tty';
 import { styleText } from 'node:util';
-import { onShutdown } from '#proxy/process/shutdown.ts';
+import { onShutdown } from '#proxy/common/process/shutdown.ts';
 import type { Screen } from './interactive.ts';
 
 /** Alternate screen, no cursor, and no wrapping of lines with wide characters. */

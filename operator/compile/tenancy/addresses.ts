@@ -3,11 +3,11 @@
 // Addresses written by Kubernetes belong to Pods that a Service selects. A user who may write EndpointSlices can enter
 // any address, including another tenant's Pod, so proxies treat those addresses as user-supplied (servers.ts).
 
-import type { Origin } from '#proxy/contract/units.ts';
-import type { ServiceSpec } from '#operator/resources/service.ts';
+import type { Origin } from '#proxy/common/contract/units/units.ts';
+import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
-import type { InputKind, Reader } from '../graph.ts';
-import type { Group } from '../group.ts';
+import type { InputKind, Reader } from '../engine/graph.ts';
+import type { Group } from '../engine/group.ts';
 import { tenancyInput } from './options.ts';
 
 type Uses = InputKind<Group<Origin> | null>;

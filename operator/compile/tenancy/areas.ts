@@ -5,11 +5,11 @@
 //   .example.com       every name below it, whatever kind of wildcard states them
 //   *                  requests for hosts that nobody states by name or wildcard: rules without a host or with an expression
 
-import type { HostMatch, Origin } from '#proxy/contract/units.ts';
+import type { HostMatch, Origin } from '#proxy/common/contract/units/units.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
-import type { InputKind } from '../graph.ts';
-import type { Group } from '../group.ts';
-import { hostsOf } from '../host-matches.ts';
+import type { InputKind } from '../engine/graph.ts';
+import type { Group } from '../engine/group.ts';
+import { hostsOf } from '../routes/host-matches.ts';
 
 export const otherHosts = '*';
 

@@ -3,7 +3,7 @@
 
 import { expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
-import { rawObject } from '#test/support/objects.ts';
+import { rawObject } from '#test/support/fixtures/objects.ts';
 import { fc } from '#test/support/property.ts';
 import { type Compiler } from '../compile.ts';
 import { createCompiler } from '#test/support/extensions.ts';

@@ -6,10 +6,10 @@
 // Names are settled one by one. Wildcards of one domain are settled together, since each may depend on names and
 // wildcards below and above it; where there are none, a name costs nothing but its own claims.
 
-import type { Origin } from '#proxy/contract/units.ts';
-import { sameValue } from '#proxy/primitives/same-value.ts';
-import { isGranted } from '../grants.ts';
-import { type CellChange, type CellKind, type Reader, levels } from '../graph.ts';
+import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { isGranted } from './grants.ts';
+import { type CellChange, type CellKind, type Reader, levels } from '../engine/graph.ts';
 import { hostClaimFilters } from '../hooks.ts';
 import type { HostClaim } from '../result.ts';
 import {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { explain } from '#proxy/data-plane/explain.ts';
+import { explain } from '#proxy/runtime/explain/explain.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { rawObject } from '#test/support/objects.ts';
-import { ingressOfFiles } from '../ingress/options.ts';
+import { rawObject } from '#test/support/fixtures/objects.ts';
+import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
 import type { Tenancy } from './options.ts';
 import { compile, createCompiler } from '#test/support/extensions.ts';
 

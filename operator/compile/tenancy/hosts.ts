@@ -1,13 +1,13 @@
 // Which of an object's hosts remain under `tenancy: strict`, and the findings about the rest.
 
-import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { hostText } from '#proxy/contract/host-text.ts';
-import type { HostMatch, Origin } from '#proxy/contract/units.ts';
-import type { HttpServerSpec, RuleSpec } from '#operator/resources/http-server.ts';
-import type { Reader } from '../graph.ts';
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { hostText } from '#proxy/common/contract/units/host-text.ts';
+import type { HostMatch, Origin } from '#proxy/common/contract/units/units.ts';
+import type { HttpServerSpec, RuleSpec } from '#operator/resources/http-server/http-server.ts';
+import type { Reader } from '../engine/graph.ts';
 import { statedHosts } from '../hooks.ts';
-import { hostsOf } from '../host-matches.ts';
-import { type Parsed, apiNamesOf } from '../inputs.ts';
+import { hostsOf } from '../routes/host-matches.ts';
+import { type Parsed, apiNamesOf } from '../engine/inputs.ts';
 import { areaOf, areaText, otherHosts, seniority } from './areas.ts';
 import { namespaceOfName, opponentOf, pendingHolder } from './holders.ts';
 import { tenancyInput } from './options.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { formatText } from '#test/support/log-lines.ts';
-import { rawObject } from '#test/support/objects.ts';
-import { requestTo } from '#test/support/traffic.ts';
-import { ingressOfFiles } from '../ingress/options.ts';
+import { formatText } from '#test/support/gateway/log-lines.ts';
+import { rawObject } from '#test/support/fixtures/objects.ts';
+import { requestTo } from '#test/support/clients/traffic.ts';
+import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
 import type { Tenancy } from './options.ts';
 import { createCompiler } from '#test/support/extensions.ts';
 

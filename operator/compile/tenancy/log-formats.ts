@@ -4,9 +4,9 @@
 //
 // The field is part of the template that proxies get, so proxies of any version write it.
 
-import { type AccessLogContent, isJsonTemplate, parseTemplate } from '#proxy/contract/access-log.ts';
-import type { Origin } from '#proxy/contract/units.ts';
-import type { Reader } from '../graph.ts';
+import { type AccessLogContent, isJsonTemplate, parseTemplate } from '#proxy/common/contract/units/access-log.ts';
+import type { Origin } from '#proxy/common/contract/units/units.ts';
+import type { Reader } from '../engine/graph.ts';
 import { tenancyInput } from './options.ts';
 
 /** '' selects the proxy's own format and is left unchanged. */

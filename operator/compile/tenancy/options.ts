@@ -1,7 +1,7 @@
 // Whether namespaces trust each other. With `trusted` any object may take part in any host, and a server URL may lead to
 // any Service. With `strict` a namespace is a tenant: hosts, Services and Pods of others need a ReferenceGrant.
 
-import type { InputKind } from '../graph.ts';
+import type { InputKind } from '../engine/graph.ts';
 
 export const tenancies = ['trusted', 'strict'] as const;
 export type Tenancy = (typeof tenancies)[number];

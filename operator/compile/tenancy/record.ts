@@ -1,4 +1,4 @@
-// The record of host holders as an input of compile. It comes in shards, which operator/tenancy stores and the leader
+// The record of host holders as an input of compile. It comes in shards, which operator/control/tenancy stores and the leader
 // writes. An entry fixes the namespace of an area and its place among the claims that overlap with it:
 //
 //   round 0      holders that were found when the record began, and claims whose shard does not exist yet, by age
@@ -6,10 +6,10 @@
 //   reserved     entries without a valid claim; they only keep new claims away
 //   unrecorded   all other claims, by age
 
-import type { Origin } from '#proxy/contract/units.ts';
-import { fnv1 } from '#proxy/primitives/fnv.ts';
-import { sameValue } from '#proxy/primitives/same-value.ts';
-import type { Graph, InputKind, Reader } from '../graph.ts';
+import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { fnv1 } from '#proxy/common/primitives/fnv.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { Graph, InputKind, Reader } from '../engine/graph.ts';
 import { domainOf } from './areas.ts';
 
 export interface HostEntry {

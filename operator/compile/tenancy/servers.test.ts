@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { EndpointsContent, PipelineContent, UpstreamContent } from '#proxy/contract/units.ts';
+import type { EndpointsContent, PipelineContent, UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { rawObject } from '#test/support/objects.ts';
-import { ingressOfFiles } from '../ingress/options.ts';
+import { rawObject } from '#test/support/fixtures/objects.ts';
+import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
 import type { Tenancy } from './options.ts';
 import { createCompiler } from '#test/support/extensions.ts';
 

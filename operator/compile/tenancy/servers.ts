@@ -2,15 +2,15 @@
 // grant as `service` does. Any other name is only resolved when a proxy connects, so it is marked `outside`: proxies
 // refuse in-cluster addresses for it.
 
-import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
-import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
-import type { Origin } from '#proxy/contract/units.ts';
-import { serversIn } from '#proxy/primitives/server-text.ts';
-import { formatPath } from '#operator/resources/finding.ts';
-import { refusal } from '../grants.ts';
-import type { Reader } from '../graph.ts';
-import { find, type Place } from '../inputs.ts';
-import { shortNameWarning } from '../short-names.ts';
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { serversIn } from '#proxy/common/primitives/net/server-text.ts';
+import { formatPath } from '#operator/resources/validation/finding.ts';
+import { refusal } from './grants.ts';
+import type { Reader } from '../engine/graph.ts';
+import { find, type Place } from '../engine/inputs.ts';
+import { shortNameWarning } from '../upstreams/short-names.ts';
 import { addressUses, writtenSlices } from './addresses.ts';
 import { tenancyInput } from './options.ts';
 

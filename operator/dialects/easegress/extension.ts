@@ -1,16 +1,16 @@
 // Reads documents in Easegress's own form, which has the name and the fields of an object at the top level.
 
-import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
+import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
 import type { Extension } from '#operator/extension.ts';
 import type { DocumentReading } from '#operator/resources/document-reading.ts';
 import { makeObject, kindOfDocument, readName, about, readDocument, refuse } from '#operator/resources/documents.ts';
-import { easegressKind, isServerConfiguration } from '#operator/resources/easegress-documents.ts';
-import { translatedFields } from '#operator/resources/easegress-fields.ts';
-import { httpServerOf, grpcServerFields } from '#operator/resources/grpc-server.ts';
+import { easegressKind, isServerConfiguration } from './documents.ts';
+import { translatedFields } from './fields.ts';
+import { httpServerOf, grpcServerFields } from './grpc-server.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import type { ResourceKind, Kinds } from '#operator/resources/kind.ts';
-import { withoutZeroValues } from '#operator/resources/zero-values.ts';
-import { setWrittenNames } from '#operator/sources/field-lines.ts';
+import { withoutZeroValues } from './zero-values.ts';
+import { setWrittenNames } from '#operator/control/sources/field-lines.ts';
 
 export const easegress: Extension = { fromDocument };
 

@@ -1,24 +1,19 @@
 // The Gateway API: classes, Gateways, ListenerSets, HTTP and gRPC routes, and BackendTLSPolicies.
 
-import { nearest } from '#proxy/primitives/nearest.ts';
-import type { GatewayOptions } from '#operator/compile/gateway/options.ts';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import type { GatewayOptions } from './compile/options.ts';
 import type { Extension } from '#operator/extension.ts';
 import { foreignKind, statedKinds } from '#operator/resources/documents.ts';
-import type { BackendTlsPolicySpec } from '#operator/resources/gateway/backend-tls-policy.ts';
-import type { GatewayClassSpec } from '#operator/resources/gateway/gateway-class.ts';
-import type { GatewaySpec } from '#operator/resources/gateway/gateway.ts';
-import type { ListenerSetSpec } from '#operator/resources/gateway/listener-set.ts';
-import type { HttpRouteSpec, GrpcRouteSpec } from '#operator/resources/gateway/routes.ts';
-import { gatewayApiKinds, gatewayGroup } from '#operator/resources/gateway/shared.ts';
+import type { BackendTlsPolicySpec } from './resources/backend-tls-policy.ts';
+import type { GatewayClassSpec } from './resources/gateway-class.ts';
+import type { GatewaySpec } from './resources/gateway.ts';
+import type { ListenerSetSpec } from './resources/listener-set.ts';
+import type { HttpRouteSpec, GrpcRouteSpec } from './resources/routes.ts';
+import { gatewayApiKinds, gatewayGroup } from './resources/shared.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
-import {
-  gatewayOptionsOf,
-  gatewayFields,
-  gatewayFolderFields,
-  gatewayServicesFault,
-} from '#operator/settings/gateway-services.ts';
-import { FactsIndex } from '#operator/status/gateway/facts-index.ts';
+import { gatewayOptionsOf, gatewayFields, gatewayFolderFields, gatewayServicesFault } from './settings.ts';
+import { FactsIndex } from './status/facts-index.ts';
 import { gatewayCompile } from './compile/compile.ts';
 import { gatewayKinds } from './kinds.ts';
 import { gatewayApiRules } from './rbac.ts';
@@ -54,9 +49,7 @@ export const gatewayApi: Extension = {
   compile: gatewayCompile,
   status: () => new FactsIndex(),
   start: async (context) =>
-    context.cluster === null
-      ? {}
-      : (await import('#operator/startup/open-gateways.ts')).startGateways(context, context.cluster.client),
+    context.cluster === null ? {} : (await import('./start.ts')).startGateways(context, context.cluster.client),
 };
 
 /** Istio and Linkerd use names of the Gateway API in their own groups, and its TCPRoute resembles HTTPRoute. */

@@ -1,15 +1,15 @@
 // How the kinds of the Gateway API are read and explained.
 
-import { whyNotOurGatewayApi } from '#operator/commands/gateway-api-owners.ts';
-import { backendTlsPolicyKind } from '#operator/resources/gateway/backend-tls-policy.ts';
-import { gatewayClassKind } from '#operator/resources/gateway/gateway-class.ts';
-import { gatewayKind } from '#operator/resources/gateway/gateway.ts';
-import { listenerSetKind } from '#operator/resources/gateway/listener-set.ts';
-import { placementAnnotations } from '#operator/resources/gateway/placement.ts';
-import { readBackendTlsPolicy, readListenerSet, readGateway } from '#operator/resources/gateway/read-gateway.ts';
-import { readGrpcRoute, readHttpRoute } from '#operator/resources/gateway/read-route.ts';
-import { gatewayReferences } from '#operator/resources/gateway/references.ts';
-import { httpRouteKind, grpcRouteKind } from '#operator/resources/gateway/routes.ts';
+import { whyNotOurGatewayApi } from './not-ours.ts';
+import { backendTlsPolicyKind } from './resources/backend-tls-policy.ts';
+import { gatewayClassKind } from './resources/gateway-class.ts';
+import { gatewayKind } from './resources/gateway.ts';
+import { listenerSetKind } from './resources/listener-set.ts';
+import { placementAnnotations } from './resources/placement.ts';
+import { readBackendTlsPolicy, readListenerSet, readGateway } from './resources/read-gateway.ts';
+import { readGrpcRoute, readHttpRoute } from './resources/read-route.ts';
+import { gatewayReferences } from './resources/references.ts';
+import { httpRouteKind, grpcRouteKind } from './resources/routes.ts';
 import type { KindExplanation, ResourceKind } from '#operator/resources/kind.ts';
 import { entries } from '#operator/resources/references.ts';
 import { gatewayPublicPorts } from './public-ports.ts';

@@ -1,9 +1,9 @@
 // A Gateway with an address of its own listens on ports that the leader allocates. Users know the ports of its Service.
 
-import { isGatewayService } from '#operator/resources/gateway/placement.ts';
+import { isGatewayService } from './resources/placement.ts';
 import type { ReadOptions } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { serviceSchema } from '#operator/resources/service.ts';
+import { serviceSchema } from '#operator/resources/builtin/service.ts';
 
 /** Maps each port on the proxies to the port that clients use. */
 export function gatewayPublicPorts(

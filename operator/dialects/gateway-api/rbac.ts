@@ -1,7 +1,7 @@
 // The permissions that the Gateway API needs.
 
 import { statusWriterOf, type AccessRule, readerOf } from '#operator/kubernetes/access.ts';
-import { configMapKind } from '#operator/resources/config-map.ts';
+import { configMapKind } from '#operator/resources/builtin/config-map.ts';
 import { gatewayKinds } from './kinds.ts';
 
 /** Only granted with `gatewayAPI.enabled`. */

@@ -1,11 +1,11 @@
 // Kubernetes Ingresses, including those that were written for ingress-nginx.
 
-import type { IngressOptions } from '#operator/compile/ingress/options.ts';
+import type { IngressOptions } from './compile/options.ts';
 import type { Extension } from '#operator/extension.ts';
 import { statusWriterOf } from '#operator/kubernetes/access.ts';
-import type { IngressClassSpec } from '#operator/resources/ingress/class.ts';
-import { type IngressSpec, ingressKind } from '#operator/resources/ingress/ingress.ts';
-import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
+import type { IngressClassSpec } from './resources/class.ts';
+import { type IngressSpec, ingressKind } from './resources/ingress.ts';
+import { hasNginxClass } from './nginx/annotations/class.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import {
   ingressPortFault,
@@ -13,7 +13,7 @@ import {
   ingressPublishFields,
   ingressOptionsOf,
   privatePortFault,
-} from '#operator/settings/ingress.ts';
+} from './settings.ts';
 import { ingressCompile } from './compile/compile.ts';
 import { ingressKinds } from './kinds.ts';
 

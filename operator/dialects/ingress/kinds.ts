@@ -1,14 +1,14 @@
 // How Ingresses and IngressClasses are read, reviewed and explained.
 
-import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
-import { parseObjectName } from '#operator/nginx/keys.ts';
-import { isNginxClass, configMapOptions } from '#operator/nginx/options.ts';
-import { objectsNamed } from '#operator/nginx/translate.ts';
-import { readableAnnotations, legacyClassAnnotation } from '#operator/resources/ingress/annotations.ts';
-import { ingressClassKind } from '#operator/resources/ingress/class.ts';
-import { ingressKind } from '#operator/resources/ingress/ingress.ts';
-import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
-import { readIngress } from '#operator/resources/ingress/read-ingress.ts';
+import { ingressOfFiles } from './compile/options.ts';
+import { parseObjectName } from './nginx/annotations/keys.ts';
+import { isNginxClass, configMapOptions } from './nginx/annotations/options.ts';
+import { objectsNamed } from './nginx/annotations/translate.ts';
+import { readableAnnotations, legacyClassAnnotation } from './resources/annotations.ts';
+import { ingressClassKind } from './resources/class.ts';
+import { ingressKind } from './resources/ingress.ts';
+import { hasNginxClass } from './nginx/annotations/class.ts';
+import { readIngress } from './resources/read-ingress.ts';
 import type { ResourceKind, ReadOptions, SharedKind } from '#operator/resources/kind.ts';
 import { fieldOf, objectNamed, itemsOf, type NamedObject } from '#operator/resources/named-objects.ts';
 import type { RawObject } from '#operator/resources/object.ts';

@@ -1,10 +1,10 @@
 // Explains which Ingresses are left to another controller, and why.
 
-import { quotedClass, type WhyNotOurs } from '#operator/commands/not-ours.ts';
-import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
-import { legacyClassAnnotation } from '#operator/resources/ingress/annotations.ts';
-import { defaultClassAnnotation } from '#operator/resources/ingress/class.ts';
-import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
+import { quotedClass, type WhyNotOurs } from '#operator/admin/explain/not-ours.ts';
+import { ingressOfFiles } from './compile/options.ts';
+import { legacyClassAnnotation } from './resources/annotations.ts';
+import { defaultClassAnnotation } from './resources/class.ts';
+import { hasNginxClass } from './nginx/annotations/class.ts';
 import type { ReadOptions } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 
@@ -45,7 +45,7 @@ export function whyNotOurIngress(objects: readonly RawObject[], { ingress = ingr
   return (object) => (hasNginxClass(object, ingress.nginx) ? null : ofIngress(object));
 }
 
-/** If there are several, the newest wins, then the first by name (compile/ingress/class.ts). */
+/** If there are several, the newest wins, then the first by name (dialects/ingress/compile/class.ts). */
 function defaultOf(classes: readonly RawObject[]): RawObject | null {
   const marked = classes.filter(({ annotations }) => annotations[defaultClassAnnotation] === 'true');
   return marked.toSorted((a, b) => (a.createdAt < b.createdAt ? 1 : a.createdAt > b.createdAt ? -1 : 0))[0] ?? null;

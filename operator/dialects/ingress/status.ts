@@ -3,11 +3,16 @@
 // tools wait for it.
 
 import type { RawObject } from '#operator/resources/object.ts';
-import { type Condition, conditionTypes } from '#operator/status/conditions.ts';
-import type { StatusTable } from '#operator/status/status.ts';
-import { type WriterDeps, type StatusWrite, later, type KindWriter } from '#operator/status/writing/kind-writer.ts';
-import { presentAddresses } from '#operator/status/writing/status-body.ts';
-import { nothing, type Attempt } from '#operator/status/writing/write-queue.ts';
+import { type Condition, conditionTypes } from '#operator/control/status/conditions.ts';
+import type { StatusTable } from '#operator/control/status/status.ts';
+import {
+  type WriterDeps,
+  type StatusWrite,
+  later,
+  type KindWriter,
+} from '#operator/control/status/writing/kind-writer.ts';
+import { presentAddresses } from '#operator/control/status/writing/status-body.ts';
+import { nothing, type Attempt } from '#operator/kubernetes/writes/write-queue.ts';
 
 /** Time to wait for a backend's first addresses. */
 const backendsMs = 10_000;

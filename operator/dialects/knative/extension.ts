@@ -1,26 +1,21 @@
 // The Ingresses of Knative Serving, for which the gateway is a networking layer.
 
-import { quotedClass } from '#operator/commands/not-ours.ts';
-import { hostMatches, ingresses } from '#operator/compile/ingress/claims.ts';
-import { memberId } from '#operator/compile/ingress/member-id.ts';
-import { knativeClaims, knativeHostClaims } from '#operator/compile/knative/hosts.ts';
-import { knativeIngressCell } from '#operator/compile/knative/ingresses.ts';
+import { quotedClass } from '#operator/admin/explain/not-ours.ts';
+import { hostMatches, ingresses } from '#operator/dialects/ingress/compile/claims.ts';
+import { memberId } from '#operator/dialects/ingress/compile/member-id.ts';
+import { knativeClaims, knativeHostClaims } from './compile/hosts.ts';
+import { knativeIngressCell } from './compile/ingresses.ts';
 import type { ClaimContext } from '#operator/compile/options.ts';
 import { hostAreaClaims } from '#operator/compile/tenancy/areas.ts';
 import type { Extension } from '#operator/extension.ts';
-import { knativeClassFor } from '#operator/knative/options.ts';
+import { knativeClassFor } from './options.ts';
 import { readerOf, statusWriterOf } from '#operator/kubernetes/access.ts';
 import type { ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
-import {
-  knativeIngressKind,
-  knativeClassAnnotation,
-  type KnativeIngressSpec,
-  knativeClassOf,
-} from '#operator/resources/knative-ingress.ts';
+import { knativeIngressKind, knativeClassAnnotation, type KnativeIngressSpec, knativeClassOf } from './resource.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { entries, referenceKey } from '#operator/resources/references.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
-import { knativeFields, knativeFault, servedKnativeClass, knativeGatewayOf } from '#operator/settings/knative.ts';
+import { knativeFields, knativeFault, servedKnativeClass, knativeGatewayOf } from './settings.ts';
 
 declare module '#operator/resources/kind.ts' {
   interface ReadOptions {
@@ -60,7 +55,7 @@ export const knative: Extension = {
   async start({ cluster, settings }) {
     const gateway = knativeGatewayOf(settings);
     if (cluster === null || gateway === null) return {};
-    const { knativeWriter } = await import('#operator/status/writing/knative-status.ts');
+    const { knativeWriter } = await import('./status.ts');
     return { writer: (deps) => knativeWriter(deps, gateway) };
   },
 };

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { extensions } from '#operator/startup/extensions.ts';
-import { ask, get } from '#test/support/answers.ts';
-import { manifest } from '#test/support/manifests.ts';
+import { ask, get } from '#test/support/clients/answers.ts';
+import { manifest } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { startWorld } from '#test/support/world.ts';
+import { startWorld } from '#test/support/gateway/world.ts';
 import { websites } from './extension.ts';
 
 const website = (name: string, pipeline: string): string =>

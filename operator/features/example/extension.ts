@@ -2,16 +2,16 @@
 // extensions does not include it.
 
 import { z } from 'zod';
-import { diagnostic } from '#proxy/contract/diagnostics.ts';
-import { openPath } from '#proxy/contract/open-path.ts';
-import { sameOutput, type Output } from '#operator/compile/emit.ts';
-import { type CellKind, levels } from '#operator/compile/graph.ts';
-import { placeKey } from '#operator/compile/ingress/claims.ts';
-import type { RouteMember } from '#operator/compile/ingress/member-claims.ts';
-import { memberTitle } from '#operator/compile/ingress/member-id.ts';
-import { memberRules, shareOf } from '#operator/compile/ingress/member-rules.ts';
-import { objects, type Parsed } from '#operator/compile/inputs.ts';
-import { pipelineStateCell } from '#operator/compile/pipelines.ts';
+import { diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { openPath } from '#proxy/common/contract/units/open-path.ts';
+import { sameOutput, type Output } from '#operator/compile/engine/emit.ts';
+import { type CellKind, levels } from '#operator/compile/engine/graph.ts';
+import { placeKey } from '#operator/dialects/ingress/compile/claims.ts';
+import type { RouteMember } from '#operator/dialects/ingress/compile/member-claims.ts';
+import { memberTitle } from '#operator/dialects/ingress/compile/member-id.ts';
+import { memberRules, shareOf } from '#operator/dialects/ingress/compile/member-rules.ts';
+import { objects, type Parsed } from '#operator/compile/engine/inputs.ts';
+import { pipelineStateCell } from '#operator/compile/pipelines/pipelines.ts';
 import { addMember } from '#operator/dialects/ingress/compile/compile.ts';
 import type { Extension } from '#operator/extension.ts';
 import { ownGroup } from '#operator/resources/index.ts';

@@ -1,34 +1,29 @@
 // Functions: inline JavaScript, containers and Knative Services behind a route. Their permissions are in rbac.ts, because
 // the chart grants them per namespace and runtime.
 
-import { functionCell } from '#operator/compile/functions/functions.ts';
-import { functionMember } from '#operator/compile/functions/member.ts';
-import {
-  functionsOfFiles,
-  type FunctionOptions,
-  allowedFunction,
-  functionOptions,
-} from '#operator/compile/functions/options.ts';
-import { revisionClaim, functionRevisions } from '#operator/compile/functions/revisions.ts';
-import { functionTarget } from '#operator/compile/functions/target.ts';
-import { provide } from '#operator/compile/graph.ts';
+import { functionCell } from './compile/functions.ts';
+import { functionMember } from './compile/member.ts';
+import { functionsOfFiles, type FunctionOptions, allowedFunction, functionOptions } from './compile/options.ts';
+import { revisionClaim, functionRevisions } from './compile/revisions.ts';
+import { functionTarget } from './compile/target.ts';
+import { provide } from '#operator/compile/engine/graph.ts';
 import { statedHosts, functionTargets } from '#operator/compile/hooks.ts';
-import { hostMatches } from '#operator/compile/ingress/claims.ts';
+import { hostMatches } from '#operator/dialects/ingress/compile/claims.ts';
 import type { CompileHooks } from '#operator/compile/options.ts';
 import { addMember } from '#operator/dialects/ingress/compile/compile.ts';
 import type { Extension } from '#operator/extension.ts';
 import { refuse } from '#operator/resources/documents.ts';
-import { easegressFunctionHint } from '#operator/resources/function/easegress-function.ts';
-import { readFunction } from '#operator/resources/function/read-function.ts';
-import { functionReferences } from '#operator/resources/function/references.ts';
-import { type FunctionRevisionSpec, functionRevisionKind } from '#operator/resources/function/revision.ts';
-import { type FunctionSpec, functionKind } from '#operator/resources/function/spec.ts';
+import { easegressFunctionHint } from './resources/easegress-function.ts';
+import { readFunction } from './resources/read-function.ts';
+import { functionReferences } from './resources/references.ts';
+import { type FunctionRevisionSpec, functionRevisionKind } from './resources/revision.ts';
+import { type FunctionSpec, functionKind } from './resources/spec.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { fieldOf, objectNamed } from '#operator/resources/named-objects.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { entries } from '#operator/resources/references.ts';
-import { readBounded } from '#operator/resources/regexp-bounds.ts';
-import { functionFields, functionsFault, functionOptionsOf } from '#operator/settings/functions.ts';
+import { readBounded } from '#operator/resources/validation/regexp-bounds.ts';
+import { functionFields, functionsFault, functionOptionsOf } from './settings.ts';
 
 declare module '#operator/resources/kind.ts' {
   interface ReadOptions {
@@ -97,7 +92,7 @@ export const functions: Extension = {
   checkFlags: functionsFault,
   options: (settings) => ({ functions: functionOptionsOf(settings) }),
   compile,
-  start: async (context) => (await import('#operator/startup/open-functions.ts')).startFunctions(context),
+  start: async (context) => (await import('./start.ts')).startFunctions(context),
 };
 
 function references(object: RawObject): string[] {

@@ -1,21 +1,21 @@
 // The service mesh: its services and routes, the certificates of sidecars, and their injection into Pods.
 
-import { serviceParents } from '#operator/compile/gateway/hooks.ts';
-import { provide } from '#operator/compile/graph.ts';
+import { serviceParents } from '#operator/dialects/gateway-api/compile/hooks.ts';
+import { provide } from '#operator/compile/engine/graph.ts';
 import { pathBackends } from '#operator/compile/hooks.ts';
-import { meshServices, meshClaims } from '#operator/compile/mesh/claims.ts';
-import { meshBackend } from '#operator/compile/mesh/ingress.ts';
-import { meshRouteCell } from '#operator/compile/mesh/routes.ts';
-import { serviceMeshCell } from '#operator/compile/mesh/service-mesh.ts';
-import { sidecarCell } from '#operator/compile/mesh/sidecar.ts';
+import { meshServices, meshClaims } from './compile/claims.ts';
+import { meshBackend } from './compile/ingress.ts';
+import { meshRouteCell } from './compile/routes.ts';
+import { serviceMeshCell } from './compile/service-mesh.ts';
+import { sidecarCell } from './compile/sidecar.ts';
 import type { Extension } from '#operator/extension.ts';
 import type { ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
-import { podKind } from '#operator/resources/pod.ts';
-import { readServiceMesh } from '#operator/resources/read-service-mesh.ts';
-import { readBounded } from '#operator/resources/regexp-bounds.ts';
-import { serviceMeshKind, type ServiceMeshSpec } from '#operator/resources/service-mesh.ts';
-import { meshFields, meshOperatorFields, injectionFault } from '#operator/settings/injection.ts';
-import { meshStatus } from '#operator/status/mesh.ts';
+import { podKind } from './resources/pod.ts';
+import { readServiceMesh } from './resources/read-service-mesh.ts';
+import { readBounded } from '#operator/resources/validation/regexp-bounds.ts';
+import { serviceMeshKind, type ServiceMeshSpec } from './resources/service-mesh.ts';
+import { meshFields, meshOperatorFields, injectionFault } from './settings.ts';
+import { meshStatus } from './status.ts';
 import { meshRules } from './rbac.ts';
 
 declare module '#operator/resources/kind.ts' {
@@ -66,6 +66,6 @@ export const mesh: Extension = {
   async start(context) {
     const { proxy, settings } = context;
     if (proxy !== null || (settings.kubernetes && !settings.mesh)) return {};
-    return (await import('#operator/startup/open-mesh-identity.ts')).startMesh(context);
+    return (await import('./start.ts')).startMesh(context);
   },
 };

@@ -1,8 +1,8 @@
 // The permissions that the mesh needs.
 
 import { statusWriterOf, type AccessRule, readerOf } from '#operator/kubernetes/access.ts';
-import { podKind } from '#operator/resources/pod.ts';
-import { serviceMeshKind } from '#operator/resources/service-mesh.ts';
+import { podKind } from './resources/pod.ts';
+import { serviceMeshKind } from './resources/service-mesh.ts';
 
 /** Only granted with `mesh.enabled`. */
 export const meshRules: readonly AccessRule[] = [

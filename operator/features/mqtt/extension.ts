@@ -1,20 +1,20 @@
 // MQTT brokers, and the HTTP interface that publishes messages and ends sessions.
 
-import { sourcesIn } from '#proxy/primitives/sourced-text.ts';
-import { provide } from '#operator/compile/graph.ts';
+import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { provide } from '#operator/compile/engine/graph.ts';
 import { pathBackends } from '#operator/compile/hooks.ts';
-import { precedenceText, precedenceOf } from '#operator/compile/hosts.ts';
-import { mqttPortClaims } from '#operator/compile/mqtt-port.ts';
-import { mqttBackend, mqttProxyCell } from '#operator/compile/mqtt-proxy.ts';
+import { precedenceText, precedenceOf } from '#operator/compile/routes/hosts.ts';
+import { mqttPortClaims } from './compile/mqtt-port.ts';
+import { mqttBackend, mqttProxyCell } from './compile/mqtt-proxy.ts';
 import type { Extension } from '#operator/extension.ts';
 import { readerOf, statusWriterOf } from '#operator/kubernetes/access.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
-import { mqttProxySchema, mqttProxyKind, type MqttProxySpec } from '#operator/resources/mqtt-proxy.ts';
+import { mqttProxySchema, mqttProxyKind, type MqttProxySpec } from './resources/mqtt-proxy.ts';
 import { objectNamed, itemsOf, type NamedObject } from '#operator/resources/named-objects.ts';
-import { readMqttProxy } from '#operator/resources/read-mqtt-proxy.ts';
+import { readMqttProxy } from './resources/read-mqtt-proxy.ts';
 import { configMapsIn, certificateReferences } from '#operator/resources/references.ts';
-import { mqttApiFields, mqttApiFault, mqttFields } from '#operator/settings/mqtt-api.ts';
-import { BrokerIndex } from '#operator/status/broker-index.ts';
+import { mqttApiFields, mqttApiFault, mqttFields } from './settings.ts';
+import { BrokerIndex } from './status.ts';
 
 declare module '#operator/resources/kind.ts' {
   interface ReadOptions {
@@ -56,11 +56,10 @@ export const mqtt: Extension = {
   },
   status: () => new BrokerIndex(),
   start: async (context) => ({
-    routes: async (control) => (await import('#operator/mqtt-api/routes.ts')).mqttRoutes(control),
+    routes: async (control) => (await import('./api/routes.ts')).mqttRoutes(control),
     async open(opening) {
       const { mqttApi } = context.settings;
-      if (mqttApi !== null)
-        await (await import('#operator/startup/open-mqtt-api.ts')).openMqttApi(mqttApi, context, opening);
+      if (mqttApi !== null) await (await import('./start.ts')).openMqttApi(mqttApi, context, opening);
     },
   }),
 };

@@ -1,10 +1,10 @@
 // Connects purges to the sessions and to the place where they are requested.
 
-import { systemClock } from '#proxy/process/clock.ts';
+import { systemClock } from '#proxy/common/process/clock.ts';
 import type { Running, StartContext } from '#operator/extension.ts';
-import { watchPurges } from '#operator/purge/cluster-purges.ts';
-import { acceptLocalPurges } from '#operator/purge/local-purges.ts';
-import { Purges } from '#operator/purge/purges.ts';
+import { watchPurges } from './cluster-purges.ts';
+import { acceptLocalPurges } from './local-purges.ts';
+import { Purges } from './purges.ts';
 
 export function startPurges({
   settings,

@@ -1,26 +1,22 @@
 // Service registries: pools get instances from Consul, Eureka, Nacos, etcd and ZooKeeper, and Services are announced there.
 
-import { sourcesIn } from '#proxy/primitives/sourced-text.ts';
-import { provide } from '#operator/compile/graph.ts';
+import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { provide } from '#operator/compile/engine/graph.ts';
 import { discovery } from '#operator/compile/hooks.ts';
-import { precedenceText, precedenceOf } from '#operator/compile/hosts.ts';
-import { registryClaims } from '#operator/compile/registries/admitted.ts';
-import { discovered, discoveryOf } from '#operator/compile/registries/pools.ts';
-import { registryCell } from '#operator/compile/registries/registry.ts';
+import { precedenceText, precedenceOf } from '#operator/compile/routes/hosts.ts';
+import { registryClaims } from './compile/admitted.ts';
+import { discovered, discoveryOf } from './compile/pools.ts';
+import { registryCell } from './compile/registry.ts';
 import type { Extension } from '#operator/extension.ts';
 import { readerOf, statusWriterOf } from '#operator/kubernetes/access.ts';
 import { readDocument } from '#operator/resources/documents.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { configMapsIn } from '#operator/resources/references.ts';
-import { type DiscoveredAddress, discoveredKind } from '#operator/resources/registry/discovered-service.ts';
-import { isEasegressRegistry, serviceRegistryOf } from '#operator/resources/registry/easegress-registries.ts';
-import { readRegistry } from '#operator/resources/registry/read-registry.ts';
-import {
-  serviceRegistrySchema,
-  serviceRegistryKind,
-  type ServiceRegistrySpec,
-} from '#operator/resources/registry/service-registry.ts';
-import { registryFields } from '#operator/settings/registries.ts';
+import { type DiscoveredAddress, discoveredKind } from './resources/discovered-service.ts';
+import { isEasegressRegistry, serviceRegistryOf } from './resources/easegress-registries.ts';
+import { readRegistry } from './resources/read-registry.ts';
+import { serviceRegistrySchema, serviceRegistryKind, type ServiceRegistrySpec } from './resources/service-registry.ts';
+import { registryFields } from './settings.ts';
 
 declare module '#operator/resources/kind.ts' {
   interface ReadOptions {
@@ -67,5 +63,5 @@ export const registries: Extension = {
     },
     provides: [provide(discovery, discoveryOf)],
   },
-  start: async (context) => (await import('#operator/startup/open-announcements.ts')).startRegistries(context),
+  start: async (context) => (await import('./start.ts')).startRegistries(context),
 };

@@ -1,8 +1,8 @@
 // MQTT brokers. The code of the protocol is loaded with the first broker unit.
 
-import { brokerAnswers } from '#proxy/data-plane/broker-answers.ts';
-import { BrokerReader } from '#proxy/data-plane/broker-figures.ts';
-import { Brokers } from '#proxy/data-plane/brokers.ts';
+import { brokerAnswers } from './worker/broker-answers.ts';
+import { BrokerReader } from './worker/broker-stats.ts';
+import { Brokers } from './worker/brokers.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import type { ProxyFeature } from '#proxy/runtime/feature.ts';
 

@@ -1,8 +1,8 @@
 // Fields of AIGatewayProxy (planned).
 
 import { z } from 'zod';
-import { list, requiredText, text } from '#proxy/primitives/fields.ts';
-import { plannedFilter } from '../planned-filter.ts';
+import { list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { plannedFilter } from '#proxy/toolkit/fields/planned-filter.ts';
 
 export const aiGatewayProxySchema = plannedFilter({
   kind: 'AIGatewayProxy',

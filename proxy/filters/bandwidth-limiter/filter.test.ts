@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { FakeClock } from '#test/support/fake-clock.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { PacedBody } from './paced-body.ts';
 
 function start(after: number) {

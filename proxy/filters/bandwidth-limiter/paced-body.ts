@@ -1,8 +1,8 @@
 // A body that is forwarded at a limited rate. The source is paused while a chunk waits, so only that chunk is held.
 
-import { BodyRelay } from '#proxy/exchange/body-relay.ts';
-import type { Body } from '#proxy/exchange/exchange.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import { BodyRelay } from '#proxy/protocols/exchange/body-relay.ts';
+import type { Body } from '#proxy/protocols/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 
 const intervalMs = 100;

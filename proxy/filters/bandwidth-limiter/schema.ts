@@ -1,8 +1,8 @@
 // Fields of the BandwidthLimiter filter.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { integer } from '#proxy/primitives/fields.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { integer } from '#proxy/common/primitives/schema/fields.ts';
 
 export const bandwidthLimiterSchema = defineFilterSchema({
   kind: 'BandwidthLimiter',

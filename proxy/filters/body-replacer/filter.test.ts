@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { FilterBench } from '#test/support/filter-run.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
 import { fc } from '#test/support/property.ts';
 import { bodyReplacer } from './filter.ts';
 import { Replacer } from './replacer.ts';

@@ -1,7 +1,7 @@
 // Replaces strings in a byte stream. The result does not depend on chunk boundaries. Only bytes that may start a match
 // are held back, so event streams are not delayed.
 
-import type { ChunkTransform } from '#proxy/pipeline/transformed-body.ts';
+import type { ChunkTransform } from '#proxy/pipeline/bodies/transformed-body.ts';
 
 /** Both have one character per byte. */
 export interface Replacement {

@@ -1,9 +1,9 @@
 // Fields of the BodyReplacer filter.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { flag, list, requiredText, text } from '#proxy/primitives/fields.ts';
-import { compressionEvents, compressionSchema } from '../compression-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { flag, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { compressionEvents, compressionSchema } from '#proxy/toolkit/compression/compression-schema.ts';
 
 const replacement = z
   .strictObject({

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { createCacheMemory } from '#proxy/cache/memory.ts';
-import { CacheOffer } from '#proxy/cache/offer.ts';
-import { CacheStore } from '#proxy/cache/store.ts';
+import { createCacheMemory } from '#proxy/toolkit/cache/store/memory.ts';
+import { CacheOffer } from '#proxy/toolkit/cache/offer.ts';
+import { CacheStore } from '#proxy/toolkit/cache/store/store.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
-import { FilterBench } from '#test/support/filter-run.ts';
-import { TestDeps } from '#test/support/pipeline-kit.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
+import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { cache } from './filter.ts';
 import { cacheSchema } from './schema.ts';
 

@@ -2,7 +2,7 @@
 // The lookup happens at the pool, so all filters in between run for hits too. Responses are cached separately for each
 // pool.
 
-import { CacheOffer } from '#proxy/cache/offer.ts';
+import { CacheOffer } from '#proxy/toolkit/cache/offer.ts';
 import { defineFilter } from '#proxy/pipeline/filter.ts';
 import { cacheSchema } from './schema.ts';
 

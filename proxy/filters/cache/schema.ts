@@ -1,8 +1,8 @@
 // Fields of the Cache filter, which gives a cache to the pools that the request reaches later.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { cacheEvents, cacheWarnings, memoryCacheSchema } from '../memory-cache-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { cacheEvents, cacheWarnings, memoryCacheSchema } from '#proxy/toolkit/cache/schema.ts';
 
 const spec = z.strictObject({ memoryCache: memoryCacheSchema.default({}) });
 

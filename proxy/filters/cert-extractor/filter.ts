@@ -2,9 +2,9 @@
 // clients cannot forge it.
 
 import type { X509Certificate } from 'node:crypto';
-import type { PeerTls } from '#proxy/exchange/exchange.ts';
+import type { PeerTls } from '#proxy/protocols/exchange/exchange.ts';
 import { defineFilter } from '#proxy/pipeline/filter.ts';
-import { headerBytes } from '#proxy/primitives/request-path.ts';
+import { headerBytes } from '#proxy/common/primitives/paths/request-path.ts';
 import { certExtractorSchema } from './schema.ts';
 
 export const certExtractor = defineFilter({

@@ -1,9 +1,9 @@
 // Fields of the CertExtractor filter, which copies a part of the client certificate into a header.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { integer } from '#proxy/primitives/fields.ts';
-import { headerName } from '../header-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { integer } from '#proxy/common/primitives/schema/fields.ts';
+import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 
 const fields = [
   'Country',

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { FilterBench } from '#test/support/filter-run.ts';
-import { device, hooksOf, message } from '#test/support/packet-bench.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
+import { device, hooksOf, message } from '#test/support/harness/packet-bench.ts';
 import { connectControl } from './filter.ts';
 
 const bans = { bannedClients: ['bad'], bannedClientRe: '^x-', bannedTopics: ['a/b'], bannedTopicRe: '^commands/' };

@@ -3,7 +3,7 @@
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter } from '#proxy/pipeline/filter.ts';
 import { packetOf } from '#proxy/pipeline/packet.ts';
-import { beginEffort, compile } from '#proxy/primitives/regexp.ts';
+import { beginEffort, compile } from '#proxy/common/primitives/text/regexp.ts';
 import { connectControlSchema } from './schema.ts';
 
 export const connectControl = defineFilter({

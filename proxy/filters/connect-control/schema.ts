@@ -1,8 +1,8 @@
 // Fields of ConnectControl, which bans MQTT clients and topics.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { list, regexpField, text } from '#proxy/primitives/fields.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { list, regexpField, text } from '#proxy/common/primitives/schema/fields.ts';
 
 export const connectControlSchema = defineFilterSchema({
   kind: 'ConnectControl',

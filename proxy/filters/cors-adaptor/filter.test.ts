@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { corsAdaptor } from './filter.ts';
 
 const shop = 'https://shop.example';

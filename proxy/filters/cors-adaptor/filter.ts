@@ -1,7 +1,7 @@
 // CORSAdaptor: answers preflight requests, rejects cross-origin requests that are not allowed, and adds CORS headers to all
 // other responses. Errors of the gateway get them too, so that scripts can read the status.
 
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
 import {
   type PipelineRequest,
@@ -9,7 +9,7 @@ import {
   type RequestContext,
   defineFilter,
 } from '#proxy/pipeline/filter.ts';
-import { addVary } from '../vary.ts';
+import { addVary } from '#proxy/toolkit/fields/vary.ts';
 import { canonicalOrigin } from './origins.ts';
 import { CorsPolicy } from './policy.ts';
 import { corsAdaptorSchema } from './schema.ts';

@@ -1,7 +1,7 @@
 // A CORS policy: which origins, methods and headers are allowed, and the response headers that say so. Origins are compared
 // case-insensitively, as in Easegress.
 
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { canonicalOrigin } from './origins.ts';
 import type { CorsSpec } from './schema.ts';
 

@@ -1,9 +1,9 @@
 // Fields of the CORSAdaptor filter, which handles CORS for servers that do not.
 
 import { z } from 'zod';
-import { flag, integer, list, requiredText } from '#proxy/primitives/fields.ts';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { headerName } from '../header-schema.ts';
+import { flag, integer, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 import { originRemedy } from './origins.ts';
 
 const origin = requiredText('Origin, such as `https://shop.example`. May contain one `*` as a wildcard.').refine(

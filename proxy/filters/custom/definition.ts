@@ -1,8 +1,8 @@
 // Validates the default export of a module, and `spec` against the fields that it declares. Modules are not type-checked,
 // and may be JavaScript.
 
-import { isMapping } from '#proxy/primitives/mapping.ts';
-import { nearest } from '#proxy/primitives/nearest.ts';
+import { isMapping } from '#proxy/common/primitives/mapping.ts';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import type { Definition, Field, Filter, Values } from './public-types.ts';
 
 export type OwnDefinition = Definition<Readonly<Record<string, Field>>, string, string>;

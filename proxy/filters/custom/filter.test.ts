@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, describe, expect, it } from 'vitest';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { TestDeps } from '#test/support/pipeline-kit.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { custom } from './filter.ts';
 
 const folder = realpathSync(mkdtempSync(path.join(tmpdir(), 'easegress-custom-')));

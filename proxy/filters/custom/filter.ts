@@ -2,9 +2,9 @@
 // their file and line.
 
 import path from 'node:path';
-import { durationMs } from '#proxy/primitives/duration.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { type FilterInstance, type FilterScope, defineFilter } from '#proxy/pipeline/filter.ts';
-import { fileText } from '../file-text.ts';
+import { fileText } from '#proxy/toolkit/fields/file-text.ts';
 import { readDefinition, readFilter, readSpec } from './definition.ts';
 import { importedPlaceOf, lineOf, loadModule } from './load-module.ts';
 import { OwnContext } from './own-context.ts';

@@ -5,7 +5,7 @@
 import { registerHooks } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
+import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 
 /** The runtime code of `easegress/filter`; the rest of it is only types. */
 export const filterModuleText = 'export const defineFilter = (definition) => definition;\n';

@@ -1,6 +1,6 @@
 // The context that custom filters get (public-types.ts), as a view of the pipeline's own.
 
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
 import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import {
@@ -9,10 +9,10 @@ import {
   replaceResponseBody,
   wholeRequest,
   wholeResponse,
-} from '#proxy/pipeline/whole-body.ts';
-import { normalizedPathOf } from '#proxy/primitives/path-readings.ts';
-import { decodedBody } from '../decoded-body.ts';
-import { headerToken } from '../header-schema.ts';
+} from '#proxy/pipeline/bodies/whole-body.ts';
+import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
+import { decodedBody } from '#proxy/toolkit/template/http/decoded-body.ts';
+import { headerToken } from '#proxy/toolkit/fields/header-schema.ts';
 import type { Context, HeaderFields, Message, Request, Response } from './public-types.ts';
 
 export class OwnContext implements Context {

@@ -1,10 +1,15 @@
 // Fields of the Custom filter, which runs a user's module.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { durationField } from '#proxy/primitives/duration.ts';
-import { map, requiredText } from '#proxy/primitives/fields.ts';
-import { namesSource, sourced, type SourcedText, type ValueSource } from '#proxy/primitives/sourced-text.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { durationField } from '#proxy/common/primitives/schema/duration.ts';
+import { map, requiredText } from '#proxy/common/primitives/schema/fields.ts';
+import {
+  namesSource,
+  sourced,
+  type SourcedText,
+  type ValueSource,
+} from '#proxy/common/primitives/schema/sourced-text.ts';
 
 export function moduleSource(module: SourcedText): ValueSource {
   return typeof module === 'string' ? { file: module } : module.valueFrom;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { BufferBody } from '#proxy/exchange/body.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { dataBuilder } from './filter.ts';
 
 function build(template: string, body = ''): FilterRun {

@@ -1,9 +1,9 @@
 // DataBuilder: parses the output of its template as YAML and stores it for later templates.
 
 import { defineFilter } from '#proxy/pipeline/filter.ts';
-import { setMember } from '#proxy/template/values.ts';
-import { parseYaml } from '#proxy/template/yaml.ts';
-import { FilterTemplate } from '../template-run.ts';
+import { setMember } from '#proxy/toolkit/template/values.ts';
+import { parseYaml } from '#proxy/toolkit/template/formats/yaml.ts';
+import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
 import { dataBuilderSchema } from './schema.ts';
 
 export const dataBuilder = defineFilter({

@@ -1,9 +1,9 @@
 // Fields of DataBuilder.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { requiredText } from '#proxy/primitives/fields.ts';
-import { checkRequiredTemplate, namespacesRead, templateFields } from '../template-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { requiredText } from '#proxy/common/primitives/schema/fields.ts';
+import { checkRequiredTemplate, namespacesRead, templateFields } from '#proxy/toolkit/template/http/template-schema.ts';
 
 export const dataBuilderSchema = defineFilterSchema({
   kind: 'DataBuilder',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { BodyProbe } from '#test/support/body-probe.ts';
-import { FilterBench } from '#test/support/filter-run.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { BodyProbe } from '#test/support/harness/body-probe.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { fallback } from './filter.ts';
 
 const bench = new FilterBench(fallback, {

@@ -1,9 +1,9 @@
 // Fallback: replaces status, body and some headers of the current response.
 
 import { defineFilter } from '#proxy/pipeline/filter.ts';
-import { replaceResponseBody } from '#proxy/pipeline/whole-body.ts';
-import { headerPairs, setHeaders } from '../header-edit.ts';
-import { stateType } from '../text-type.ts';
+import { replaceResponseBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { headerPairs, setHeaders } from '#proxy/toolkit/fields/header-edit.ts';
+import { stateType } from '#proxy/toolkit/fields/text-type.ts';
 import { fallbackSchema } from './schema.ts';
 
 export const fallback = defineFilter({

@@ -1,10 +1,10 @@
 // Fields of the Fallback filter, which replaces a response.
 
 import { z } from 'zod';
-import { statusCode, text } from '#proxy/primitives/fields.ts';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { sourced } from '#proxy/primitives/sourced-text.ts';
-import { headerMap } from '../header-schema.ts';
+import { statusCode, text } from '#proxy/common/primitives/schema/fields.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { headerMap } from '#proxy/toolkit/fields/header-schema.ts';
 
 export const fallbackSchema = defineFilterSchema({
   kind: 'Fallback',

@@ -1,6 +1,6 @@
 // Evaluates conditional requests (RFC 9110 13).
 
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 
 export interface Validators {
   readonly etag: string;

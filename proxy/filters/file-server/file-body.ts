@@ -3,9 +3,9 @@
 
 import { type FileHandle } from 'node:fs/promises';
 import { read } from 'node:fs';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import type { Body, BodySink } from '#proxy/exchange/exchange.ts';
-import type { Range } from '#proxy/exchange/ranges.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
+import type { Range } from '#proxy/protocols/exchange/ranges.ts';
 
 export type Piece = Buffer | Range;
 

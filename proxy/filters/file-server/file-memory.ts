@@ -2,8 +2,8 @@
 // next request then repeats the lookup while other requests still get the cached file. The content is only read again
 // if the file has changed.
 
-import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { FolderSpelling } from './folder-redirect.ts';
 import type { OpenFile } from './root-folder.ts';
 

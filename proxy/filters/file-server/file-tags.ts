@@ -2,7 +2,7 @@
 // if its files have the same times and sizes as in the previous release.
 
 import { createHash } from 'node:crypto';
-import { sha256 } from '#proxy/primitives/crypto/digest.ts';
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import type { OpenFile } from './root-folder.ts';
 
 /** The first request for a file waits for its hash. For larger files, only the first and the last piece are hashed. */

@@ -1,8 +1,8 @@
 // FileServer: serves the files of a folder. Small files come from memory; larger files stream from disk as fast as the
 // client reads.
 
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
 import {
   defineFilter,
@@ -12,15 +12,15 @@ import {
   type PipelineRequest,
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { rawPathOf } from '#proxy/primitives/request-path.ts';
-import { compressResponse } from '../gzip.ts';
-import { addVary } from '../vary.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { compressResponse } from '#proxy/toolkit/compression/gzip.ts';
+import { addVary } from '#proxy/toolkit/fields/vary.ts';
 import { allowsRange, evaluate, type Validators } from './conditions.ts';
 import { FileBody, type Piece } from './file-body.ts';
 import { folderRedirect, type FolderSpelling } from './folder-redirect.ts';
 import { isCompressible } from './media-types.ts';
-import { contentRange, multipart, type Range, rangesOf } from '#proxy/exchange/ranges.ts';
+import { contentRange, multipart, type Range, rangesOf } from '#proxy/protocols/exchange/ranges.ts';
 import { codeOf, RootError, RootFolder } from './root-folder.ts';
 import { fileServerSchema } from './schema.ts';
 import { type Refusal, type Served, Site } from './site.ts';

@@ -2,9 +2,9 @@
 // client sent, because routes and filters may have rewritten the path since.
 
 import type { RequestContext, RoutePath } from '#proxy/pipeline/filter.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { beginEffort, type Regexp } from '#proxy/primitives/regexp.ts';
-import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
+import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { beginEffort, type Regexp } from '#proxy/common/primitives/text/regexp.ts';
+import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 
 /** How the rewritten path names a folder: `/docs` is `bare`, and `/docs/` is `slashed`. */
 export type FolderSpelling = 'bare' | 'slashed';

@@ -1,10 +1,10 @@
 // Fields of the FileServer filter, which serves files of a folder.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { flag, integer, list, requiredText, text } from '#proxy/primitives/fields.ts';
-import { compile, maxPatternLength, RegexpError } from '#proxy/primitives/regexp.ts';
-import { compileGlob } from '../glob.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { flag, integer, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { compile, maxPatternLength, RegexpError } from '#proxy/common/primitives/text/regexp.ts';
+import { compileGlob } from '#proxy/toolkit/fields/glob.ts';
 
 const bytes = Number.MAX_SAFE_INTEGER;
 

@@ -4,11 +4,11 @@
 //    400                              403                                  404
 
 import type { FileHandle } from 'node:fs/promises';
-import { negotiate } from '#proxy/compression/negotiate.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { beginEffort, compile, type Regexp } from '#proxy/primitives/regexp.ts';
-import { compileGlob, type Glob } from '../glob.ts';
+import { negotiate } from '#proxy/toolkit/compression/negotiate.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { beginEffort, compile, type Regexp } from '#proxy/common/primitives/text/regexp.ts';
+import { compileGlob, type Glob } from '#proxy/toolkit/fields/glob.ts';
 import { FileMemory, type FoundFile } from './file-memory.ts';
 import { FileTags, tagOf } from './file-tags.ts';
 import type { FolderSpelling } from './folder-redirect.ts';

@@ -1,10 +1,10 @@
 // Builds the request to the authentication server: the client's headers, a description of its request, and no body.
 
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
-import { forHeader, forUrl } from '#proxy/variables/bytes.ts';
-import { compileText, compileUrl } from '#proxy/variables/text.ts';
-import type { Variables } from '#proxy/variables/variables.ts';
+import { forHeader, forUrl } from '#proxy/toolkit/variables/bytes.ts';
+import { compileText, compileUrl } from '#proxy/toolkit/variables/text.ts';
+import type { Variables } from '#proxy/toolkit/variables/variables.ts';
 import { type ForwardAuthSpec, splitAuthUrl } from './schema.ts';
 
 /** Counts nested authentication requests. If `url` leads back to its own route, they would otherwise never end. */

@@ -1,9 +1,9 @@
 // The variables of a request, with the URL that the client requested. Authentication servers build their redirects from
 // it.
 
-import { PathError, settledPath } from '#proxy/primitives/path-readings.ts';
-import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
-import type { Variables } from '#proxy/variables/variables.ts';
+import { PathError, settledPath } from '#proxy/common/primitives/paths/path-readings.ts';
+import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
+import type { Variables } from '#proxy/toolkit/variables/variables.ts';
 
 /** Patterns that make a path ambiguous. */
 const ambiguities = [/\/(?:\.|%2e){1,2}(?:\/|$)/i, /\/\//, /\\/, /;/, /%2f|%5c/i];

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
 import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
-import type { Variables } from '#proxy/variables/variables.ts';
-import { nodesOf, pipelineText, testContext, TestDeps, testRequest } from '#test/support/pipeline-kit.ts';
+import type { Variables } from '#proxy/toolkit/variables/variables.ts';
+import { nodesOf, pipelineText, testContext, TestDeps, testRequest } from '#test/support/harness/pipeline-deps.ts';
 import { forwardAuth } from './filter.ts';
 
 type Texts = Record<string, string>;

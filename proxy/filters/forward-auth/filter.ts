@@ -1,8 +1,8 @@
 // ForwardAuth: checks each request with an authentication server. Only a 2xx response admits it. The request body is
 // not read meanwhile.
 
-import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import {
   defineFilter,
@@ -11,14 +11,14 @@ import {
   type HandleResult,
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
-import { hasParentSegment } from '#proxy/primitives/path-rewrite.ts';
-import { rawPathOf } from '#proxy/primitives/request-path.ts';
+import { hasParentSegment } from '#proxy/common/primitives/paths/path-rewrite.ts';
+import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { discardAnswer } from '#proxy/upstream/discard.ts';
 import type { Upstream, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
-import type { Getter } from '#proxy/variables/built-in.ts';
-import { unescapeBytes } from '#proxy/variables/bytes.ts';
-import { compileText } from '#proxy/variables/text.ts';
-import { type Variables, variablesOf } from '#proxy/variables/variables.ts';
+import type { Getter } from '#proxy/toolkit/variables/built-in.ts';
+import { unescapeBytes } from '#proxy/toolkit/variables/bytes.ts';
+import { compileText } from '#proxy/toolkit/variables/text.ts';
+import { type Variables, variablesOf } from '#proxy/toolkit/variables/variables.ts';
 import { compileAuthRequest, depthOf } from './auth-request.ts';
 import { clientView } from './client-view.ts';
 import { Outcomes } from './outcomes.ts';

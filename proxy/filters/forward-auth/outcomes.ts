@@ -1,13 +1,13 @@
 // Applies a verdict of the authentication server to the client's request and response.
 
-import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith, rejection } from '#proxy/pipeline/answers.ts';
 import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
-import type { Getter } from '#proxy/variables/built-in.ts';
-import { compileText, compileUrl } from '#proxy/variables/text.ts';
-import type { Variables } from '#proxy/variables/variables.ts';
+import type { Getter } from '#proxy/toolkit/variables/built-in.ts';
+import { compileText, compileUrl } from '#proxy/toolkit/variables/text.ts';
+import type { Variables } from '#proxy/toolkit/variables/variables.ts';
 import { framingHeaders, normalName } from './auth-request.ts';
 import type { ForwardAuthSpec } from './schema.ts';
 

@@ -1,12 +1,12 @@
 // Fields of the ForwardAuth filter. The server in `url` becomes an upstream, with the connections and address checks of a pool.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { durationField, durationMs } from '#proxy/primitives/duration.ts';
-import { flag, integer, list, map, requiredText, text } from '#proxy/primitives/fields.ts';
-import { headerMap, headerName } from '../header-schema.ts';
-import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
-import { isServerUrl, poolSchema } from '../pool-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { durationField, durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { flag, integer, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { headerMap, headerName } from '#proxy/toolkit/fields/header-schema.ts';
+import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
+import { isServerUrl, poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 
 const maxTextLength = 8192;
 const poolDefaults = poolSchema.parse({});

@@ -2,17 +2,17 @@
 // memory limit, but never an entry.
 
 import { hash, randomUUID } from 'node:crypto';
-import type { ResponseHead } from '#proxy/exchange/exchange.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import { durationMs } from '#proxy/primitives/duration.ts';
-import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
-import { isAmbiguous } from '#proxy/primitives/path-readings.ts';
-import { rawPathOf } from '#proxy/primitives/request-path.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
+import { isAmbiguous } from '#proxy/common/primitives/paths/path-readings.ts';
+import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
 import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
-import type { Getter } from '#proxy/variables/built-in.ts';
-import { compileText } from '#proxy/variables/text.ts';
-import type { Variables } from '#proxy/variables/variables.ts';
+import type { Getter } from '#proxy/toolkit/variables/built-in.ts';
+import { compileText } from '#proxy/toolkit/variables/text.ts';
+import type { Variables } from '#proxy/toolkit/variables/variables.ts';
 import type { ForwardAuthSpec } from './schema.ts';
 
 interface Entry {

@@ -1,10 +1,10 @@
 // One request to one instance. It holds its permit until the response has ended, and classifies the outcome.
 
-import { coldStartHeader, failureHeader, revisionHeader } from '#proxy/contract/function-unit.ts';
-import type { ProxyError, ProxyErrorCode } from '#proxy/exchange/error.ts';
-import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
-import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
+import { coldStartHeader, failureHeader, revisionHeader } from '#proxy/common/contract/units/function-unit.ts';
+import type { ProxyError, ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
 import { discardAnswer } from '#proxy/upstream/discard.ts';
 import type { Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { Gate } from './gate.ts';

@@ -1,12 +1,12 @@
 // A call whose client waits for the response.
 
-import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
-import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
 import type { AbortListener, Deferred, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
-import { failCall } from '../pool-call.ts';
-import { baseOf, UpstreamResponse } from '../upstream-response.ts';
+import { failCall } from '#proxy/toolkit/pools/pool-call.ts';
+import { baseOf, UpstreamResponse } from '#proxy/toolkit/pools/upstream-response.ts';
 import type { Attempt } from './attempt.ts';
 import type { Failure } from './failures.ts';
 import type { Gate } from './gate.ts';

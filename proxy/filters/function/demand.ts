@@ -1,4 +1,4 @@
-// Measures how much each revision is used in this data thread, and reports it (contract/function-demand.ts). A request
+// Measures how much each revision is used in this data thread, and reports it (common/contract/reports/function-demand.ts). A request
 // costs a few additions.
 
 import {
@@ -8,7 +8,7 @@ import {
   joinDemand,
   noDemand,
   type Demand,
-} from '#proxy/contract/function-demand.ts';
+} from '#proxy/common/contract/reports/function-demand.ts';
 import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 
 /** Minimum interval between reports that are triggered by waiting requests. */

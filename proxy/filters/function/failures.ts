@@ -1,6 +1,6 @@
 // The ways in which a call can fail, each with its response, its metric, and its message for the log and live states.
 
-import { ProxyError } from '#proxy/exchange/error.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Gate } from './gate.ts';
 import type { FailureReason } from './metrics.ts';
 import type { Revision } from './revision.ts';

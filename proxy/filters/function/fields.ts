@@ -2,9 +2,9 @@
 // filter.
 
 import { z } from 'zod';
-import { durationField, parseDuration } from '#proxy/primitives/duration.ts';
-import { flag, integer, list } from '#proxy/primitives/fields.ts';
-import { serverUrl } from '../url-text.ts';
+import { durationField, parseDuration } from '#proxy/common/primitives/schema/duration.ts';
+import { flag, integer, list } from '#proxy/common/primitives/schema/fields.ts';
+import { serverUrl } from '#proxy/toolkit/fields/url-text.ts';
 
 function limitedDuration(description: string, maxDuration: string) {
   const maxMs = parseDuration(maxDuration) ?? 0;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { demandOf } from '#proxy/contract/fleet-topics.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { FunctionBench, statusOf, withHeaders, type BenchSpec } from '#test/support/function-bench.ts';
-import { nodesOf } from '#test/support/pipeline-kit.ts';
-import { PushBody, textBody } from '#test/support/upstream-call.ts';
+import { demandOf } from '#proxy/common/contract/reports/fleet-topics.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { FunctionBench, statusOf, withHeaders, type BenchSpec } from '#test/support/harness/function-bench.ts';
+import { nodesOf } from '#test/support/harness/pipeline-deps.ts';
+import { PushBody, textBody } from '#test/support/harness/upstream-call.ts';
 
 const times = <T>(count: number, make: (index: number) => T): T[] => Array.from({ length: count }, (_, i) => make(i));
 const oneAtATime = { revisions: [{ name: 'hello-1', percent: 100, concurrency: 1 }] };

@@ -1,13 +1,13 @@
 // Function: calls a function, whatever runs it. It chooses a revision, holds the request until an instance can take it,
 // and tells the operator how much the function is used.
 
-import type { LiveState } from '#proxy/contract/live-state.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter, type FilterInstance, type HandleResult, type RequestContext } from '#proxy/pipeline/filter.ts';
-import { failCall } from '../pool-call.ts';
-import { acceptCall, asksAsync, cancelCall, cancelledBy, type AsyncCallContext } from './async-door.ts';
+import { failCall } from '#proxy/toolkit/pools/pool-call.ts';
+import { acceptCall, asksAsync, cancelCall, cancelledBy, type AsyncCallContext } from './async/async-handler.ts';
 import { ClientCall } from './client-call.ts';
 import { Gate } from './gate.ts';
 import { Registry, type HeldFunction } from './registry.ts';

@@ -1,7 +1,7 @@
 // State that the calls of one function share in a data thread, across filters and rebuilds. Several pipelines may call
 // the same function, and waiting requests outlive an update.
 
-import type { LiveState } from '#proxy/contract/live-state.ts';
+import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import type { ThreadState } from './thread-state.ts';
 import { Troubles } from './troubles.ts';
 import { WaitingRoom } from './waiting-room.ts';

@@ -1,8 +1,8 @@
 // One filter's version of a function's settings, and the selection of a revision.
 
-import { ProxyError } from '#proxy/exchange/error.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { FilterScope, Meter } from '#proxy/pipeline/filter.ts';
-import { durationMs } from '#proxy/primitives/duration.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import type { FunctionState } from './function-state.ts';
 import { cellOf, type Counted } from './metrics.ts';
 import { Revision } from './revision.ts';

@@ -8,11 +8,11 @@
 //
 // A request for a warm function follows the top line and has no timer of its own: the pool enforces the timeout.
 
-import { ProxyError } from '#proxy/exchange/error.ts';
-import type { Body, RepeatableBody, ResponseHead } from '#proxy/exchange/exchange.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
-import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
-import { durationMs } from '#proxy/primitives/duration.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, RepeatableBody, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { Attempt, type AttemptOwner } from './attempt.ts';
 import { failures, runnerFailure, type Failure } from './failures.ts';

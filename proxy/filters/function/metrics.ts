@@ -1,6 +1,6 @@
 // The metrics of each function, and their counter cells.
 
-import type { FilterMetrics } from '#proxy/contract/filter-schema.ts';
+import type { FilterMetrics } from '#proxy/common/contract/filter-schema.ts';
 
 const failures = [
   'stopped',

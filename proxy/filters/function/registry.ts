@@ -1,9 +1,9 @@
 // The functions of a data thread. Each is kept for as long as a filter or an unfinished asynchronous call needs it.
 
-import type { LiveState } from '#proxy/contract/live-state.ts';
+import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import type { DataThread } from '#proxy/pipeline/data-thread.ts';
-import { AsyncQueue, type AsyncOwner } from './async-queue.ts';
-import { Cancellations } from './cancellations.ts';
+import { AsyncQueue, type AsyncOwner } from './async/async-queue.ts';
+import { Cancellations } from './async/cancellations.ts';
 import { FunctionState } from './function-state.ts';
 import type { Gate } from './gate.ts';
 import { ThreadState } from './thread-state.ts';

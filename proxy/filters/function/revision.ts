@@ -4,12 +4,12 @@
 // than a proxy.
 // An instance that rejects a request unprocessed is therefore skipped briefly, and then probed with one request.
 
-import { demandKey } from '#proxy/contract/function-demand.ts';
+import { demandKey } from '#proxy/common/contract/reports/function-demand.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { Usage } from './demand.ts';
-import type { InstanceKey } from './places.ts';
+import type { InstanceKey } from './slots.ts';
 import type { ThreadState } from './thread-state.ts';
-import type { FairQueue } from './turns.ts';
+import type { FairQueue } from './fair-queue.ts';
 
 const restMs = 50;
 const noServers: readonly string[] = [];

@@ -2,11 +2,11 @@
 // settings of the function, and proxies get the expanded form.
 
 import { z } from 'zod';
-import { defineFilterSchema, type FilterSchema, type PoolUse } from '#proxy/contract/filter-schema.ts';
-import { durationField, durationMs } from '#proxy/primitives/duration.ts';
-import { flag, integer, list, methodList, requiredText, text } from '#proxy/primitives/fields.ts';
-import { headerMap } from '../header-schema.ts';
-import { poolSchema } from '../pool-schema.ts';
+import { defineFilterSchema, type FilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
+import { durationField, durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { flag, integer, list, methodList, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { headerMap } from '#proxy/toolkit/fields/header-schema.ts';
+import { poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 import { asyncSchema, coldStartSchema, functionRetrySchema } from './fields.ts';
 import { functionMetrics } from './metrics.ts';
 

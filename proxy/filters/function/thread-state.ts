@@ -2,8 +2,8 @@
 
 import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 import { DemandReports } from './demand.ts';
-import { InstanceSlots } from './places.ts';
-import { Bell } from './turns.ts';
+import { InstanceSlots } from './slots.ts';
+import { Bell } from './fair-queue.ts';
 
 export class ThreadState {
   readonly deps: ThreadDeps;

@@ -1,8 +1,8 @@
 // A response body that is aborted when its call times out.
 
-import { BodyRelay } from '#proxy/exchange/body-relay.ts';
-import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { BodySink } from '#proxy/exchange/exchange.ts';
+import { BodyRelay } from '#proxy/protocols/exchange/body-relay.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { BodySink } from '#proxy/protocols/exchange/exchange.ts';
 
 export class TimedBody extends BodyRelay {
   private cause: ProxyError | null = null;

@@ -1,6 +1,6 @@
 // Reports the failures of a function in the log (once a minute for each kind) and in live states (for a minute).
 
-import type { LiveState } from '#proxy/contract/live-state.ts';
+import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 
 const minuteMs = 60_000;

@@ -1,10 +1,10 @@
 // The requests of one function that wait for an instance in this data thread. Their number is bounded for the whole proxy.
 // Each revision serves its requests in order of arrival.
 
-import { Slots } from './places.ts';
+import { Slots } from './slots.ts';
 import type { Revision, Waiter } from './revision.ts';
 import type { ThreadState } from './thread-state.ts';
-import { FairQueue, type Line } from './turns.ts';
+import { FairQueue, type Line } from './fair-queue.ts';
 
 export class WaitingRoom implements Line {
   readonly fairQueue: FairQueue;

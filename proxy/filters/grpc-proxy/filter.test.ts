@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { EchoClient, EchoServer, endOf, Metadata, status } from '#test/support/grpc-echo.ts';
-import { manifest } from '#test/support/manifests.ts';
+import { EchoClient, EchoServer, endOf, Metadata, status } from '#test/support/servers/grpc-echo.ts';
+import { manifest } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { startWorld, type World } from '#test/support/world.ts';
+import { startWorld, type World } from '#test/support/gateway/world.ts';
 import { grpcProxy } from './filter.ts';
 import { grpcProxySchema } from './schema.ts';
 

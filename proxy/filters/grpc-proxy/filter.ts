@@ -1,10 +1,10 @@
 // GRPCProxy: sends a gRPC call to a server of the first matching pool, and ends the call when it times out.
 
-import { BodyRelay } from '#proxy/exchange/body-relay.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
-import { grpcTrailers } from '#proxy/exchange/grpc.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import { BodyRelay } from '#proxy/protocols/exchange/body-relay.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import { grpcTrailers } from '#proxy/protocols/exchange/grpc.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import {
   defineFilter,
   type FilterScope,
@@ -14,10 +14,10 @@ import {
 } from '#proxy/pipeline/filter.ts';
 import type { Forwarder } from '#proxy/upstream/upstream.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
-import { durationMs } from '#proxy/primitives/duration.ts';
-import { compileAllowed, serverOf } from '../allowed-servers.ts';
-import { type CompiledPool, failCall, failuresOf, PoolCall, Pools } from '../pool-call.ts';
-import { compileRequestMatcher } from '../request-matcher.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { compileAllowed, serverOf } from '#proxy/toolkit/pools/allowed-servers.ts';
+import { type CompiledPool, failCall, failuresOf, PoolCall, Pools } from '#proxy/toolkit/pools/pool-call.ts';
+import { compileRequestMatcher } from '#proxy/toolkit/pools/request-matcher.ts';
 import { asMatcher, forwards, grpcProxySchema } from './schema.ts';
 
 export const grpcProxy = defineFilter({

@@ -1,17 +1,23 @@
 // Fields of the GRPCProxy filter, which sends gRPC calls to a server of the first matching pool.
 
 import { z } from 'zod';
-import { defineFilterSchema, type PoolUse } from '#proxy/contract/filter-schema.ts';
-import { durationField } from '#proxy/primitives/duration.ts';
-import { flag, integer, list, map, requiredText, text } from '#proxy/primitives/fields.ts';
-import { inactiveFields } from '#proxy/primitives/shape.ts';
-import { compileAllowed } from '../allowed-servers.ts';
-import { grpcHealthCheckSchema } from '../health-check-schema.ts';
-import { balancingPolicies } from '../load-balance-schema.ts';
-import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
-import { checkMainPool, checkPool, type PoolFinding } from '../pool-rules.ts';
-import { commonPoolFields, isServerUrl, type Pool, poolSchema, type RequestMatcher } from '../pool-schema.ts';
-import { stringMatcherSchema } from '../string-matcher-schema.ts';
+import { defineFilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
+import { durationField } from '#proxy/common/primitives/schema/duration.ts';
+import { flag, integer, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { inactiveFields } from '#proxy/common/primitives/schema/shape.ts';
+import { compileAllowed } from '#proxy/toolkit/pools/allowed-servers.ts';
+import { grpcHealthCheckSchema } from '#proxy/toolkit/pools/health-check-schema.ts';
+import { balancingPolicies } from '#proxy/toolkit/pools/load-balance-schema.ts';
+import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
+import { checkMainPool, checkPool, type PoolFinding } from '#proxy/toolkit/pools/pool-rules.ts';
+import {
+  commonPoolFields,
+  isServerUrl,
+  type Pool,
+  poolSchema,
+  type RequestMatcher,
+} from '#proxy/toolkit/pools/pool-schema.ts';
+import { stringMatcherSchema } from '#proxy/toolkit/fields/string-matcher-schema.ts';
 
 const serverSchema = z
   .strictObject({

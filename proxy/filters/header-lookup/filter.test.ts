@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { FilterBench } from '#test/support/filter-run.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { sourcesIn } from '#proxy/primitives/sourced-text.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { headerLookup } from './filter.ts';
 
 const data = `

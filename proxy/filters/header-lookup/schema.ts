@@ -1,12 +1,12 @@
 // Fields of the HeaderLookup filter, which adds data about a client or tenant to its requests.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { list, regexpField, requiredText, text } from '#proxy/primitives/fields.ts';
-import { namesSource, sourced } from '#proxy/primitives/sourced-text.ts';
-import { customDataSource } from '../custom-data.ts';
-import { fileText } from '../file-text.ts';
-import { headerName } from '../header-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { list, regexpField, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { namesSource, sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { customDataSource } from '#proxy/toolkit/shared-data/custom-data.ts';
+import { fileText } from '#proxy/toolkit/fields/file-text.ts';
+import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 import { readTable } from './table.ts';
 
 /** The data is sent to servers, so it cannot come from a Secret. */

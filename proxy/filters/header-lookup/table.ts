@@ -1,7 +1,7 @@
 // Reads and checks the table of a HeaderLookup, for both the operator and the proxy. Equal tables are parsed once.
 
-import { parsedOnce } from '#proxy/primitives/parsed-once.ts';
-import { CustomDataError, type Entry, entryPlace, readEntries } from '../custom-data.ts';
+import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
+import { CustomDataError, type Entry, entryPlace, readEntries } from '#proxy/toolkit/shared-data/custom-data.ts';
 
 export type Table = ReadonlyMap<string, Entry>;
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { BodyProbe } from '#test/support/body-probe.ts';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
+import { BodyProbe } from '#test/support/harness/body-probe.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { headerToJson } from './filter.ts';
 
 const bench = new FilterBench(headerToJson, {

@@ -1,13 +1,13 @@
 // HeaderToJSON: adds request headers as properties to the JSON body. Requests that have none of the headers are left
 // unchanged, and their body streams.
 
-import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
-import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/built-memory.ts';
+import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/build/built-memory.ts';
 import { type FilterScope, type PipelineRequest, type RequestContext, defineFilter } from '#proxy/pipeline/filter.ts';
 import { withRequestBody } from '#proxy/pipeline/later.ts';
-import { replaceRequestBody } from '#proxy/pipeline/whole-body.ts';
+import { replaceRequestBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { addToJson, JsonBodyError } from './json-body.ts';
 import { headerToJsonSchema } from './schema.ts';
 

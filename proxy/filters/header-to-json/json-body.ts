@@ -1,9 +1,9 @@
 // Adds members to a JSON object, or to each object of an array. The text is edited rather than reserialised, so
 // everything else stays as the client wrote it, including numbers that do not fit a double, such as 64-bit IDs.
 
-import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
-import { endOfString, jsonSize } from '#proxy/primitives/json-size.ts';
-import { isMapping } from '#proxy/primitives/mapping.ts';
+import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { endOfString, jsonSize } from '#proxy/common/primitives/schema/json-size.ts';
+import { isMapping } from '#proxy/common/primitives/mapping.ts';
 
 /** An array of many small objects grows by the added members once per object. */
 const maxResult = 2 * maxWholeBody;

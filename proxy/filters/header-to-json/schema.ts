@@ -1,9 +1,9 @@
 // Fields of the HeaderToJSON filter, which copies request headers into the JSON body.
 
 import { z } from 'zod';
-import { list, requiredText } from '#proxy/primitives/fields.ts';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { headerName } from '../header-schema.ts';
+import { list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 
 const spec = z.strictObject({
   headerMap: list(

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { device, hooksOf, message } from '#test/support/packet-bench.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { device, hooksOf, message } from '#test/support/harness/packet-bench.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { kafkaMqtt } from './filter.ts';
 import { recordBuilder } from './record.ts';
 
-// Tests that need a broker are in test/integration/mqtt-to-kafka.slow.test.ts. Here the clock is stopped, so nothing is
+// Tests that need a broker are in test/integration/mqtt/mqtt-to-kafka.slow.test.ts. Here the clock is stopped, so nothing is
 // sent.
 
 const backend = ['127.0.0.1:9'];

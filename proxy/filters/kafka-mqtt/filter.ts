@@ -5,8 +5,8 @@ import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { type ResultOrToken, withRequestBody } from '#proxy/pipeline/later.ts';
 import { packetOf } from '#proxy/pipeline/packet.ts';
-import type { Message } from '../kafka-brokers.ts';
-import { openQueue } from '../kafka-queue.ts';
+import type { Message } from '#proxy/toolkit/kafka/brokers.ts';
+import { openQueue } from '#proxy/toolkit/kafka/queue.ts';
 import { recordBuilder } from './record.ts';
 import { kafkaMqttSchema } from './schema.ts';
 

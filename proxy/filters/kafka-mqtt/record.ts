@@ -1,11 +1,11 @@
 // Builds the Kafka record for an MQTT message.
 
 import type { z } from 'zod';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { Packet } from '#proxy/pipeline/packet.ts';
-import type { Message } from '../kafka-brokers.ts';
-import { choice } from '../kafka-queue.ts';
-import { isTopic } from '../kafka-topic.ts';
+import type { Message } from '#proxy/toolkit/kafka/brokers.ts';
+import { choice } from '#proxy/toolkit/kafka/queue.ts';
+import { isTopic } from '#proxy/toolkit/kafka/topic.ts';
 import type { kafkaMqttSchema } from './schema.ts';
 
 interface Source {

@@ -1,8 +1,8 @@
 // Fields of KafkaMQTT, which sends MQTT messages to Kafka.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { text } from '#proxy/primitives/fields.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { text } from '#proxy/common/primitives/schema/fields.ts';
 import {
   checkKafka,
   kafkaAcks,
@@ -11,7 +11,7 @@ import {
   kafkaPartitioner,
   kafkaSasl,
   kafkaTls,
-} from '../kafka-schema.ts';
+} from '#proxy/toolkit/kafka/schema.ts';
 
 export const kafkaMqttSchema = defineFilterSchema({
   kind: 'KafkaMQTT',

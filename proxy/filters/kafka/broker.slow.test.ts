@@ -1,14 +1,14 @@
 import { AclOperations, AclPermissionTypes, Admin, ResourcePatternTypes, ResourceTypes } from '@platformatic/kafka';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startEchoUpstream } from '#test/support/echo-upstream.ts';
-import { skippedBecause } from '#test/support/judged.ts';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { installKafka, type KafkaServer, readAll, startKafka } from '#test/support/kafka-server.ts';
-import { RealTimeDeps } from '#test/support/pipeline-kit.ts';
+import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
+import { skippedBecause } from '#test/support/full-run.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { installKafka, type KafkaServer, readAll, startKafka } from '#test/support/servers/kafka-server.ts';
+import { RealTimeDeps } from '#test/support/harness/pipeline-deps.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { clusterConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { kafka } from './filter.ts';
 

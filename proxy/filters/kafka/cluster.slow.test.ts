@@ -1,12 +1,12 @@
 import { Admin } from '@platformatic/kafka';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { skippedBecause } from '#test/support/judged.ts';
-import { installKafka, type KafkaCluster, readAll, startKafkaCluster } from '#test/support/kafka-server.ts';
-import { device, hooksOf, message } from '#test/support/packet-bench.ts';
-import { RealTimeDeps } from '#test/support/pipeline-kit.ts';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { skippedBecause } from '#test/support/full-run.ts';
+import { installKafka, type KafkaCluster, readAll, startKafkaCluster } from '#test/support/servers/kafka-server.ts';
+import { device, hooksOf, message } from '#test/support/harness/packet-bench.ts';
+import { RealTimeDeps } from '#test/support/harness/pipeline-deps.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { kafka } from './filter.ts';
 
 const installed = installKafka();

@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { BodyProbe } from '#test/support/body-probe.ts';
-import { FilterBench } from '#test/support/filter-run.ts';
-import { RealTimeDeps } from '#test/support/pipeline-kit.ts';
+import { BodyProbe } from '#test/support/harness/body-probe.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
+import { RealTimeDeps } from '#test/support/harness/pipeline-deps.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
-import { Producer } from '../kafka-producer.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { Producer } from '#proxy/toolkit/kafka/producer.ts';
 import { kafka } from './filter.ts';
 
 // Tests that need a broker are in broker.slow.test.ts.

@@ -1,13 +1,13 @@
 // Kafka: sends the request body as a message. Without `sync` it does not wait for the broker, and the response is left
 // to a later filter.
 
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { withRequestBody } from '#proxy/pipeline/later.ts';
-import type { Message } from '../kafka-brokers.ts';
-import { choice, openQueue } from '../kafka-queue.ts';
-import { isTopic } from '../kafka-topic.ts';
+import type { Message } from '#proxy/toolkit/kafka/brokers.ts';
+import { choice, openQueue } from '#proxy/toolkit/kafka/queue.ts';
+import { isTopic } from '#proxy/toolkit/kafka/topic.ts';
 import { kafkaSchema } from './schema.ts';
 
 const failure = JSON.stringify({ err: 'the message was not sent', code: 500 });

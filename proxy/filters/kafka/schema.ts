@@ -1,8 +1,8 @@
 // Fields of the Kafka filter, which sends request bodies to Kafka.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { flag } from '#proxy/primitives/fields.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { flag } from '#proxy/common/primitives/schema/fields.ts';
 import {
   checkKafka,
   kafkaAcks,
@@ -11,7 +11,7 @@ import {
   kafkaPartitioner,
   kafkaSasl,
   kafkaTls,
-} from '../kafka-schema.ts';
+} from '#proxy/toolkit/kafka/schema.ts';
 
 const spec = z.strictObject({
   backend: kafkaBackend,

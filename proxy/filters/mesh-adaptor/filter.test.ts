@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { FilterBench } from '#test/support/filter-run.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
 import { meshAdaptor } from './filter.ts';
 import { meshAdaptorSchema } from './schema.ts';
 

@@ -1,8 +1,8 @@
 // MeshAdaptor: applies the header changes of the first entry that matches the request.
 
 import { defineFilter } from '#proxy/pipeline/filter.ts';
-import { compileHeaderEdit } from '../header-edit.ts';
-import { compileRequestMatcher } from '../request-matcher.ts';
+import { compileHeaderEdit } from '#proxy/toolkit/fields/header-edit.ts';
+import { compileRequestMatcher } from '#proxy/toolkit/pools/request-matcher.ts';
 import { meshAdaptorSchema } from './schema.ts';
 
 export const meshAdaptor = defineFilter({

@@ -1,11 +1,11 @@
 // Fields of the MeshAdaptor filter, which gives requests the colour of a canary.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { list } from '#proxy/primitives/fields.ts';
-import { headerEditSchema } from '../header-edit-schema.ts';
-import { checkMatcher } from '../pool-rules.ts';
-import { requestMatcherSchema } from '../pool-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { list } from '#proxy/common/primitives/schema/fields.ts';
+import { headerEditSchema } from '#proxy/toolkit/fields/header-edit-schema.ts';
+import { checkMatcher } from '#proxy/toolkit/pools/pool-rules.ts';
+import { requestMatcherSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 
 const spec = z.strictObject({
   serviceCanaries: list(

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
-import { pipelineText, testContext, TestDeps, testRequest } from '#test/support/pipeline-kit.ts';
+import { pipelineText, testContext, TestDeps, testRequest } from '#test/support/harness/pipeline-deps.ts';
 import { mirror } from './filter.ts';
 
 it.each([

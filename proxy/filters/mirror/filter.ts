@@ -1,8 +1,8 @@
 // Mirror: sends a copy of the request, as it is at this point of the flow, to a pool. The flow continues immediately.
 
 import { defineFilter } from '#proxy/pipeline/filter.ts';
-import { Mirror } from '../mirror-call.ts';
-import { failuresOf } from '../pool-call.ts';
+import { Mirror } from '#proxy/toolkit/pools/mirror-call.ts';
+import { failuresOf } from '#proxy/toolkit/pools/pool-call.ts';
 import { mirrorSchema } from './schema.ts';
 
 export const mirror = defineFilter({

@@ -1,12 +1,12 @@
 // Fields of the Mirror filter, which sends copies of requests to a pool.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { list } from '#proxy/primitives/fields.ts';
-import { inactiveFields } from '#proxy/primitives/shape.ts';
-import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
-import { checkPool } from '../pool-rules.ts';
-import { poolSchema } from '../pool-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { list } from '#proxy/common/primitives/schema/fields.ts';
+import { inactiveFields } from '#proxy/common/primitives/schema/shape.ts';
+import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
+import { checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
+import { poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 
 const mirrorPool = poolSchema
   .omit({

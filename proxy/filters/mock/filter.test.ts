@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { FilterBench } from '#test/support/filter-run.ts';
-import { TestDeps } from '#test/support/pipeline-kit.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
+import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { mock } from './filter.ts';
 
 const bench = (...rules: object[]): FilterBench => new FilterBench(mock, { rules });

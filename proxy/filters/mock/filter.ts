@@ -1,15 +1,15 @@
 // Mock: the first matching rule responds in place of a server, after its delay. Responses are prepared when the filter
 // is built.
 
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
 import { type FilterScope, type PipelineRequest, type RequestContext, defineFilter } from '#proxy/pipeline/filter.ts';
 import { afterDelay } from '#proxy/pipeline/later.ts';
-import { durationMs } from '#proxy/primitives/duration.ts';
-import { headerPairs } from '../header-edit.ts';
-import { matchPath } from '../path-match.ts';
-import { type StringTest, compileStringMatcher } from '../string-matcher.ts';
-import { stateType } from '../text-type.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { headerPairs } from '#proxy/toolkit/fields/header-edit.ts';
+import { matchPath } from '#proxy/toolkit/fields/path-match.ts';
+import { type StringTest, compileStringMatcher } from '#proxy/toolkit/fields/string-matcher.ts';
+import { stateType } from '#proxy/toolkit/fields/text-type.ts';
 import { type MockSpec, mockSchema } from './schema.ts';
 
 export const mock = defineFilter({

@@ -1,12 +1,12 @@
 // Fields of the Mock filter, which returns fixed responses.
 
 import { z } from 'zod';
-import { durationField } from '#proxy/primitives/duration.ts';
-import { flag, list, map, statusCode, text } from '#proxy/primitives/fields.ts';
-import { sourced } from '#proxy/primitives/sourced-text.ts';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { headerMap } from '../header-schema.ts';
-import { stringMatcherSchema } from '../string-matcher-schema.ts';
+import { durationField } from '#proxy/common/primitives/schema/duration.ts';
+import { flag, list, map, statusCode, text } from '#proxy/common/primitives/schema/fields.ts';
+import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { headerMap } from '#proxy/toolkit/fields/header-schema.ts';
+import { stringMatcherSchema } from '#proxy/toolkit/fields/string-matcher-schema.ts';
 
 const matchSchema = z
   .strictObject({

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { FilterBench } from '#test/support/filter-run.ts';
-import { device, hooksOf, message } from '#test/support/packet-bench.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
+import { device, hooksOf, message } from '#test/support/harness/packet-bench.ts';
 import { mqttClientAuth } from './filter.ts';
 
 const binary = Buffer.from([0xff, 0, 0x80]);

@@ -1,8 +1,8 @@
 // Fields of MQTTClientAuth, which checks the passwords of MQTT clients.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { list, requiredText, text } from '#proxy/primitives/fields.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 
 const user = z.strictObject({
   username: requiredText('User name.'),

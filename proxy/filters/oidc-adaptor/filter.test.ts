@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { FilterRun } from '#test/support/filter-run.ts';
-import { locationOf, LoginBrowser, site, specFor } from '#test/support/login-browser.ts';
-import { LoginServer } from '#test/support/login-server.ts';
-import { clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
+import type { FilterRun } from '#test/support/harness/filter-run.ts';
+import { locationOf, LoginBrowser, site, specFor } from '#test/support/clients/login-browser.ts';
+import { LoginServer } from '#test/support/servers/login-server.ts';
+import { clusterConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { oidcAdaptor } from './filter.ts';
 

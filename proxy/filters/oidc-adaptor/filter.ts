@@ -5,12 +5,12 @@
 // URLs are those that the browser sees, regardless of rewrites before this filter.
 
 import { randomBytes } from 'node:crypto';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter, type PipelineRequest, type RequestContext } from '#proxy/pipeline/filter.ts';
-import { canonicalJson } from '#proxy/primitives/canonical.ts';
-import { sha256 } from '#proxy/primitives/crypto/digest.ts';
-import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
+import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { isOutage, LoginRefused } from './provider-requests.ts';
 import { openProvider } from './provider.ts';
 import { type Kept, Refreshes } from './refreshes.ts';

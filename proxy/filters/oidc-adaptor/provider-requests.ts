@@ -2,11 +2,11 @@
 // which the library would reject. It also distinguishes a refusal, which ends a login or session, from an outage, which
 // does not.
 
-import { withoutEmptyMembers } from '#proxy/jwt/keys.ts';
+import { withoutEmptyMembers } from '#proxy/toolkit/credentials/jwt/keys.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
-import { statusError } from '#proxy/primitives/outbound-errors.ts';
-import { jsonObjectIn, type OAuthAnswer, OAuthClient } from '../oauth-client.ts';
+import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
+import { statusError } from '#proxy/common/primitives/net/outbound-errors.ts';
+import { jsonObjectIn, type OAuthAnswer, OAuthClient } from '#proxy/toolkit/credentials/oauth-client.ts';
 import type { OidcSpec } from './schema.ts';
 
 export const timeoutMs = 5000;

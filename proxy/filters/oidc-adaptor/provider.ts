@@ -1,10 +1,10 @@
 // Talks to the identity provider with `openid-client`, which is loaded on first use.
 
 import type * as Client from 'openid-client';
-import { withoutEmptyMembers } from '#proxy/jwt/keys.ts';
+import { withoutEmptyMembers } from '#proxy/toolkit/credentials/jwt/keys.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import { durationMs } from '#proxy/primitives/duration.ts';
-import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { LoginRefused, ProviderRequests, timeoutMs, unwrapped } from './provider-requests.ts';
 import type { OidcSpec } from './schema.ts';
 import { type Login, newState } from './session-cookies.ts';

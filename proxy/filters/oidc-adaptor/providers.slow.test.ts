@@ -3,9 +3,9 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { FilterRun } from '#test/support/filter-run.ts';
-import { locationOf, LoginBrowser, site, specFor } from '#test/support/login-browser.ts';
-import { LoginServer } from '#test/support/login-server.ts';
+import type { FilterRun } from '#test/support/harness/filter-run.ts';
+import { locationOf, LoginBrowser, site, specFor } from '#test/support/clients/login-browser.ts';
+import { LoginServer } from '#test/support/servers/login-server.ts';
 
 let login: LoginServer;
 let minutes = 0;

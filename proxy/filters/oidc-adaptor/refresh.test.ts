@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { FilterRun } from '#test/support/filter-run.ts';
-import { locationOf, LoginBrowser, specFor } from '#test/support/login-browser.ts';
-import { LoginServer } from '#test/support/login-server.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import type { FilterRun } from '#test/support/harness/filter-run.ts';
+import { locationOf, LoginBrowser, specFor } from '#test/support/clients/login-browser.ts';
+import { LoginServer } from '#test/support/servers/login-server.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 
 let login: LoginServer;
 let minutes = 0;

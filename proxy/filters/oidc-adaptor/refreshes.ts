@@ -1,7 +1,7 @@
 // Shares a token refresh among the requests of a session. A browser sends many requests before it has the new cookie, and a
 // provider that rotates refresh tokens ends the session if one is used twice.
 
-import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
+import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
 import type { Session } from './session.ts';
 
 /** A session and its `Set-Cookie` values. */

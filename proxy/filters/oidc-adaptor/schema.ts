@@ -1,13 +1,13 @@
 // Fields of the OIDCAdaptor, which redirects users to a login page.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { durationField } from '#proxy/primitives/duration.ts';
-import { flag, list, map, requiredText, text } from '#proxy/primitives/fields.ts';
-import { sourced } from '#proxy/primitives/sourced-text.ts';
-import { headerToken } from '../header-schema.ts';
-import { clientAuthMethod } from '../oauth-client-schema.ts';
-import { isServerUrl, serverUrl } from '../url-text.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { durationField } from '#proxy/common/primitives/schema/duration.ts';
+import { flag, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { headerToken } from '#proxy/toolkit/fields/header-schema.ts';
+import { clientAuthMethod } from '#proxy/toolkit/credentials/oauth-client-schema.ts';
+import { isServerUrl, serverUrl } from '#proxy/toolkit/fields/url-text.ts';
 
 const spec = z.strictObject({
   cookieName: requiredText('Prefix for the names of the session cookies.', 64)

@@ -4,11 +4,11 @@
 
 import { randomBytes } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
-import { forbidStoring } from '#proxy/exchange/no-store.ts';
-import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
-import { cookieOf } from '#proxy/exchange/cookies.ts';
-import { rawPathOf } from '#proxy/primitives/request-path.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { forbidStoring } from '#proxy/protocols/exchange/no-store.ts';
+import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
+import { cookieOf } from '#proxy/protocols/exchange/cookies.ts';
+import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { CookieSeal } from './sealed-cookies.ts';
 import { packSession, type Session, unpackSession } from './session.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { locationOf, LoginBrowser } from '#test/support/login-browser.ts';
-import { LoginServer } from '#test/support/login-server.ts';
+import { locationOf, LoginBrowser } from '#test/support/clients/login-browser.ts';
+import { LoginServer } from '#test/support/servers/login-server.ts';
 
 it('gives up after a few seconds on a provider that goes silent during a login', async () => {
   await using login = await LoginServer.start();

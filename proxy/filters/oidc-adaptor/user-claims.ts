@@ -1,7 +1,7 @@
 // The claims that servers receive in `X-User-Info`: the ID token's claims, followed by those found only in UserInfo.
 
-import type { Mapping } from '#proxy/primitives/mapping.ts';
-import { jsonObjectIn } from '../oauth-client.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { jsonObjectIn } from '#proxy/toolkit/credentials/oauth-client.ts';
 import type { Session } from './session.ts';
 
 /** JSON in base64. The ID token wins, and its text is kept, because parsing would round large numbers. */

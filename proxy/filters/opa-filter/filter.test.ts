@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { TestDeps } from '#test/support/pipeline-kit.ts';
-import { BodyProbe } from '#test/support/body-probe.ts';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
+import { BodyProbe } from '#test/support/harness/body-probe.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { readBundle } from './bundle.ts';
 import { opaFilter } from './filter.ts';
 

@@ -1,11 +1,11 @@
 // OPAFilter: evaluates a policy for each request. If the policy fails in any way, the request is rejected.
 
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
-import { maxBuiltBytes } from '#proxy/pipeline/built-memory.ts';
+import { maxBuiltBytes } from '#proxy/pipeline/build/built-memory.ts';
 import { defineFilter, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { withRequestBody } from '#proxy/pipeline/later.ts';
-import { withMemory } from '#proxy/template/limits.ts';
+import { withMemory } from '#proxy/toolkit/template/limits.ts';
 import { inputReader } from './input.ts';
 import { loadPolicy, reasonOf } from './policy.ts';
 import { opaFilterSchema } from './schema.ts';

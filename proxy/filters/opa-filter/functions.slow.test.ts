@@ -6,19 +6,19 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { FilterBench } from '#test/support/filter-run.ts';
-import { skippedBecause } from '#test/support/judged.ts';
-import { TestDeps } from '#test/support/pipeline-kit.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
+import { skippedBecause } from '#test/support/full-run.ts';
+import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { fc } from '#test/support/property.ts';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { noteDecompressed } from '#proxy/pipeline/built-memory.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { noteDecompressed } from '#proxy/pipeline/build/built-memory.ts';
 import { opaFilter } from './filter.ts';
 import { hostFunctions } from './functions.ts';
 import { loadPolicy } from './policy.ts';
 import { parseValue, Unsupported } from './values.ts';
 
-const installed = spawnSync('bash', [path.join(import.meta.dirname, '../../../hack/test-servers/opa.sh')], {
+const installed = spawnSync('bash', [path.join(import.meta.dirname, '../../../hack/install/test-servers/opa.sh')], {
   encoding: 'utf8',
 });
 const reason = installed.status === 0 ? '' : skippedBecause(installed.stderr.trim().split('\n').at(-1) ?? '');

@@ -3,12 +3,12 @@
 // may be a deny rule. Their cost is linear in the size of arguments and result, which the policy pays for in steps.
 
 import { createHmac, hash, timingSafeEqual } from 'node:crypto';
-import { jsonSize } from '#proxy/primitives/json-size.ts';
-import { bytesOfText, textOfBytes } from '#proxy/template/bytes.ts';
-import { sprintf } from '#proxy/template/format.ts';
-import { beginRun, spendMemory } from '#proxy/template/limits.ts';
-import { quote } from '#proxy/template/quote.ts';
-import { JsonNumber } from '#proxy/template/values.ts';
+import { jsonSize } from '#proxy/common/primitives/schema/json-size.ts';
+import { bytesOfText, textOfBytes } from '#proxy/toolkit/template/bytes.ts';
+import { sprintf } from '#proxy/toolkit/template/formats/format.ts';
+import { beginRun, spendMemory } from '#proxy/toolkit/template/limits.ts';
+import { quote } from '#proxy/toolkit/template/formats/quote.ts';
+import { JsonNumber } from '#proxy/toolkit/template/values.ts';
 import { queryBytes } from './input.ts';
 import { isInteger, parseValue, printValue, Unsupported, validText, type Value } from './values.ts';
 import { readYaml } from './yaml-reader.ts';

@@ -1,9 +1,9 @@
 // The request data that a policy sees as `input.request`.
 
 import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
-import { decodedPathOf, escapeAt } from '#proxy/primitives/decoded-path.ts';
-import { normalizedPathOf } from '#proxy/primitives/path-readings.ts';
-import { rawQueryOf } from '#proxy/primitives/request-path.ts';
+import { decodedPathOf, escapeAt } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
+import { rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { validText } from './values.ts';
 
 type ReadInput = (request: PipelineRequest, ctx: Pick<RequestContext, 'realIp' | 'sentTarget'>, body: string) => object;

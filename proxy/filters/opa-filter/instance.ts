@@ -1,8 +1,8 @@
 // One instance of a compiled policy, driven through OPA's WebAssembly ABI (version 1). OPA's package for JavaScript is of no
 // use here: it passes values through JSON.parse(), which rounds numbers and loses bytes, and its functions cannot be replaced.
 
-import { bytesOfText, textOfBytes } from '#proxy/template/bytes.ts';
-import { fuelName } from '#proxy/wasm/fuel.ts';
+import { bytesOfText, textOfBytes } from '#proxy/toolkit/template/bytes.ts';
+import { fuelName } from '#proxy/toolkit/wasm/fuel.ts';
 import { parseValue, printValue, type Value } from './values.ts';
 
 /** In pages of 64 KiB. */

@@ -1,6 +1,6 @@
 // Evaluates a compiled policy. The module may come from a tenant, so its steps and its memory are limited.
 
-import { ModuleError, withFuel } from '#proxy/wasm/fuel.ts';
+import { ModuleError, withFuel } from '#proxy/toolkit/wasm/fuel.ts';
 import { BundleError, readBundle } from './bundle.ts';
 import { hostFunctions } from './functions.ts';
 import { engine, fuel, PolicyInstance } from './instance.ts';

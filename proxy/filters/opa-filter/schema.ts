@@ -1,9 +1,9 @@
 // Fields of the OPAFilter, which evaluates a policy written in Rego.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { flag, requiredText, statusCode, text } from '#proxy/primitives/fields.ts';
-import { sourced } from '#proxy/primitives/sourced-text.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { flag, requiredText, statusCode, text } from '#proxy/common/primitives/schema/fields.ts';
+import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 
 const spec = z.strictObject({
   defaultStatus: statusCode('Status code of a refusal.', 200).default(403),

@@ -1,8 +1,8 @@
 // Values of Rego, as host functions get and return them. Numbers keep their digits. Strings are bytes, as in Go: those that
-// are not UTF-8 are kept as lone surrogates (proxy/template/bytes.ts).
+// are not UTF-8 are kept as lone surrogates (proxy/toolkit/template/bytes.ts).
 
-import { bytesOfText, textOfBytes } from '#proxy/template/bytes.ts';
-import { compareTexts, JsonNumber } from '#proxy/template/values.ts';
+import { bytesOfText, textOfBytes } from '#proxy/toolkit/template/bytes.ts';
+import { compareTexts, JsonNumber } from '#proxy/toolkit/template/values.ts';
 
 /** Sets and objects that parseValue() returns are in Rego's order. */
 export type Value = null | boolean | JsonNumber | string | Value[] | Map<Value, Value> | Set<Value>;

@@ -2,10 +2,10 @@
 // JSON. The parser here implements YAML 1.2, so this rejects the syntax on which the two differ.
 
 import { COLLECTION_STYLE, EVENT_ID, getScalarValue, SCALAR_STYLE, YAMLException } from 'js-yaml';
-import { readInt } from '#proxy/template/constants.ts';
-import { LimitFault } from '#proxy/template/errors.ts';
-import { JsonNumber } from '#proxy/template/values.ts';
-import { meteredEvents } from '#proxy/template/yaml.ts';
+import { readInt } from '#proxy/toolkit/template/constants.ts';
+import { LimitFault } from '#proxy/toolkit/template/errors.ts';
+import { JsonNumber } from '#proxy/toolkit/template/values.ts';
+import { meteredEvents } from '#proxy/toolkit/template/formats/yaml.ts';
 import { Unsupported, type Value } from './values.ts';
 
 type Event = ReturnType<typeof meteredEvents>[number];

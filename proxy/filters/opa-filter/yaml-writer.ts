@@ -1,7 +1,7 @@
 // `yaml.marshal`. Writes the same text as Go's yaml.v2, and refuses the strings that would need escapes there.
 
-import { formatFloat } from '#proxy/template/floats.ts';
-import { JsonNumber } from '#proxy/template/values.ts';
+import { formatFloat } from '#proxy/toolkit/template/formats/floats.ts';
+import { JsonNumber } from '#proxy/toolkit/template/values.ts';
 import { printValue, Unsupported, type Value } from './values.ts';
 import { resolvePlain } from './yaml-reader.ts';
 

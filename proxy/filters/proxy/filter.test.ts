@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import type { UpstreamContent } from '#proxy/contract/units.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
-import { allowAll } from '#proxy/primitives/connect-policy.ts';
+import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import type { Upstream, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { createUpstream } from '#proxy/upstream/upstream-instance.ts';
 import {
@@ -16,10 +16,10 @@ import {
   testContext,
   TestDeps,
   testRequest,
-} from '#test/support/pipeline-kit.ts';
-import { answer, type RawOrigin, startRawOrigin } from '#test/support/raw-origin.ts';
-import { PushBody, textBody } from '#test/support/upstream-call.ts';
-import { upstreamContentOf } from '#test/support/upstream-content.ts';
+} from '#test/support/harness/pipeline-deps.ts';
+import { answer, type RawOrigin, startRawOrigin } from '#test/support/servers/raw-origin.ts';
+import { PushBody, textBody } from '#test/support/harness/upstream-call.ts';
+import { upstreamContentOf } from '#test/support/fixtures/upstream-content.ts';
 import { proxy } from './filter.ts';
 
 const cleanUps: (() => unknown)[] = [];

@@ -1,9 +1,9 @@
 // Proxy: sends the request to a server of the first matching pool.
 
-import { CacheOffer } from '#proxy/cache/offer.ts';
-import { PoolCache } from '#proxy/cache/pool-cache.ts';
-import { cacheStoreOf } from '#proxy/cache/store.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
+import { CacheOffer } from '#proxy/toolkit/cache/offer.ts';
+import { PoolCache } from '#proxy/toolkit/cache/pool-cache.ts';
+import { cacheStoreOf } from '#proxy/toolkit/cache/store/store.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { defaultNamespace } from '#proxy/pipeline/context.ts';
 import {
   defineFilter,
@@ -12,10 +12,10 @@ import {
   type HandleResult,
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
-import { Compression } from '../compression.ts';
-import { createMirror, type Mirror } from '../mirror-call.ts';
-import { type CompiledPool, failCall, failuresOf, PoolCall, Pools } from '../pool-call.ts';
-import { compileRequestMatcher } from '../request-matcher.ts';
+import { Compression } from '#proxy/toolkit/compression/compression.ts';
+import { createMirror, type Mirror } from '#proxy/toolkit/pools/mirror-call.ts';
+import { type CompiledPool, failCall, failuresOf, PoolCall, Pools } from '#proxy/toolkit/pools/pool-call.ts';
+import { compileRequestMatcher } from '#proxy/toolkit/pools/request-matcher.ts';
 import { proxySchema } from './schema.ts';
 
 interface ProxyPool extends CompiledPool {

@@ -1,15 +1,15 @@
 // Fields of the Proxy filter, which sends the request to a server of the first matching pool.
 
 import { z } from 'zod';
-import { durationMs } from '#proxy/primitives/duration.ts';
-import { integer, list } from '#proxy/primitives/fields.ts';
-import { inactiveFields } from '#proxy/primitives/shape.ts';
-import { defineFilterSchema, type PoolUse } from '#proxy/contract/filter-schema.ts';
-import { compressionEvents, proxyCompressionSchema } from '../compression-schema.ts';
-import { cacheEvents, hasCache } from '../memory-cache-schema.ts';
-import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
-import { checkMainPool, checkPool } from '../pool-rules.ts';
-import { poolSchema } from '../pool-schema.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { integer, list } from '#proxy/common/primitives/schema/fields.ts';
+import { inactiveFields } from '#proxy/common/primitives/schema/shape.ts';
+import { defineFilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
+import { compressionEvents, proxyCompressionSchema } from '#proxy/toolkit/compression/compression-schema.ts';
+import { cacheEvents, hasCache } from '#proxy/toolkit/cache/schema.ts';
+import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
+import { checkMainPool, checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
+import { poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 
 const bytes = Number.MAX_SAFE_INTEGER;
 

@@ -1,9 +1,9 @@
 // Identifies the clients of a limit.
 
-import { cookieOf } from '#proxy/exchange/cookies.ts';
-import { claimsOfVerified, claimValues } from '#proxy/jwt/claims.ts';
+import { cookieOf } from '#proxy/protocols/exchange/cookies.ts';
+import { claimsOfVerified, claimValues } from '#proxy/toolkit/credentials/jwt/claims.ts';
 import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
-import { clientNetwork } from '#proxy/primitives/ip.ts';
+import { clientNetwork } from '#proxy/common/primitives/net/ip.ts';
 import type { LimitBy } from './schema.ts';
 
 export type ClientOf = (ctx: RequestContext, request: PipelineRequest) => string;

@@ -1,13 +1,13 @@
 // Builds the entries of `urls`, each with its limit. A limit is named after its entry and policy, so all threads and proxies
 // find the same counters, and an update that changes neither keeps them.
 
-import type { LimitHeaders } from '#proxy/limits/limit-headers.ts';
-import { RateLimit } from '#proxy/limits/rate-limit.ts';
+import type { LimitHeaders } from '#proxy/upstream/limits/limit-headers.ts';
+import { RateLimit } from '#proxy/upstream/limits/rate-limit.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import { canonicalJson } from '#proxy/primitives/canonical.ts';
-import { sha256 } from '#proxy/primitives/crypto/digest.ts';
-import { rateOf } from '../rate-schema.ts';
-import { type StringTest, compileStringMatcher } from '../string-matcher.ts';
+import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import { rateOf } from '#proxy/toolkit/pools/rate-schema.ts';
+import { type StringTest, compileStringMatcher } from '#proxy/toolkit/fields/string-matcher.ts';
 import { clientBy, type ClientOf, describeClients } from './clients.ts';
 import type { RateLimiterSpec } from './schema.ts';
 

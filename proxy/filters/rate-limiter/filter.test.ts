@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { FilterBench } from '#test/support/filter-run.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { rateLimiter } from './filter.ts';
 
 const twoPerSecond = { name: 'p', limitForPeriod: 2, limitRefreshPeriod: '1s', timeoutDuration: '0s' };

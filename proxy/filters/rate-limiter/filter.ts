@@ -1,11 +1,11 @@
 // RateLimiter: the first entry of `urls` that matches a request decides whether it continues immediately, waits for a
-// permit, or is rejected. The counting is in proxy/limits.
+// permit, or is rejected. The counting is in proxy/upstream/limits.
 
-import type { LiveState } from '#proxy/contract/live-state.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { LimitHeaders, setRefusalHeaders } from '#proxy/limits/limit-headers.ts';
-import { refused } from '#proxy/limits/meter.ts';
+import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { LimitHeaders, setRefusalHeaders } from '#proxy/upstream/limits/limit-headers.ts';
+import { refused } from '#proxy/upstream/limits/meter.ts';
 import {
   type FilterInstance,
   type FilterScope,
@@ -14,8 +14,8 @@ import {
   defineFilter,
 } from '#proxy/pipeline/filter.ts';
 import { afterDelay } from '#proxy/pipeline/later.ts';
-import { CidrSet } from '#proxy/primitives/ip.ts';
-import { matchPath } from '../path-match.ts';
+import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
+import { matchPath } from '#proxy/toolkit/fields/path-match.ts';
 import { compileEntries, type Entry } from './entries.ts';
 import { type RateLimiterSpec, rateLimiterSchema } from './schema.ts';
 

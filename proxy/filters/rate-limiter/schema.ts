@@ -1,11 +1,19 @@
 // Fields of the RateLimiter filter, which limits the request rate by method and path.
 
 import { z } from 'zod';
-import { cidrField, integer, list, methodList, requiredText, statusCode, text } from '#proxy/primitives/fields.ts';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { headerName } from '../header-schema.ts';
-import { checkRate, rateFields } from '../rate-schema.ts';
-import { stringMatcherSchema } from '../string-matcher-schema.ts';
+import {
+  cidrField,
+  integer,
+  list,
+  methodList,
+  requiredText,
+  statusCode,
+  text,
+} from '#proxy/common/primitives/schema/fields.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
+import { checkRate, rateFields } from '#proxy/toolkit/pools/rate-schema.ts';
+import { stringMatcherSchema } from '#proxy/toolkit/fields/string-matcher-schema.ts';
 
 const limitBySchema = z
   .strictObject({

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
 import { redirectorV2 } from './filter.ts';
 
 function run(

@@ -2,9 +2,9 @@
 // there are no redirect loops, unless `always` is set.
 
 import { type RequestContext, defineFilter } from '#proxy/pipeline/filter.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { escapePath, rawPathOf, rawQueryOf, rawRest } from '#proxy/primitives/request-path.ts';
-import { redirect } from '../redirect.ts';
+import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { escapePath, rawPathOf, rawQueryOf, rawRest } from '#proxy/common/primitives/paths/request-path.ts';
+import { redirect } from '#proxy/toolkit/fields/redirect.ts';
 import { redirectorV2Schema } from './schema.ts';
 
 export const redirectorV2 = defineFilter({

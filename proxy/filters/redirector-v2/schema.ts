@@ -1,9 +1,9 @@
 // Fields of the RedirectorV2 filter, which match those of the Gateway API's redirect filter.
 
 import { z } from 'zod';
-import { flag, integer, text } from '#proxy/primitives/fields.ts';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { hostField, redirectCode } from '../url-schema.ts';
+import { flag, integer, text } from '#proxy/common/primitives/schema/fields.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { hostField, redirectCode } from '#proxy/toolkit/fields/url-schema.ts';
 
 const path = z
   .strictObject({

@@ -2,11 +2,11 @@
 // change, the request continues.
 
 import { type PipelineRequest, defineFilter } from '#proxy/pipeline/filter.ts';
-import { decodeEscapes } from '#proxy/primitives/decoded-path.ts';
-import { aboveRoot, PathError, plainPathOf, settledPath } from '#proxy/primitives/path-readings.ts';
-import { beginEffort, compile } from '#proxy/primitives/regexp.ts';
-import { escapePath, rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
-import { redirect } from '../redirect.ts';
+import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { aboveRoot, PathError, plainPathOf, settledPath } from '#proxy/common/primitives/paths/path-readings.ts';
+import { beginEffort, compile } from '#proxy/common/primitives/text/regexp.ts';
+import { escapePath, rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { redirect } from '#proxy/toolkit/fields/redirect.ts';
 import { compileLocation } from './location.ts';
 import { redirectorSchema } from './schema.ts';
 

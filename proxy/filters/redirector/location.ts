@@ -6,8 +6,8 @@
 //   https://new.test$1      /old.evil.test   https://new.test.evil…  https://new.test/.evil…
 //   https://$1.new.test/    /evil.test/x     https://evil.test/x.n…  no redirect
 
-import { compile } from '#proxy/primitives/regexp.ts';
-import { escapeUrl } from '#proxy/primitives/request-path.ts';
+import { compile } from '#proxy/common/primitives/text/regexp.ts';
+import { escapeUrl } from '#proxy/common/primitives/paths/request-path.ts';
 
 /** Returns null if there must be no redirect. */
 export type ToLocation = (result: string) => string | null;

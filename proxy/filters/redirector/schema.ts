@@ -1,9 +1,9 @@
 // Fields of the Redirector filter, which redirects by a regular expression.
 
 import { z } from 'zod';
-import { regexpField, text } from '#proxy/primitives/fields.ts';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { checkGroups, redirectCode } from '../url-schema.ts';
+import { regexpField, text } from '#proxy/common/primitives/schema/fields.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { checkGroups, redirectCode } from '#proxy/toolkit/fields/url-schema.ts';
 
 export const redirectorSchema = defineFilterSchema({
   kind: 'Redirector',

@@ -1,7 +1,7 @@
 // RemoteFilter: sends the request and response to a server, which returns their modified versions. Without a valid
 // reply in time, the client gets 503, because that server may be protecting the backends.
 
-import type { ProxyError } from '#proxy/exchange/error.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import {
   defineFilter,
@@ -10,8 +10,8 @@ import {
   type PipelineRequest,
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
-import { wholeRequest, wholeResponse } from '#proxy/pipeline/whole-body.ts';
-import { durationMs } from '#proxy/primitives/duration.ts';
+import { wholeRequest, wholeResponse } from '#proxy/pipeline/bodies/whole-body.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { applyReply, messageOf, readReply } from './messages.ts';
 import { remoteFilterSchema } from './schema.ts';
 

@@ -2,11 +2,11 @@
 // (`X-User-Id`) and a list of values, bodies are in base64.
 
 import { z } from 'zod';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { normalizedPathOf } from '#proxy/primitives/path-readings.ts';
+import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
 import {
   escapePath,
   escapeUrl,
@@ -14,7 +14,7 @@ import {
   headerText,
   rawPathOf,
   rawQueryOf,
-} from '#proxy/primitives/request-path.ts';
+} from '#proxy/common/primitives/paths/request-path.ts';
 
 export interface Message {
   readonly request: PipelineRequest;

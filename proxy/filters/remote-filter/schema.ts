@@ -1,9 +1,9 @@
 // Fields of the RemoteFilter, which lets an external server change requests and responses.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { durationField } from '#proxy/primitives/duration.ts';
-import { flag } from '#proxy/primitives/fields.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { durationField } from '#proxy/common/primitives/schema/duration.ts';
+import { flag } from '#proxy/common/primitives/schema/fields.ts';
 
 export const remoteFilterSchema = defineFilterSchema({
   kind: 'RemoteFilter',

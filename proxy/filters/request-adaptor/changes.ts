@@ -1,15 +1,15 @@
 // The changes that a spec or the output of a template describes, ready to be applied to a request.
 
 import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
-import { replaceRequestBody } from '#proxy/pipeline/whole-body.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { PathError, settledPath } from '#proxy/primitives/path-readings.ts';
-import { joinedPath, leavesPrefix, replacedPath, withoutHost } from '#proxy/primitives/path-rewrite.ts';
-import { beginEffort, compile } from '#proxy/primitives/regexp.ts';
-import { escapePath, rawPathOf, rawQueryOf, rawRest } from '#proxy/primitives/request-path.ts';
-import { bytesOfText } from '#proxy/template/bytes.ts';
-import { type HeaderEdit, compileHeaderEdit } from '../header-edit.ts';
-import { settlePath } from '../path-match.ts';
+import { replaceRequestBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { PathError, settledPath } from '#proxy/common/primitives/paths/path-readings.ts';
+import { joinedPath, leavesPrefix, replacedPath, withoutHost } from '#proxy/common/primitives/paths/path-rewrite.ts';
+import { beginEffort, compile } from '#proxy/common/primitives/text/regexp.ts';
+import { escapePath, rawPathOf, rawQueryOf, rawRest } from '#proxy/common/primitives/paths/request-path.ts';
+import { bytesOfText } from '#proxy/toolkit/template/bytes.ts';
+import { type HeaderEdit, compileHeaderEdit } from '#proxy/toolkit/fields/header-edit.ts';
+import { settlePath } from '#proxy/toolkit/fields/path-match.ts';
 import type { RequestChangesSpec } from './schema.ts';
 
 export interface RequestChanges {

@@ -1,10 +1,10 @@
 import { gzipSync, gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { BodyProbe } from '#test/support/body-probe.ts';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { testRequest } from '#test/support/pipeline-kit.ts';
-import { BufferBody, readWhole } from '#proxy/exchange/body.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { BodyProbe } from '#test/support/harness/body-probe.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { testRequest } from '#test/support/harness/pipeline-deps.ts';
+import { BufferBody, readWhole } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { requestAdaptor } from './filter.ts';
 

@@ -4,7 +4,7 @@
 //
 // The body is only read completely, up to 4 MiB, to sign it or to check a compressed one. Otherwise it streams.
 
-import type { ProxyError } from '#proxy/exchange/error.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import {
   type FilterInstance,
@@ -14,15 +14,15 @@ import {
   type RequestContext,
   defineFilter,
 } from '#proxy/pipeline/filter.ts';
-import { keepBuilt, refusalToKeep } from '#proxy/pipeline/built-memory.ts';
+import { keepBuilt, refusalToKeep } from '#proxy/pipeline/build/built-memory.ts';
 import { type ResultOrToken, withRequestBody } from '#proxy/pipeline/later.ts';
-import { LimitedBody } from '#proxy/pipeline/limited-body.ts';
-import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
-import { compressRequest, decompressRequest } from '../gzip.ts';
-import { checkPrintedPath } from '../path-match.ts';
-import type { Signer } from '../signer.ts';
-import { changesOf } from '../template-changes.ts';
-import { FilterTemplate } from '../template-run.ts';
+import { LimitedBody } from '#proxy/pipeline/bodies/limited-body.ts';
+import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { compressRequest, decompressRequest } from '#proxy/toolkit/compression/gzip.ts';
+import { checkPrintedPath } from '#proxy/toolkit/fields/path-match.ts';
+import type { Signer } from '#proxy/toolkit/credentials/signature/signer.ts';
+import { changesOf } from '#proxy/toolkit/template/http/template-changes.ts';
+import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
 import { type RequestChanges, applyChanges, compileChanges, mergeChanges } from './changes.ts';
 import { type RequestAdaptorSpec, requestAdaptorSchema, requestChangesSchema } from './schema.ts';
 import { signerOf } from './sign.ts';

@@ -1,13 +1,13 @@
 // Fields of the RequestAdaptor filter, which changes requests before they reach a server.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { list, regexpField, text } from '#proxy/primitives/fields.ts';
-import { codingFields, checkCoding } from '../coding-schema.ts';
-import { headerEditSchema } from '../header-edit-schema.ts';
-import { signerFields } from '../signer-schema.ts';
-import { checkTemplate, namespacesRead, templateFields } from '../template-schema.ts';
-import { checkGroups, hostField } from '../url-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { list, regexpField, text } from '#proxy/common/primitives/schema/fields.ts';
+import { codingFields, checkCoding } from '#proxy/toolkit/compression/coding-schema.ts';
+import { headerEditSchema } from '#proxy/toolkit/fields/header-edit-schema.ts';
+import { signerFields } from '#proxy/toolkit/credentials/signature/signer-schema.ts';
+import { checkTemplate, namespacesRead, templateFields } from '#proxy/toolkit/template/http/template-schema.ts';
+import { checkGroups, hostField } from '#proxy/toolkit/fields/url-schema.ts';
 
 const prefix = (description: string) =>
   text(description, 2048).refine((value) => value === '' || value.startsWith('/'), {

@@ -1,8 +1,8 @@
 // Creates the signer for the `sign` field.
 
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import { awsLiteral, plainLiteral } from '../signer-schema.ts';
-import { Signer } from '../signer.ts';
+import { awsLiteral, plainLiteral } from '#proxy/toolkit/credentials/signature/signer-schema.ts';
+import { Signer } from '#proxy/toolkit/credentials/signature/signer.ts';
 import type { SignSpec } from './schema.ts';
 
 export function signerOf(spec: SignSpec, scope: Pick<FilterScope, 'value'>): Signer {

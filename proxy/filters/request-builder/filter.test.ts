@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { requestBuilder } from './filter.ts';
 

@@ -1,6 +1,6 @@
 // RequestBuilder: builds a request from a template, or copies one from another namespace.
 
-import { BufferBody } from '#proxy/exchange/body.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import {
   type FilterScope,
   type HandleResult,
@@ -8,13 +8,13 @@ import {
   type RequestContext,
   defineFilter,
 } from '#proxy/pipeline/filter.ts';
-import { wholeRequest } from '#proxy/pipeline/whole-body.ts';
-import { rawPathOf } from '#proxy/primitives/request-path.ts';
-import { Fault } from '#proxy/template/errors.ts';
-import type { Output } from '#proxy/template/template.ts';
-import { bodyField, fieldsOf, headersField, textField } from '../built-message.ts';
-import { checkPrintedPath } from '../path-match.ts';
-import { FilterTemplate, failBuild } from '../template-run.ts';
+import { wholeRequest } from '#proxy/pipeline/bodies/whole-body.ts';
+import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { Fault } from '#proxy/toolkit/template/errors.ts';
+import type { Output } from '#proxy/toolkit/template/template.ts';
+import { bodyField, fieldsOf, headersField, textField } from '#proxy/toolkit/template/http/built-message.ts';
+import { checkPrintedPath } from '#proxy/toolkit/fields/path-match.ts';
+import { FilterTemplate, failBuild } from '#proxy/toolkit/template/http/template-run.ts';
 import { formField } from './form.ts';
 import { requestBuilderSchema } from './schema.ts';
 import { parseUrl } from './url.ts';

@@ -1,9 +1,9 @@
 // Builds multipart/form-data bodies (RFC 7578).
 
-import { bytesOfText } from '#proxy/template/bytes.ts';
-import { Fault } from '#proxy/template/errors.ts';
-import { type Dict, isDict } from '#proxy/template/values.ts';
-import { textField } from '../built-message.ts';
+import { bytesOfText } from '#proxy/toolkit/template/bytes.ts';
+import { Fault } from '#proxy/toolkit/template/errors.ts';
+import { type Dict, isDict } from '#proxy/toolkit/template/values.ts';
+import { textField } from '#proxy/toolkit/template/http/built-message.ts';
 
 export interface Form {
   readonly contentType: string;

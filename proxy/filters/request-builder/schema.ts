@@ -1,9 +1,9 @@
 // Fields of RequestBuilder.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { text } from '#proxy/primitives/fields.ts';
-import { checkSource, namespacesRead, templateFields } from '../template-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { text } from '#proxy/common/primitives/schema/fields.ts';
+import { checkSource, namespacesRead, templateFields } from '#proxy/toolkit/template/http/template-schema.ts';
 
 export const requestBuilderSchema = defineFilterSchema({
   kind: 'RequestBuilder',

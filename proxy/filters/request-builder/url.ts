@@ -1,8 +1,8 @@
 // Parses the URL that a template prints. It may contain text from a request, so characters that are not allowed in URLs are
 // escaped.
 
-import { Fault } from '#proxy/template/errors.ts';
-import { bytesOfText } from '#proxy/template/bytes.ts';
+import { Fault } from '#proxy/toolkit/template/errors.ts';
+import { bytesOfText } from '#proxy/toolkit/template/bytes.ts';
 
 export interface BuiltUrl {
   readonly scheme: 'http' | 'https';

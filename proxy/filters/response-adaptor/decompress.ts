@@ -1,12 +1,12 @@
 // Decompresses a response. Bodies with a known length of up to 4 MiB are decompressed before the flow continues, so
 // that errors can be handled. Larger bodies, and those of unknown length, are decompressed while they stream.
 
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { keepBuilt, refusalToKeep } from '#proxy/pipeline/built-memory.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { keepBuilt, refusalToKeep } from '#proxy/pipeline/build/built-memory.ts';
 import type { PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { type ResultOrToken, withResponseBody } from '#proxy/pipeline/later.ts';
-import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
-import { decompressResponse } from '../gzip.ts';
+import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { decompressResponse } from '#proxy/toolkit/compression/gzip.ts';
 
 export function decompress(ctx: RequestContext, response: PipelineResponse): ResultOrToken {
   const { body } = response;

@@ -1,11 +1,11 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { BodyProbe } from '#test/support/body-probe.ts';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { BufferBody, readWhole } from '#proxy/exchange/body.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { keptBytes, memoryBudget } from '#proxy/exchange/memory-budget.ts';
-import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
+import { BodyProbe } from '#test/support/harness/body-probe.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { BufferBody, readWhole } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { keptBytes, memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { responseAdaptor } from './filter.ts';
 
 type Fields = Readonly<Record<string, string>>;

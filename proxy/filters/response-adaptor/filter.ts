@@ -2,12 +2,12 @@
 
 import { defineFilter, type PipelineResponse } from '#proxy/pipeline/filter.ts';
 import type { ResultOrToken } from '#proxy/pipeline/later.ts';
-import { replaceResponseBody } from '#proxy/pipeline/whole-body.ts';
-import { bytesOfText } from '#proxy/template/bytes.ts';
-import { compressResponse, isGzip } from '../gzip.ts';
-import { type HeaderEdit, compileHeaderEdit } from '../header-edit.ts';
-import { changesOf } from '../template-changes.ts';
-import { FilterTemplate } from '../template-run.ts';
+import { replaceResponseBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { bytesOfText } from '#proxy/toolkit/template/bytes.ts';
+import { compressResponse, isGzip } from '#proxy/toolkit/compression/gzip.ts';
+import { type HeaderEdit, compileHeaderEdit } from '#proxy/toolkit/fields/header-edit.ts';
+import { changesOf } from '#proxy/toolkit/template/http/template-changes.ts';
+import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
 import { decompress } from './decompress.ts';
 import { type ResponseChangesSpec, responseAdaptorSchema, responseChangesSchema } from './schema.ts';
 

@@ -1,11 +1,11 @@
 // Fields of the ResponseAdaptor filter, which changes responses before the client receives them.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { text } from '#proxy/primitives/fields.ts';
-import { codingFields, checkCoding } from '../coding-schema.ts';
-import { headerEditSchema } from '../header-edit-schema.ts';
-import { checkTemplate, namespacesRead, templateFields } from '../template-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { text } from '#proxy/common/primitives/schema/fields.ts';
+import { codingFields, checkCoding } from '#proxy/toolkit/compression/coding-schema.ts';
+import { headerEditSchema } from '#proxy/toolkit/fields/header-edit-schema.ts';
+import { checkTemplate, namespacesRead, templateFields } from '#proxy/toolkit/template/http/template-schema.ts';
 
 /** The fields that a template may also set. */
 const changes = {

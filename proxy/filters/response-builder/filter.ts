@@ -1,12 +1,12 @@
 // ResponseBuilder: builds a response from a template, or takes one from another namespace.
 
-import { BufferBody } from '#proxy/exchange/body.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { type PipelineResponse, defineFilter } from '#proxy/pipeline/filter.ts';
-import { Fault } from '#proxy/template/errors.ts';
-import type { Output } from '#proxy/template/template.ts';
-import { bodyField, fieldsOf, headersField, textField } from '../built-message.ts';
-import { FilterTemplate } from '../template-run.ts';
-import { stateType } from '../text-type.ts';
+import { Fault } from '#proxy/toolkit/template/errors.ts';
+import type { Output } from '#proxy/toolkit/template/template.ts';
+import { bodyField, fieldsOf, headersField, textField } from '#proxy/toolkit/template/http/built-message.ts';
+import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
+import { stateType } from '#proxy/toolkit/fields/text-type.ts';
 import { responseBuilderSchema } from './schema.ts';
 
 export const responseBuilder = defineFilter({

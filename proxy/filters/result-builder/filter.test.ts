@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { FilterBench } from '#test/support/filter-run.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { resultBuilder } from './filter.ts';
 
 describe('ResultBuilder', () => {

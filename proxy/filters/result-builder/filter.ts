@@ -1,8 +1,8 @@
 // ResultBuilder: uses the output of its template as the result of the node.
 
 import { defineFilter } from '#proxy/pipeline/filter.ts';
-import { parseYaml } from '#proxy/template/yaml.ts';
-import { FilterTemplate } from '../template-run.ts';
+import { parseYaml } from '#proxy/toolkit/template/formats/yaml.ts';
+import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
 import { builtResults, resultBuilderSchema } from './schema.ts';
 
 export const resultBuilder = defineFilter({

@@ -1,8 +1,8 @@
 // Fields of ResultBuilder.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { checkRequiredTemplate, namespacesRead, templateFields } from '../template-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { checkRequiredTemplate, namespacesRead, templateFields } from '#proxy/toolkit/template/http/template-schema.ts';
 
 /** Results that a template can choose. */
 export const builtResults: readonly string[] = Array.from({ length: 10 }, (_, n) => `result${n}`);

@@ -1,14 +1,14 @@
 // Compiles the actions of a step.
 
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
-import { declaredOver, LimitedBody, needsCounting } from '#proxy/pipeline/limited-body.ts';
-import { hasParentSegment, joinedPath, leavesPrefix } from '#proxy/primitives/path-rewrite.ts';
-import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
-import { forHeader, forJson, forMarkup, forPath, forUrl, toBytes } from '#proxy/variables/bytes.ts';
-import { compileText, compileUrl } from '#proxy/variables/text.ts';
-import type { Variables } from '#proxy/variables/variables.ts';
+import { declaredOver, LimitedBody, needsCounting } from '#proxy/pipeline/bodies/limited-body.ts';
+import { hasParentSegment, joinedPath, leavesPrefix } from '#proxy/common/primitives/paths/path-rewrite.ts';
+import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { forHeader, forJson, forMarkup, forPath, forUrl, toBytes } from '#proxy/toolkit/variables/bytes.ts';
+import { compileText, compileUrl } from '#proxy/toolkit/variables/text.ts';
+import type { Variables } from '#proxy/toolkit/variables/variables.ts';
 import { replacement, requestEdit, responseEdit, type ResponseEdit } from './headers.ts';
 import type { Run } from './run.ts';
 import type { Action } from './schema.ts';

@@ -1,10 +1,10 @@
 // Compiles the conditions of a step.
 
-import { CidrSet } from '#proxy/primitives/ip.ts';
-import { compile, type Regexp } from '#proxy/primitives/regexp.ts';
-import { toBytes } from '#proxy/variables/bytes.ts';
-import { compileText, constantOf } from '#proxy/variables/text.ts';
-import { settlePath } from '../path-match.ts';
+import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
+import { compile, type Regexp } from '#proxy/common/primitives/text/regexp.ts';
+import { toBytes } from '#proxy/toolkit/variables/bytes.ts';
+import { compileText, constantOf } from '#proxy/toolkit/variables/text.ts';
+import { settlePath } from '#proxy/toolkit/fields/path-match.ts';
 import type { Run } from './run.ts';
 import type { Condition } from './schema.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { FilterBench } from '#test/support/filter-run.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
 import { rewriter } from './filter.ts';
 import type { Action, Condition, Step } from './schema.ts';
 

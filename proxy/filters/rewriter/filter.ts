@@ -7,8 +7,8 @@ import {
   type PipelineResponse,
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
-import { beginEffort } from '#proxy/primitives/regexp.ts';
-import { variablesOf } from '#proxy/variables/variables.ts';
+import { beginEffort } from '#proxy/common/primitives/text/regexp.ts';
+import { variablesOf } from '#proxy/toolkit/variables/variables.ts';
 import { compileAction, compileResponseEdit, type Effect } from './actions.ts';
 import { compileCondition, type Test } from './conditions.ts';
 import { Run } from './run.ts';

@@ -1,13 +1,13 @@
 // Compiles the actions that change headers.
 
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
-import { compile } from '#proxy/primitives/regexp.ts';
-import type { Getter } from '#proxy/variables/built-in.ts';
-import { forHeader, forUrl, toBytes } from '#proxy/variables/bytes.ts';
-import { compileText, constantOf } from '#proxy/variables/text.ts';
-import type { Variables } from '#proxy/variables/variables.ts';
-import { addVary } from '../vary.ts';
+import { compile } from '#proxy/common/primitives/text/regexp.ts';
+import type { Getter } from '#proxy/toolkit/variables/built-in.ts';
+import { forHeader, forUrl, toBytes } from '#proxy/toolkit/variables/bytes.ts';
+import { compileText, constantOf } from '#proxy/toolkit/variables/text.ts';
+import type { Variables } from '#proxy/toolkit/variables/variables.ts';
+import { addVary } from '#proxy/toolkit/fields/vary.ts';
 import type { Action } from './schema.ts';
 
 export interface RequestEdit {

@@ -1,8 +1,8 @@
 // One request in a Rewriter, with the changes that wait for the end of the filter or for the response.
 
 import type { PipelineResponse } from '#proxy/pipeline/filter.ts';
-import { beginEffort } from '#proxy/primitives/regexp.ts';
-import type { Variables } from '#proxy/variables/variables.ts';
+import { beginEffort } from '#proxy/common/primitives/text/regexp.ts';
+import type { Variables } from '#proxy/toolkit/variables/variables.ts';
 import type { RequestEdit, ResponseEdit } from './headers.ts';
 
 export class Run {

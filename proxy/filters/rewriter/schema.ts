@@ -1,7 +1,7 @@
 // Fields of the Rewriter filter: steps, each with conditions and actions.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import {
   cidrField,
   flag,
@@ -11,8 +11,8 @@ import {
   requiredText,
   statusCode,
   text,
-} from '#proxy/primitives/fields.ts';
-import { headerName, headerToken } from '../header-schema.ts';
+} from '#proxy/common/primitives/schema/fields.ts';
+import { headerName, headerToken } from '#proxy/toolkit/fields/header-schema.ts';
 
 const maxTextLength = 16_384;
 /**

@@ -3,10 +3,10 @@ import { createServer, request as ask, type Server } from 'node:http';
 import { connect, createServer as createTcpServer, type AddressInfo, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
+import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { startWorld, type World } from '#test/support/world.ts';
-import { compileAllowed } from '../allowed-servers.ts';
+import { startWorld, type World } from '#test/support/gateway/world.ts';
+import { compileAllowed } from '#proxy/toolkit/pools/allowed-servers.ts';
 import { simpleHttpProxy } from './filter.ts';
 
 const rest = new AsyncDisposableStack();

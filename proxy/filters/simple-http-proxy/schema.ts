@@ -1,12 +1,12 @@
 // Fields of the SimpleHTTPProxy filter, a forward proxy.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { durationField } from '#proxy/primitives/duration.ts';
-import { integer, list, requiredText, text } from '#proxy/primitives/fields.ts';
-import { inactiveFields } from '#proxy/primitives/shape.ts';
-import { compileAllowed } from '../allowed-servers.ts';
-import { compressionEvents, compressionSchema } from '../compression-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { durationField } from '#proxy/common/primitives/schema/duration.ts';
+import { integer, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { inactiveFields } from '#proxy/common/primitives/schema/shape.ts';
+import { compileAllowed } from '#proxy/toolkit/pools/allowed-servers.ts';
+import { compressionEvents, compressionSchema } from '#proxy/toolkit/compression/compression-schema.ts';
 
 const bytes = Number.MAX_SAFE_INTEGER;
 

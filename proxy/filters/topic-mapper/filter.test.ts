@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { FilterBench } from '#test/support/filter-run.ts';
-import { device, hooksOf, message } from '#test/support/packet-bench.ts';
-import { packetContext } from '#proxy/mqtt/packet-request.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
+import { device, hooksOf, message } from '#test/support/harness/packet-bench.ts';
+import { packetContext } from '#proxy/features/mqtt/packet-request.ts';
 import { topicMapper } from './filter.ts';
 
 const route = [

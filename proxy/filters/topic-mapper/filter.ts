@@ -3,7 +3,7 @@
 
 import { defineFilter } from '#proxy/pipeline/filter.ts';
 import { packetOf } from '#proxy/pipeline/packet.ts';
-import { beginEffort, compile, type Regexp } from '#proxy/primitives/regexp.ts';
+import { beginEffort, compile, type Regexp } from '#proxy/common/primitives/text/regexp.ts';
 import { topicMapperSchema } from './schema.ts';
 
 export const topicMapper = defineFilter({

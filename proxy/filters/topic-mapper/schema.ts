@@ -1,8 +1,8 @@
 // Fields of TopicMapper, which turns the levels of an MQTT topic into a topic and headers for Kafka.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { integer, list, map, regexpField, requiredText, text } from '#proxy/primitives/fields.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { integer, list, map, regexpField, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 
 const policySchema = z.strictObject({
   name: requiredText('Name of the policy.'),

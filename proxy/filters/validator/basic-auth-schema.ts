@@ -1,11 +1,11 @@
 // Fields of basic authentication.
 
 import { z } from 'zod';
-import { text } from '#proxy/primitives/fields.ts';
-import { namesSource, sourced, type ValueSource } from '#proxy/primitives/sourced-text.ts';
-import { userLines } from '#proxy/passwords/user-file.ts';
-import { customDataSource } from '../custom-data.ts';
-import { checkLdap, ldapSchema } from './ldap-schema.ts';
+import { text } from '#proxy/common/primitives/schema/fields.ts';
+import { namesSource, sourced, type ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { userLines } from '#proxy/toolkit/credentials/passwords/user-file.ts';
+import { customDataSource } from '#proxy/toolkit/shared-data/custom-data.ts';
+import { checkLdap, ldapSchema } from './ldap/ldap-schema.ts';
 import { checkUsers } from './user-lists.ts';
 
 export const sourceOfFile = (file: string): ValueSource | null => (file === '' ? null : { file });

@@ -1,6 +1,6 @@
 // Extracts credentials from requests.
 
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 
 /**
  * The text after `scheme` (lower case) in Authorization, or null if there is none. Also null if there are two such

@@ -3,14 +3,14 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { exportSPKI, generateKeyPair, SignJWT } from 'jose';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { testRequest } from '#test/support/pipeline-kit.ts';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { signatureOf, signingKey } from '../signature.ts';
-import { plainLiteral } from '../signer-schema.ts';
-import { Signer } from '../signer.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { testRequest } from '#test/support/harness/pipeline-deps.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { signatureOf, signingKey } from '#proxy/toolkit/credentials/signature/signature.ts';
+import { plainLiteral } from '#proxy/toolkit/credentials/signature/signer-schema.ts';
+import { Signer } from '#proxy/toolkit/credentials/signature/signer.ts';
 import { validator } from './filter.ts';
 
 type Fields = Readonly<Record<string, string>>;
@@ -292,7 +292,7 @@ describe('Validator, for signatures,', () => {
 });
 
 describe('Validator, for passwords,', () => {
-  const file = path.join(import.meta.dirname, '../../passwords/testdata/users.htpasswd');
+  const file = path.join(import.meta.dirname, '../../toolkit/credentials/passwords/testdata/users.htpasswd');
   const users = readFileSync(file, 'utf8');
   const password = 'open: sésame';
   const bench = new FilterBench(validator, { basicAuth: { users } });

@@ -2,9 +2,9 @@
 // briefly, so that all requests of a page share one call.
 
 import type { FilterScope, PipelineRequest } from '#proxy/pipeline/filter.ts';
-import { durationMs } from '#proxy/primitives/duration.ts';
-import { statusError } from '#proxy/primitives/outbound-errors.ts';
-import { type OAuthAnswer, OAuthClient, postForm } from '../oauth-client.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { statusError } from '#proxy/common/primitives/net/outbound-errors.ts';
+import { type OAuthAnswer, OAuthClient, postForm } from '#proxy/toolkit/credentials/oauth-client.ts';
 import { credentialsOf } from './credentials.ts';
 import type { IntrospectionSpec } from './oauth2-schema.ts';
 import { type Check, type Refusal, tokenRefusal, unavailable } from './refusals.ts';

@@ -1,11 +1,11 @@
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { LoginServer } from '#test/support/login-server.ts';
-import { TestDeps } from '#test/support/pipeline-kit.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
-import { clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
-import { sourceId } from '#proxy/primitives/sourced-text.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { LoginServer } from '#test/support/servers/login-server.ts';
+import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { clusterConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
+import { sourceId } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { validator } from './filter.ts';
 

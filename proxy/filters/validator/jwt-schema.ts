@@ -1,12 +1,12 @@
 // Fields that define which JSON Web Tokens are valid.
 
 import { z } from 'zod';
-import { durationField } from '#proxy/primitives/duration.ts';
-import { list, map, requiredText, text } from '#proxy/primitives/fields.ts';
-import { sourced } from '#proxy/primitives/sourced-text.ts';
-import { isSymmetric, jwtAlgorithms } from '#proxy/jwt/algorithms.ts';
-import { JwtKeyError, keysOfSet, publicKeys } from '#proxy/jwt/keys.ts';
-import { serverUrl } from '../url-text.ts';
+import { durationField } from '#proxy/common/primitives/schema/duration.ts';
+import { list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { isSymmetric, jwtAlgorithms } from '#proxy/toolkit/credentials/jwt/algorithms.ts';
+import { JwtKeyError, keysOfSet, publicKeys } from '#proxy/toolkit/credentials/jwt/keys.ts';
+import { serverUrl } from '#proxy/toolkit/fields/url-text.ts';
 import { pemOf } from './key-text.ts';
 import { valuesSchema } from './values-schema.ts';
 

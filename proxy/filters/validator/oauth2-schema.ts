@@ -1,11 +1,11 @@
 // Fields of OAuth 2 access tokens (RFC 6750).
 
 import { z } from 'zod';
-import { durationField } from '#proxy/primitives/duration.ts';
-import { flag, text } from '#proxy/primitives/fields.ts';
-import { sourced } from '#proxy/primitives/sourced-text.ts';
-import { clientAuthMethod } from '../oauth-client-schema.ts';
-import { serverUrl } from '../url-text.ts';
+import { durationField } from '#proxy/common/primitives/schema/duration.ts';
+import { flag, text } from '#proxy/common/primitives/schema/fields.ts';
+import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { clientAuthMethod } from '#proxy/toolkit/credentials/oauth-client-schema.ts';
+import { serverUrl } from '#proxy/toolkit/fields/url-text.ts';
 import { accessTokenSchema, checkJwt, type Finding } from './jwt-schema.ts';
 
 export const defaultCacheDuration = '10s';

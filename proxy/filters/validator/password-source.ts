@@ -1,15 +1,15 @@
 // Verifies passwords against an htpasswd file or an LDAP directory. Slow hashes run on another thread.
 
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import { isPassword, isSlow } from '#proxy/passwords/password-hash.ts';
-import { slowHashes } from '#proxy/passwords/slow-hashes.ts';
-import { readUsers, UserFileError, type Users, usersFrom } from '#proxy/passwords/user-file.ts';
-import { durationMs } from '#proxy/primitives/duration.ts';
-import { parsedOnce } from '#proxy/primitives/parsed-once.ts';
-import { CustomDataError } from '../custom-data.ts';
-import { fileText } from '../file-text.ts';
+import { isPassword, isSlow } from '#proxy/toolkit/credentials/passwords/password-hash.ts';
+import { slowHashes } from '#proxy/toolkit/credentials/passwords/slow-hashes.ts';
+import { readUsers, UserFileError, type Users, usersFrom } from '#proxy/toolkit/credentials/passwords/user-file.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
+import { CustomDataError } from '#proxy/toolkit/shared-data/custom-data.ts';
+import { fileText } from '#proxy/toolkit/fields/file-text.ts';
 import { type BasicAuthSpec, sourceOfFile, sourceOfPrefix } from './basic-auth-schema.ts';
-import { Directory } from './directory.ts';
+import { Directory } from './ldap/directory.ts';
 import { usersInData } from './user-lists.ts';
 import type { Verdict } from './verdicts.ts';
 

@@ -1,8 +1,8 @@
 // Reasons for rejecting requests. Each reason creates its error once, on first use: rejections tend to come in bursts,
 // and most filters never use most reasons.
 
-import type { ProxyError } from '#proxy/exchange/error.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 

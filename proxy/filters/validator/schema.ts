@@ -1,10 +1,10 @@
 // Fields of the Validator filter, which refuses requests that are not authenticated.
 
 import { z } from 'zod';
-import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { map } from '#proxy/primitives/fields.ts';
-import { inactiveFields } from '#proxy/primitives/shape.ts';
-import { signerSchema } from '../signer-schema.ts';
+import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { map } from '#proxy/common/primitives/schema/fields.ts';
+import { inactiveFields } from '#proxy/common/primitives/schema/shape.ts';
+import { signerSchema } from '#proxy/toolkit/credentials/signature/signer-schema.ts';
 import { basicAuthSchema, checkBasicAuth, defaultRealm, withDefaultUsers } from './basic-auth-schema.ts';
 import { checkJwt, jwtSchema } from './jwt-schema.ts';
 import { checkOAuth2, defaultCacheDuration, oauth2Schema } from './oauth2-schema.ts';

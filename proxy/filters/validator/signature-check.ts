@@ -3,14 +3,18 @@
 
 import { timingSafeEqual } from 'node:crypto';
 import type { z } from 'zod';
-import type { ProxyError } from '#proxy/exchange/error.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { FilterScope, PipelineRequest } from '#proxy/pipeline/filter.ts';
-import { wholeRequest } from '#proxy/pipeline/whole-body.ts';
-import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
-import { durationMs } from '#proxy/primitives/duration.ts';
-import { rawQueryOf } from '#proxy/primitives/request-path.ts';
-import { signatureOf, signingKey, unsignedBody } from '../signature.ts';
-import { plainLiteral, type SignerLiteral, type signerSchema } from '../signer-schema.ts';
+import { wholeRequest } from '#proxy/pipeline/bodies/whole-body.ts';
+import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { signatureOf, signingKey, unsignedBody } from '#proxy/toolkit/credentials/signature/signature.ts';
+import {
+  plainLiteral,
+  type SignerLiteral,
+  type signerSchema,
+} from '#proxy/toolkit/credentials/signature/signer-schema.ts';
 import { type Check, Refusal } from './refusals.ts';
 
 /** The signature parameters that a request claims. */

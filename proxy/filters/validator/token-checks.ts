@@ -1,7 +1,7 @@
 // `jwt` and `oauth2.jwt`: the client's token is verified locally.
 
 import type { FilterScope, PipelineRequest } from '#proxy/pipeline/filter.ts';
-import { cookieOf } from '#proxy/exchange/cookies.ts';
+import { cookieOf } from '#proxy/protocols/exchange/cookies.ts';
 import { credentialsOf, headerValueOf } from './credentials.ts';
 import type { JwtSpec, TokenSpec } from './jwt-schema.ts';
 import type { OAuth2Spec } from './oauth2-schema.ts';

@@ -2,11 +2,11 @@
 // expire. The cache is never shared between filters, settings or keys.
 
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import { durationMs } from '#proxy/primitives/duration.ts';
-import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
-import { claimValues } from '#proxy/jwt/claims.ts';
-import type { JwtKeys } from '#proxy/jwt/keys.ts';
-import { checkToken, isFault, type JwtClaims, jwtFaults } from '#proxy/jwt/token.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
+import { claimValues } from '#proxy/toolkit/credentials/jwt/claims.ts';
+import type { JwtKeys } from '#proxy/toolkit/credentials/jwt/keys.ts';
+import { checkToken, isFault, type JwtClaims, jwtFaults } from '#proxy/toolkit/credentials/jwt/token.ts';
 import type { TokenSpec } from './jwt-schema.ts';
 import { type KeySource, keySource } from './key-source.ts';
 import { compileValues, type ValueTest } from './values.ts';

@@ -1,8 +1,8 @@
 import { hashSync } from 'bcryptjs';
 import { describe, expect, it } from 'vitest';
-import { FilterBench } from '#test/support/filter-run.ts';
-import { TestDeps } from '#test/support/pipeline-kit.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+import { FilterBench } from '#test/support/harness/filter-run.ts';
+import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { validator } from './filter.ts';
 
 const hash = hashSync('sesame', 4);

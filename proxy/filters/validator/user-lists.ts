@@ -1,11 +1,11 @@
 // Reads and checks the users of basic authentication, for both the operator and the proxy.
 
-import type { ValueFinding } from '#proxy/contract/filter-schema.ts';
-import { isDes } from '#proxy/passwords/password-hash.ts';
-import { type UserEntry, UserFileError, userLines, usersFrom } from '#proxy/passwords/user-file.ts';
-import { parsedOnce } from '#proxy/primitives/parsed-once.ts';
-import { CustomDataError, entryPlace, readEntries } from '../custom-data.ts';
-import { fileText } from '../file-text.ts';
+import type { ValueFinding } from '#proxy/common/contract/filter-schema.ts';
+import { isDes } from '#proxy/toolkit/credentials/passwords/password-hash.ts';
+import { type UserEntry, UserFileError, userLines, usersFrom } from '#proxy/toolkit/credentials/passwords/user-file.ts';
+import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
+import { CustomDataError, entryPlace, readEntries } from '#proxy/toolkit/shared-data/custom-data.ts';
+import { fileText } from '#proxy/toolkit/fields/file-text.ts';
 
 /** Users as Easegress stores them in etcd: `{key, username, password}`, in which `username` may be missing. */
 export function* usersInData(text: string): Iterable<UserEntry> {

@@ -1,7 +1,7 @@
 // A condition on the values of a header or claim.
 
 import { z } from 'zod';
-import { list, regexpField, text } from '#proxy/primitives/fields.ts';
+import { list, regexpField, text } from '#proxy/common/primitives/schema/fields.ts';
 
 export const valuesSchema = z
   .strictObject({

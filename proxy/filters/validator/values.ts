@@ -1,6 +1,6 @@
 // Compiles the conditions of valuesSchema.
 
-import { beginEffort, compile } from '#proxy/primitives/regexp.ts';
+import { beginEffort, compile } from '#proxy/common/primitives/text/regexp.ts';
 import type { ValuesSpec } from './values-schema.ts';
 
 export type ValueTest = (value: string) => boolean;

@@ -1,7 +1,7 @@
 // Caches the results of slow credential checks: password hashes, LDAP and introspection. Concurrent requests with the
 // same credentials share one check. Each filter instance has its own cache.
 
-import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
+import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
 
 export interface Verdict {
   readonly isGood: boolean;

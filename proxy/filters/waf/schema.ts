@@ -1,8 +1,8 @@
 // Fields of WAF (planned).
 
 import { z } from 'zod';
-import { requiredText } from '#proxy/primitives/fields.ts';
-import { plannedFilter } from '../planned-filter.ts';
+import { requiredText } from '#proxy/common/primitives/schema/fields.ts';
+import { plannedFilter } from '#proxy/toolkit/fields/planned-filter.ts';
 
 export const wafSchema = plannedFilter({
   kind: 'WAF',

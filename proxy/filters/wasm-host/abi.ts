@@ -2,12 +2,12 @@
 // check too, so a wrong module is reported when it is applied.
 
 import { gunzipSync } from 'node:zlib';
-import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
-import { nearest } from '#proxy/primitives/nearest.ts';
-import { ModuleError, Sections } from '#proxy/wasm/binary.ts';
-import { engine } from '#proxy/wasm/engine.ts';
-import { type External, type Outline, outlineOf } from '#proxy/wasm/outline.ts';
-import { isToolchainImport } from '#proxy/wasm/toolchain-imports.ts';
+import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { ModuleError, Sections } from '#proxy/toolkit/wasm/binary.ts';
+import { engine } from '#proxy/toolkit/wasm/engine.ts';
+import { type External, type Outline, outlineOf } from '#proxy/toolkit/wasm/outline.ts';
+import { isToolchainImport } from '#proxy/toolkit/wasm/toolchain-imports.ts';
 
 export const maxModuleBytes = 16 * 1024 * 1024;
 export const hostModule = 'easegress.';

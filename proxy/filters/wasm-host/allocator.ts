@@ -6,8 +6,8 @@
 // so its
 // modules get all values in one region that is unknown to their allocator.
 
-import type { Memory } from '#proxy/wasm/engine.ts';
-import { pageBytes } from '#proxy/wasm/fuel.ts';
+import type { Memory } from '#proxy/toolkit/wasm/engine.ts';
+import { pageBytes } from '#proxy/toolkit/wasm/fuel.ts';
 
 type Allocate = (size: number) => number;
 

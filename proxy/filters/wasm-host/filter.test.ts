@@ -3,8 +3,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';
-import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { TestDeps } from '#test/support/pipeline-kit.ts';
+import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import {
   assemble,
   call,
@@ -20,15 +20,15 @@ import {
   value,
   wasmModule,
   when,
-} from '#test/support/wasm-modules.ts';
-import { BufferBody } from '#proxy/exchange/body.ts';
-import { HeaderList } from '#proxy/exchange/headers.ts';
+} from '#test/support/fixtures/wasm-modules.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
-import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
-import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
-import { serversIn } from '#proxy/primitives/server-text.ts';
+import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
+import { serversIn } from '#proxy/common/primitives/net/server-text.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
-import { allowAll } from '#proxy/primitives/connect-policy.ts';
+import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { wasmHost } from './filter.ts';
 import { wasmHostSchema } from './schema.ts';
 

@@ -4,7 +4,7 @@
 //
 // A module from a URL is fetched in the background. Until it has arrived, the filter's previous module runs.
 
-import type { LiveState } from '#proxy/contract/live-state.ts';
+import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
 import type { Background } from '#proxy/pipeline/background.ts';
 import {
@@ -16,14 +16,14 @@ import {
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
 import { type ResultOrToken, withRequestBody, withResponseBody } from '#proxy/pipeline/later.ts';
-import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
-import { canonicalJson } from '#proxy/primitives/canonical.ts';
-import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
-import { withoutSecrets } from '#proxy/primitives/redact.ts';
-import { DataTable } from '#proxy/shared-data/table.ts';
-import { TimeLimitError } from '#proxy/wasm/time-limit.ts';
-import { Fault } from '#proxy/template/errors.ts';
-import { decodedBody } from '../decoded-body.ts';
+import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
+import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
+import { DataTable } from '#proxy/toolkit/shared-data/table.ts';
+import { TimeLimitError } from '#proxy/toolkit/wasm/time-limit.ts';
+import { Fault } from '#proxy/toolkit/template/errors.ts';
+import { decodedBody } from '#proxy/toolkit/template/http/decoded-body.ts';
 import { hostModule, maxModuleBytes } from './abi.ts';
 import type { Run } from './host-functions.ts';
 import { type LoadedModule, loadedModule, loadModule, type ModuleUse } from './load-module.ts';

@@ -5,7 +5,7 @@
 //   string    u32 length + 1, bytes, 0
 //   strings   u32 count, strings
 
-import type { Memory } from '#proxy/wasm/engine.ts';
+import type { Memory } from '#proxy/toolkit/wasm/engine.ts';
 
 /** Maximum size of a header, a header block or a value. Bodies can be as large as the memory. */
 const maxStringBytes = 256 * 1024;

@@ -1,12 +1,12 @@
 // The functions that a module imports from `easegress`. If a function throws, the run ends with `wasmError`.
 
 import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
-import { replaceRequestBody, replaceResponseBody } from '#proxy/pipeline/whole-body.ts';
-import { normalizedPathOf } from '#proxy/primitives/path-readings.ts';
-import { headerText, rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
-import { floatOf, floatText, integerOf, integerText } from '#proxy/shared-data/numbers.ts';
-import { changes, type DataTable } from '#proxy/shared-data/table.ts';
-import type { HostFunction } from '#proxy/wasm/toolchain-imports.ts';
+import { replaceRequestBody, replaceResponseBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
+import { headerText, rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { floatOf, floatText, integerOf, integerText } from '#proxy/toolkit/shared-data/numbers.ts';
+import { changes, type DataTable } from '#proxy/toolkit/shared-data/table.ts';
+import type { HostFunction } from '#proxy/toolkit/wasm/toolchain-imports.ts';
 import type { HostName } from './abi.ts';
 import type { GuestMemory } from './guest-memory.ts';
 import * as http from './messages.ts';

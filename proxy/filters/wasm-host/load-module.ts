@@ -1,9 +1,9 @@
 // Turns the bytes of a module into compiled code with limits. Filters of one tenant share the code of equal modules for as long
 // as one of them uses it.
 
-import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
-import { engine, type Module } from '#proxy/wasm/engine.ts';
-import { pageBytes, withLimits } from '#proxy/wasm/fuel.ts';
+import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
+import { engine, type Module } from '#proxy/toolkit/wasm/engine.ts';
+import { pageBytes, withLimits } from '#proxy/toolkit/wasm/fuel.ts';
 import { checkModule, hexOf } from './abi.ts';
 
 export interface LoadedModule {

@@ -1,11 +1,11 @@
 // Reads and changes HTTP messages for a module, with the results that Go's net/http gives in Easegress. Texts are bytes. Whatever
 // a module sets is checked or escaped, so it cannot break the framing of a message.
 
-import { type HeaderList, sameName } from '#proxy/exchange/headers.ts';
+import { type HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
-import { decodeEscapes } from '#proxy/primitives/decoded-path.ts';
-import { escapePath, rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
-import { controlCharacter, headerToken } from '../header-schema.ts';
+import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { escapePath, rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { controlCharacter, headerToken } from '#proxy/toolkit/fields/header-schema.ts';
 
 /** Headers live outside the module's memory, so they need a limit of their own. */
 export const maxHeaderBytesPerRun = 256 * 1024;

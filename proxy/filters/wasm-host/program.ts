@@ -4,13 +4,13 @@
 // Failed runs and new instances take time from all other requests of the thread. Beyond a tenth of it, the program pauses.
 
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import { durationMs } from '#proxy/primitives/duration.ts';
-import type { DataTable } from '#proxy/shared-data/table.ts';
-import { discard } from '#proxy/wasm/discard.ts';
-import { engine, type Memory, type Table } from '#proxy/wasm/engine.ts';
-import { refuelName, startName } from '#proxy/wasm/fuel.ts';
-import { TimeLimit } from '#proxy/wasm/time-limit.ts';
-import { type HostFunction, toolchainImport } from '#proxy/wasm/toolchain-imports.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import type { DataTable } from '#proxy/toolkit/shared-data/table.ts';
+import { discard } from '#proxy/toolkit/wasm/discard.ts';
+import { engine, type Memory, type Table } from '#proxy/toolkit/wasm/engine.ts';
+import { refuelName, startName } from '#proxy/toolkit/wasm/fuel.ts';
+import { TimeLimit } from '#proxy/toolkit/wasm/time-limit.ts';
+import { type HostFunction, toolchainImport } from '#proxy/toolkit/wasm/toolchain-imports.ts';
 import { hostModule, type HostName } from './abi.ts';
 import { allocatorOf } from './allocator.ts';
 import { GuestMemory } from './guest-memory.ts';

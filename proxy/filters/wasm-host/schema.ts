@@ -1,12 +1,17 @@
 // Fields of WasmHost, which runs a WebAssembly module.
 
 import { z } from 'zod';
-import { defineFilterSchema, type FilterSchema } from '#proxy/contract/filter-schema.ts';
-import { durationField, durationMs } from '#proxy/primitives/duration.ts';
-import { flag, integer, map, requiredText, text } from '#proxy/primitives/fields.ts';
-import { namesSource, sourced, type SourcedText, type ValueSource } from '#proxy/primitives/sourced-text.ts';
-import { ModuleError } from '#proxy/wasm/binary.ts';
-import { isServerUrl } from '../url-text.ts';
+import { defineFilterSchema, type FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { durationField, durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { flag, integer, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import {
+  namesSource,
+  sourced,
+  type SourcedText,
+  type ValueSource,
+} from '#proxy/common/primitives/schema/sourced-text.ts';
+import { ModuleError } from '#proxy/toolkit/wasm/binary.ts';
+import { isServerUrl } from '#proxy/toolkit/fields/url-text.ts';
 import { checkModule, isEncodedModule } from './abi.ts';
 
 /** A run blocks the other requests of the thread. */

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
+import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { startWorld, type World } from '#test/support/world.ts';
+import { startWorld, type World } from '#test/support/gateway/world.ts';
 import { webSocketProxy } from './filter.ts';
 
 const rest = new AsyncDisposableStack();

@@ -1,12 +1,12 @@
 // WebSocketProxy: forwards WebSockets to a server, restricting their origins and message size. The server performs the
 // handshake: a client only gets 101 after the server has accepted it.
 
-import { ProxyError } from '#proxy/exchange/error.ts';
-import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter, type FilterScope, type PipelineRequest, type RequestContext } from '#proxy/pipeline/filter.ts';
-import { type CompiledPool, failCall, PoolCall, Pools } from '../pool-call.ts';
-import { compileRequestMatcher } from '../request-matcher.ts';
+import { type CompiledPool, failCall, PoolCall, Pools } from '#proxy/toolkit/pools/pool-call.ts';
+import { compileRequestMatcher } from '#proxy/toolkit/pools/request-matcher.ts';
 import { LimitedMessages } from './message-limit.ts';
 import { compileOrigins, type OriginTest } from './origin.ts';
 import { webSocketProxySchema } from './schema.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { BodyProbe } from '#test/support/body-probe.ts';
+import { BodyProbe } from '#test/support/harness/body-probe.ts';
 import { LimitedMessages } from './message-limit.ts';
 
 /** An unmasked frame whose payload is `x` repeated `length` times. */

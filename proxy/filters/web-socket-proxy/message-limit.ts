@@ -6,9 +6,9 @@
 //   client ─▶ LimitedMessages (up) ─▶ server
 //   client ◀─ LimitedMessages (down) ◀─ server
 
-import { BodyRelay } from '#proxy/exchange/body-relay.ts';
-import { ProxyError } from '#proxy/exchange/error.ts';
-import type { Body, BodySink } from '#proxy/exchange/exchange.ts';
+import { BodyRelay } from '#proxy/protocols/exchange/body-relay.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
 
 interface Direction {
   /** Maximum message size in bytes; -1 = unlimited. */

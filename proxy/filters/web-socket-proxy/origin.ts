@@ -2,7 +2,7 @@
 // identifies that page to the server (RFC 6455 10.2).
 
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
-import { compileGlob, type Glob } from '../glob.ts';
+import { compileGlob, type Glob } from '#proxy/toolkit/fields/glob.ts';
 
 export type OriginTest = (request: PipelineRequest) => boolean;
 

@@ -1,14 +1,14 @@
 // Fields of the WebSocketProxy filter, which carries WebSockets to a server of the first matching pool.
 
 import { z } from 'zod';
-import { defineFilterSchema, type PoolUse } from '#proxy/contract/filter-schema.ts';
-import { flag, integer, list, requiredText } from '#proxy/primitives/fields.ts';
-import { inactiveFields } from '#proxy/primitives/shape.ts';
-import { compileGlob } from '../glob.ts';
-import { anyHealthCheckSchema, webSocketHealthCheckSchema } from '../health-check-schema.ts';
-import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
-import { checkMainPool, checkPool } from '../pool-rules.ts';
-import { commonPoolFields, isServerUrl, type Pool, poolSchema } from '../pool-schema.ts';
+import { defineFilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
+import { flag, integer, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
+import { inactiveFields } from '#proxy/common/primitives/schema/shape.ts';
+import { compileGlob } from '#proxy/toolkit/fields/glob.ts';
+import { anyHealthCheckSchema, webSocketHealthCheckSchema } from '#proxy/toolkit/pools/health-check-schema.ts';
+import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
+import { checkMainPool, checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
+import { commonPoolFields, isServerUrl, type Pool, poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 
 const serverSchema = z
   .strictObject({

@@ -1,7 +1,7 @@
 // What annotations of ingress-nginx add to a cold start: the same Ingresses without them and with five each. Their values
 // vary as in a real cluster, in a few hundred combinations.
 
-import { nginxPrefix } from '#operator/nginx/catalogue.ts';
+import { nginxPrefix } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
 import { startServing } from './cold-start.ts';
 import { type Bench, Gateway } from './gateway.ts';
 import { below, type Outcome, shown } from './verdict.ts';

@@ -3,7 +3,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KeptConnection } from '#test/support/answers.ts';
+import { KeptConnection } from '#test/support/clients/answers.ts';
 import { Gateway, untilBody, type Bench } from './gateway.ts';
 import { SteadyClient } from './steady.ts';
 import { atMost, exactly, shown, type Outcome } from './verdict.ts';

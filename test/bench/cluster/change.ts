@@ -1,8 +1,8 @@
 // One Ingress among many is changed: the time until the first new response, and the cost to operator and proxy.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KeptConnection } from '#test/support/answers.ts';
-import type { Member } from '#test/support/fleet.ts';
+import { KeptConnection } from '#test/support/clients/answers.ts';
+import type { Member } from '#test/support/gateway/fleet.ts';
 import { Gateway, untilBody, used, type Bench, type Used } from './gateway.ts';
 import { atMost, below, quantile, shown, type Outcome } from './verdict.ts';
 import { otherAddress } from './world.ts';

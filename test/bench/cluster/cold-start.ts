@@ -3,9 +3,9 @@
 
 import { connect } from 'node:tls';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { get, KeptConnection } from '#test/support/answers.ts';
+import { get, KeptConnection } from '#test/support/clients/answers.ts';
 import { accepts, cpuNanos } from '#test/bench/processes.ts';
-import { until, type Member } from '#test/support/fleet.ts';
+import { until, type Member } from '#test/support/gateway/fleet.ts';
 import { Gateway, memoryOf, type Bench } from './gateway.ts';
 import { below, shown, type Outcome } from './verdict.ts';
 import type { App } from './world.ts';

@@ -3,7 +3,7 @@
 // replaces one Pod at a time, with a preStop of five seconds and without one.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { get, KeptConnection, post } from '#test/support/answers.ts';
+import { get, KeptConnection, post } from '#test/support/clients/answers.ts';
 import { Gateway, type Bench } from './gateway.ts';
 import { Pod } from './pods.ts';
 import { below, exactly, quantile, shown, type Outcome } from './verdict.ts';

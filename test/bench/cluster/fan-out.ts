@@ -2,13 +2,13 @@
 // a data plane. Measures the time from the API server's response to a change until the last proxy has applied it.
 
 import { readFile } from 'node:fs/promises';
-import type { LiveChange, UnitChange } from '#proxy/contract/messages.ts';
-import { operatorName } from '#proxy/contract/messages.ts';
-import { unitKinds } from '#proxy/contract/units.ts';
-import type { UnitSink } from '#proxy/sources/source.ts';
-import { streamSource } from '#proxy/sources/stream.ts';
-import { pushAudience, release } from '#test/support/cluster-fleet.ts';
-import { until } from '#test/support/fleet.ts';
+import type { LiveChange, UnitChange } from '#proxy/common/contract/messages.ts';
+import { operatorName } from '#proxy/common/contract/messages.ts';
+import { unitKinds } from '#proxy/common/contract/units/units.ts';
+import type { UnitSink } from '#proxy/runtime/sources/source.ts';
+import { streamSource } from '#proxy/runtime/sources/stream.ts';
+import { pushAudience, release } from '#test/support/kubernetes/cluster-fleet.ts';
+import { until } from '#test/support/gateway/fleet.ts';
 import { Gateway, type Bench } from './gateway.ts';
 import { below, quantile, shown, type Outcome } from './verdict.ts';
 

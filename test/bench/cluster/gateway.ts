@@ -2,10 +2,10 @@
 // them.
 
 import { cpuNanos, peakMb, residentMb } from '#test/bench/processes.ts';
-import type { OwnApiServer } from '#test/support/api-server.ts';
-import { KeptConnection, get } from '#test/support/answers.ts';
-import { ClusterFleet } from '#test/support/cluster-fleet.ts';
-import { until, type Member } from '#test/support/fleet.ts';
+import type { OwnApiServer } from '#test/support/kubernetes/api-server.ts';
+import { KeptConnection, get } from '#test/support/clients/answers.ts';
+import { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
+import { until, type Member } from '#test/support/gateway/fleet.ts';
 import type { World } from './world.ts';
 
 export interface Bench {

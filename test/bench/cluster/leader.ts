@@ -2,9 +2,9 @@
 // anything else is affected.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KeptConnection } from '#test/support/answers.ts';
-import { release } from '#test/support/cluster-fleet.ts';
-import { until } from '#test/support/fleet.ts';
+import { KeptConnection } from '#test/support/clients/answers.ts';
+import { release } from '#test/support/kubernetes/cluster-fleet.ts';
+import { until } from '#test/support/gateway/fleet.ts';
 import { Gateway, untilBody, type Bench } from './gateway.ts';
 import { SteadyClient } from './steady.ts';
 import { below, exactly, type Outcome } from './verdict.ts';

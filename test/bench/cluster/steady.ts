@@ -1,7 +1,7 @@
 // A client that sends requests continuously and records what it sees during an outage of another component.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { get, KeptConnection } from '#test/support/answers.ts';
+import { get, KeptConnection } from '#test/support/clients/answers.ts';
 
 export class SteadyClient implements AsyncDisposable {
   sent = 0;

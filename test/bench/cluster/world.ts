@@ -3,8 +3,8 @@
 // All endpoints are addresses of this machine, served by one server.
 
 import { randomBytes } from 'node:crypto';
-import type { ApiClient } from '#operator/kubernetes/client.ts';
-import { testAuthority, type TestAuthority } from '#test/support/tls.ts';
+import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import { testAuthority, type TestAuthority } from '#test/support/fixtures/tls.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

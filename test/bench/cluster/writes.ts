@@ -2,7 +2,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '#test/support/fleet.ts';
+import { until } from '#test/support/gateway/fleet.ts';
 import { Gateway, type Bench } from './gateway.ts';
 import { exactly, shown, type Outcome } from './verdict.ts';
 

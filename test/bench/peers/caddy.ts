@@ -51,7 +51,7 @@ ${sites.map((site) => `${site} {\n  import site\n}`).join('\n')}
   },
 };
 
-/** Where hack/bench-peers.sh puts it. */
+/** Where hack/install/bench-peers.sh puts it. */
 export function caddyBinary(): string {
   const cache = process.env['EASEGRESS_CACHE'] ?? path.join(homedir(), '.cache', 'easegress');
   return path.join(cache, 'caddy', 'caddy');

@@ -84,7 +84,7 @@ function address(port: number): object {
   return { socket_address: { address: '127.0.0.1', port_value: port } };
 }
 
-/** Where hack/bench-peers.sh puts it. */
+/** Where hack/install/bench-peers.sh puts it. */
 export function envoyBinary(): string {
   const cache = process.env['EASEGRESS_CACHE'] ?? path.join(homedir(), '.cache', 'easegress');
   return path.join(cache, 'envoy-1.40', 'envoy');

@@ -7,7 +7,7 @@ import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import path from 'node:path';
 import { reservePort } from '#test/support/ports.ts';
-import { testAuthority } from '#test/support/tls.ts';
+import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { host, startJudged } from '../gateway.ts';
 import type { Suite, SuiteResult } from '../suite.ts';
 import { install, runTool, temporaryFolder } from '../tool.ts';

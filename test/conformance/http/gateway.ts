@@ -2,12 +2,12 @@
 // same routes.
 
 import { readFileSync } from 'node:fs';
-import { manifest, mock, object, pipeline, proxying, route } from '#test/support/manifests.ts';
+import { manifest, mock, object, pipeline, proxying, route } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { testAuthority } from '#test/support/tls.ts';
-import { inline } from '#test/support/tls-manifests.ts';
-import { startWorld, type World } from '#test/support/world.ts';
-import type { ConnectionLimits } from '#proxy/http/limits.ts';
+import { testAuthority } from '#test/support/fixtures/tls.ts';
+import { inline } from '#test/support/fixtures/tls-manifests.ts';
+import { startWorld, type World } from '#test/support/gateway/world.ts';
+import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
 import { Lane } from './lane.ts';
 import { relayAddress } from './row.ts';
 

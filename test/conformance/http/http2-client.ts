@@ -1,8 +1,8 @@
 // The client for rows about HTTP/2. It sends raw frames, valid or not, and decodes the ones it receives. Field blocks
 // are sent as plain literals, so any name and value is possible.
 
-import { HpackDecoder } from '#proxy/http2/hpack-decoder.ts';
-import { type Fields, fieldBlock, frame } from '#test/support/http2-peer.ts';
+import { HpackDecoder } from '#proxy/protocols/http2/hpack/hpack-decoder.ts';
+import { type Fields, fieldBlock, frame } from '#test/support/clients/http2-peer.ts';
 import type { ClientSide } from './play.ts';
 
 const type = { data: 0, headers: 1, reset: 3, settings: 4, goaway: 7, continuation: 9 } as const;

@@ -4,8 +4,8 @@
 
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { testAuthority } from '#test/support/tls.ts';
-import { base64 } from '#test/support/tls-manifests.ts';
+import { testAuthority } from '#test/support/fixtures/tls.ts';
+import { base64 } from '#test/support/fixtures/tls-manifests.ts';
 import { host, startJudged } from '../gateway.ts';
 import type { Suite, SuiteResult } from '../suite.ts';
 import { install, temporaryFolder } from '../tool.ts';

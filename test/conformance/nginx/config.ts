@@ -1,5 +1,5 @@
 // The nginx.conf that ingress-nginx would generate for the sites, with its default options. It shares no code with
-// operator/nginx: values go into directives unchanged, so nginx itself decides what they mean. The Lua balancer is
+// operator/dialects/ingress/nginx/annotations: values go into directives unchanged, so nginx itself decides what they mean. The Lua balancer is
 // replaced by fixed ports.
 
 import type { Site, SiteIngress, Texts } from './sites.ts';

@@ -2,8 +2,8 @@
 
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
-import { ask, get } from '#test/support/answers.ts';
-import { askTls } from '#test/support/tls.ts';
+import { ask, get } from '#test/support/clients/answers.ts';
+import { askTls } from '#test/support/fixtures/tls.ts';
 import { host, startJudged } from '../gateway.ts';
 import { startOrigin } from '../origin.ts';
 import type { Suite, SuiteResult } from '../suite.ts';

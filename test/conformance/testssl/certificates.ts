@@ -3,7 +3,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
+import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import { host } from '../gateway.ts';
 import { runTool } from '../tool.ts';
 

@@ -2,8 +2,8 @@
 // test signatures, so payloads do not matter.
 
 import { readFileSync } from 'node:fs';
-import { JwtKeyError, JwtKeys, keysOfSet, secretKeys } from '#proxy/jwt/keys.ts';
-import { signedPayload } from '#proxy/jwt/token.ts';
+import { JwtKeyError, JwtKeys, keysOfSet, secretKeys } from '#proxy/toolkit/credentials/jwt/keys.ts';
+import { signedPayload } from '#proxy/toolkit/credentials/jwt/token.ts';
 import type { Suite, SuiteResult } from '../suite.ts';
 import { install } from '../tool.ts';
 

@@ -1,22 +1,22 @@
 // Plugs the Gateway API into compile.
 
-import { tlsPolicyClaims, backendTlsPolicyCell, tlsPolicies } from '#operator/compile/gateway/backend-tls.ts';
-import { gatewayClaims, gatewayPorts } from '#operator/compile/gateway/claims.ts';
-import { gatewayClassCell } from '#operator/compile/gateway/classes.ts';
-import { gatewayCell, gatewayPortCell } from '#operator/compile/gateway/gateway-units.ts';
-import { isOnSharedPorts, claimedHosts } from '#operator/compile/gateway/host-claims.ts';
-import { bypassFindings } from '#operator/compile/gateway/ingress-findings.ts';
-import { listenerSetCell } from '#operator/compile/gateway/listener-set-units.ts';
-import { routeBefore, matchClaimsOf, matchClaims } from '#operator/compile/gateway/match-claims.ts';
-import { gatewayOptions } from '#operator/compile/gateway/options.ts';
-import { portOfGateways } from '#operator/compile/gateway/port-settings.ts';
-import { routeCell } from '#operator/compile/gateway/routes.ts';
-import { provide } from '#operator/compile/graph.ts';
+import { tlsPolicyClaims, backendTlsPolicyCell, tlsPolicies } from './backend-tls.ts';
+import { gatewayClaims, gatewayPorts } from './claims.ts';
+import { gatewayClassCell } from './gateways/classes.ts';
+import { gatewayCell, gatewayPortCell } from './gateways/gateway-units.ts';
+import { isOnSharedPorts, claimedHosts } from './host-claims.ts';
+import { bypassFindings } from './routes/ingress-findings.ts';
+import { listenerSetCell } from './gateways/listener-set-units.ts';
+import { routeBefore, matchClaimsOf, matchClaims } from './routes/match-claims.ts';
+import { gatewayOptions } from './options.ts';
+import { portOfGateways } from './gateways/port-settings.ts';
+import { routeCell } from './routes/routes.ts';
+import { provide } from '#operator/compile/engine/graph.ts';
 import { portOpeners, hostClaimFilters } from '#operator/compile/hooks.ts';
-import { competingRoutes } from '#operator/compile/ingress/hooks.ts';
+import { competingRoutes } from '#operator/dialects/ingress/compile/hooks.ts';
 import type { CompileHooks } from '#operator/compile/options.ts';
 import { hostAreaClaims } from '#operator/compile/tenancy/areas.ts';
-import { gatewayApiKinds } from '#operator/resources/gateway/shared.ts';
+import { gatewayApiKinds } from '../resources/shared.ts';
 
 export const gatewayCompile: CompileHooks = {
   outputs: {

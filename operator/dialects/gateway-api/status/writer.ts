@@ -1,12 +1,12 @@
 // Writes the status of the Gateway API's objects, and removes ours from those that are no longer ours.
 
-import { gatewayApiKinds } from '#operator/resources/gateway/shared.ts';
-import { programmedHolder } from '#operator/status/gateway/body.ts';
-import { concerns } from '#operator/status/gateway/findings.ts';
-import type { ObjectStatus } from '#operator/status/status.ts';
-import { BundleWatch } from '#operator/status/writing/bundle-watch.ts';
-import { gatewayApiWrite, type GatewayApiOptions } from '#operator/status/writing/gateway-status.ts';
-import { type WriterDeps, later, type KindWriter, pendingMs } from '#operator/status/writing/kind-writer.ts';
+import { gatewayApiKinds } from '../resources/shared.ts';
+import { programmedHolder } from './body.ts';
+import { concerns } from './findings.ts';
+import type { ObjectStatus } from '#operator/control/status/status.ts';
+import { BundleWatch } from './bundle-watch.ts';
+import { gatewayApiWrite, type GatewayApiOptions } from './desired.ts';
+import { type WriterDeps, later, type KindWriter, pendingMs } from '#operator/control/status/writing/kind-writer.ts';
 
 export function gatewayWriter(deps: WriterDeps, options: Omit<GatewayApiOptions, 'bundle'>): KindWriter {
   const { client, clock, statuses, recheck } = deps;

@@ -1,23 +1,17 @@
 // Plugs Ingresses into compile.
 
-import type { HostMatch } from '#proxy/contract/units.ts';
-import { provide } from '#operator/compile/graph.ts';
+import type { HostMatch } from '#proxy/common/contract/units/units.ts';
+import { provide } from '#operator/compile/engine/graph.ts';
 import { statedHosts, hostClaimFilters, certificateHosts } from '#operator/compile/hooks.ts';
-import { ingressAreaClaims, memberAreaClaims } from '#operator/compile/ingress/areas.ts';
-import {
-  classClaims,
-  hostMatches,
-  ingressClaims,
-  ingressHostClaims,
-  type IngressClaim,
-} from '#operator/compile/ingress/claims.ts';
-import { classCell, servedCell } from '#operator/compile/ingress/class.ts';
-import { ingressOwnerCell } from '#operator/compile/ingress/hosts.ts';
-import { ingressCell } from '#operator/compile/ingress/ingresses.ts';
-import { ingressListenerCell, ingressPorts } from '#operator/compile/ingress/listeners.ts';
-import { type RouteMember, memberClaims } from '#operator/compile/ingress/member-claims.ts';
-import { ingressOptions } from '#operator/compile/ingress/options.ts';
-import { secretUseCell } from '#operator/compile/ingress/tls.ts';
+import { ingressAreaClaims, memberAreaClaims } from './areas.ts';
+import { classClaims, hostMatches, ingressClaims, ingressHostClaims, type IngressClaim } from './claims.ts';
+import { classCell, servedCell } from './class.ts';
+import { ingressOwnerCell } from './hosts.ts';
+import { ingressCell } from './ingresses.ts';
+import { ingressListenerCell, ingressPorts } from './listeners.ts';
+import { type RouteMember, memberClaims } from './member-claims.ts';
+import { ingressOptions } from './options.ts';
+import { secretUseCell } from './tls.ts';
 import type { AddClaim, CompileHooks, ClaimContext } from '#operator/compile/options.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';

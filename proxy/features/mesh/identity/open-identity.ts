@@ -1,6 +1,6 @@
 // Connects the keeper of the mesh certificate to a proxy or a sidecar.
 
-import { IdentityKeeper, type KeeperOptions } from '#proxy/identity/identity-keeper.ts';
+import { IdentityKeeper, type KeeperOptions } from './identity-keeper.ts';
 import type { MainPart, MainContext } from '#proxy/runtime/feature.ts';
 
 /** A sidecar requests its certificate at once, and a proxy of the gateway when a unit needs it. */

@@ -1,9 +1,9 @@
 // The main thread's part of MQTT: readiness, metrics, and the operator's questions about brokers.
 
-import { registerBrokerMetrics } from '#proxy/runtime/broker-metrics.ts';
-import { answerAboutBrokers } from '#proxy/runtime/broker-questions.ts';
+import { registerBrokerMetrics } from './broker-metrics.ts';
+import { answerAboutBrokers } from './broker-questions.ts';
 import type { MainContext, MainPart } from '#proxy/runtime/feature.ts';
-import { awaitStores } from '#proxy/runtime/store-wait.ts';
+import { awaitStores } from './store-wait.ts';
 
 export function startMqtt({ serving: { runtime }, metrics, log }: MainContext): MainPart {
   awaitStores(runtime, log);

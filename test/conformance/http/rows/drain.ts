@@ -1,12 +1,12 @@
 // Graceful shutdown: row 140. It has its own gateway, because the others must keep running.
 
-import { errorCode, frameType, lastStreamId } from '#proxy/http2/frames.ts';
-import { uint31, uint32 } from '#proxy/http2/frame-reader.ts';
-import { manifest, proxying, route, server } from '#test/support/manifests.ts';
-import { get, Http2Peer } from '#test/support/http2-peer.ts';
+import { errorCode, frameType, lastStreamId } from '#proxy/protocols/http2/frames.ts';
+import { uint31, uint32 } from '#proxy/protocols/http2/frame-reader.ts';
+import { manifest, proxying, route, server } from '#test/support/fixtures/manifests.ts';
+import { get, Http2Peer } from '#test/support/clients/http2-peer.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { answer, startRawOrigin } from '#test/support/raw-origin.ts';
-import { startWorld } from '#test/support/world.ts';
+import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
+import { startWorld } from '#test/support/gateway/world.ts';
 import type { Draw } from '../draw.ts';
 import type { Row } from '../row.ts';
 

@@ -1,14 +1,14 @@
 // HTTP/2 on both sides: rows 127, 141 and 143. They have their own gateway, whose pool speaks HTTP/2 to an origin that
 // works with raw frames.
 
-import { errorCode, flag, frameType, setting } from '#proxy/http2/frames.ts';
-import { uint32 } from '#proxy/http2/frame-reader.ts';
-import { HpackDecoder } from '#proxy/http2/hpack-decoder.ts';
-import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
-import { Http2Origin } from '#test/support/http2-origin.ts';
-import { type Fields, fieldBlock, get, Http2Peer, number } from '#test/support/http2-peer.ts';
+import { errorCode, flag, frameType, setting } from '#proxy/protocols/http2/frames.ts';
+import { uint32 } from '#proxy/protocols/http2/frame-reader.ts';
+import { HpackDecoder } from '#proxy/protocols/http2/hpack/hpack-decoder.ts';
+import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
+import { Http2Origin } from '#test/support/servers/http2-origin.ts';
+import { type Fields, fieldBlock, get, Http2Peer, number } from '#test/support/clients/http2-peer.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { startWorld } from '#test/support/world.ts';
+import { startWorld } from '#test/support/gateway/world.ts';
 import type { Draw } from '../draw.ts';
 import type { Case, Row } from '../row.ts';
 

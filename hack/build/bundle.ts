@@ -1,0 +1,125 @@
+// `npm run build [-- FOLDER]`: builds plain .js, because Node does not strip types under node_modules. `cli.js` and the
+// chunks beside it contain our sources and every dependency. The launcher and the image start `easegress.js`: any Node
+// can parse it, so an old version reports what it lacks instead of failing at an import. `packages.json` lists the
+// bundled packages by their lockfile paths. `LICENSES.txt` contains their licenses, which must be distributed with the
+// code.
+//
+// The bundle is split into chunks, so that a process loads only the half that it runs, and loads fastify only when its
+// pages are requested. Whitespace is removed, because V8 keeps the source text in memory. Together these reduce an idle
+// proxy with `--threads 0` from 96 to 78 MB. Names are not minified, so stack traces in logs stay readable.
+
+import { chmodSync, copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { build, type BuildOptions, type Metafile } from 'esbuild';
+import { buildPage } from '#operator/admin/console/page-build.ts';
+import { filterModuleText } from '#proxy/filters/custom/load-module.ts';
+import { usedBuiltins, usedZod } from './bundle-imports.ts';
+
+const root = path.join(import.meta.dirname, '../..');
+
+const entry = `#!/usr/bin/env node
+var version = process.versions.node.split('.').map(Number);
+if (version[0] < 24 || (version[0] === 24 && version[1] < 12)) {
+  console.error('easegress needs Node 24.12 or newer; this is Node ' + process.versions.node + '.');
+  console.error('Install a newer one from https://nodejs.org/en/download, or use the installed command, which fetches one.');
+  process.exit(1);
+}
+import('./cli.js');
+`;
+
+const options = {
+  absWorkingDir: root,
+  entryPoints: ['operator/cli.ts'],
+  chunkNames: 'chunks/[name]-[hash]',
+  bundle: true,
+  splitting: true,
+  minifyWhitespace: true,
+  minifySyntax: true,
+  platform: 'node',
+  format: 'esm',
+  target: 'node24',
+  // The default form reads a file beside its source.
+  alias: { '@platformatic/wasm-utils': '@platformatic/wasm-utils/bundled' },
+  // CommonJS dependencies call require() for node: modules. Others import createRequire themselves.
+  banner: {
+    js: `import { createRequire as requireAt } from 'node:module';\nconst require = requireAt(import.meta.url);`,
+  },
+  plugins: [usedBuiltins, usedZod],
+  logLevel: 'warning',
+  metafile: true,
+} satisfies BuildOptions;
+
+async function writeBundle(dist: string): Promise<void> {
+  rmSync(dist, { recursive: true, force: true });
+  const places = await bundle({ outdir: dist });
+  writeFileSync(path.join(dist, 'packages.json'), `${JSON.stringify(places, null, 2)}\n`);
+  writeFileSync(path.join(dist, 'LICENSES.txt'), places.map(licenseOf).join('\n'));
+  writeFileSync(path.join(dist, 'easegress.js'), entry);
+  chmodSync(path.join(dist, 'easegress.js'), 0o755);
+  // `easegress/filter`, which authors of filters import. The file with its types contains only declarations.
+  writeFileSync(path.join(dist, 'filter.js'), filterModuleText);
+  copyFileSync(path.join(root, 'proxy/filters/custom/public-types.ts'), path.join(dist, 'filter.d.ts'));
+}
+
+/** Returns the lockfile paths of the packages that are bundled into the program and the console's page. */
+async function bundle(output: Pick<BuildOptions, 'outdir' | 'write'>): Promise<string[]> {
+  const page = await buildPage();
+  const define = {
+    bundledFunctionWorker: JSON.stringify(await functionWorker()),
+    bundledConsolePage: JSON.stringify(JSON.stringify(page.texts)),
+  };
+  const { metafile } = await build({ ...options, ...output, define });
+  return placesOf([metafile, page.metafile]);
+}
+
+/** The workers of inline functions cannot read files, so the bundle holds their code as a text (proxy/features/functions/program.ts). */
+async function functionWorker(): Promise<string> {
+  const { absWorkingDir, platform, format, target } = options;
+  const entryPoints = ['proxy/features/functions/worker/entry.ts'];
+  const { outputFiles } = await build({
+    absWorkingDir,
+    platform,
+    format,
+    target,
+    entryPoints,
+    bundle: true,
+    write: false,
+  });
+  return outputFiles.map(({ text }) => text).join('');
+}
+
+/** The lockfile paths of the packages whose code ships to users, such as `node_modules/zod`. */
+export function bundledPlaces(): Promise<string[]> {
+  return bundle({ outdir: 'dist', write: false });
+}
+
+/** An entirely unused module adds nothing to the bundle. */
+function placesOf(metafiles: readonly Metafile[]): string[] {
+  const files = metafiles
+    .flatMap(({ outputs }) => Object.values(outputs))
+    .flatMap(({ inputs }) =>
+      Object.entries(inputs).flatMap(([file, { bytesInOutput }]) => (bytesInOutput > 0 ? [file] : [])),
+    );
+  // The packages of a working tree may be elsewhere, behind a symlink.
+  const places = files.map((file) => {
+    const place = file.slice(Math.max(0, file.indexOf('node_modules/')));
+    return /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(place)?.[0];
+  });
+  return [...new Set(places.filter((place) => place !== undefined))].toSorted();
+}
+
+function licenseOf(place: string): string {
+  const folder = path.join(root, place);
+  const { name, version, license } = JSON.parse(readFileSync(path.join(folder, 'package.json'), 'utf8')) as {
+    readonly name: string;
+    readonly version: string;
+    readonly license?: string;
+  };
+  const texts = readdirSync(folder)
+    .filter((file) => /^(licen[cs]e|notice|copying)/i.test(file))
+    .toSorted()
+    .map((file) => readFileSync(path.join(folder, file), 'utf8').trim());
+  return `${[`== ${name} ${version}, ${license ?? 'license as below'}`, ...texts].join('\n\n')}\n`;
+}
+
+if (import.meta.main) await writeBundle(path.resolve(process.argv[2] ?? path.join(root, 'dist')));

@@ -1,0 +1,20 @@
+#!/bin/sh
+# The `prepare` of package.json: makes `dist` wherever npm packs or links the project, so that an installation from git
+# or from a folder has the command. npm also runs it at the end of `npm ci` in a clone, where there is nothing to do.
+set -eu
+[ -n "${npm_package_resolved:-}" ] || exit 0
+# This is the nested installation of build dependencies during an installation from git.
+[ -z "${_PACOTE_NO_PREPARE_:-}" ] || exit 0
+
+# `npm install --global` of a git URL also runs the nested installation globally. That installs no build dependencies,
+# and leaves a link to this clone where npm is about to unpack the package.
+place=${npm_config_global_prefix:-}/lib/node_modules/easegress
+if [ "${npm_config_global:-}" = true ] && [ -L "$place" ] && [ "$(readlink -f "$place")" = "$(pwd -P)" ]; then
+  rm "$place"
+  mkdir "$place"
+fi
+[ -e node_modules/esbuild ] || npm ci --no-global --include=dev --no-audit --no-fund
+
+# npm 10 runs this script even if scripts are off, and then has installed no Node. The command builds itself instead.
+node -e 'process.exit(process.features.typescript && parseInt(process.versions.node) >= 24 ? 0 : 1)' || exit 0
+exec node hack/build/bundle.ts

@@ -1,0 +1,99 @@
+// Pages name files, metrics and other pages. These tests fail when one of them moves and its page was not updated.
+// Whether generated pages are up to date is checked by `npm run check`.
+
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { manualPages, shellBlocks } from './readme-run.ts';
+
+const root = path.join(import.meta.dirname, '../..');
+const manual = manualPages(root);
+const pages = [
+  ...manual,
+  'operator/README.md',
+  'proxy/README.md',
+  'charts/easegress/README.md',
+  'test/bench/README.md',
+];
+const place = /(?<![\w./-])((?:operator|proxy|hack|test|config|crds)\/[\w./-]*\w)/g;
+
+describe.each(pages)('%s', (page) => {
+  // Shell blocks create their own files, and other tests run them.
+  const text = readFileSync(path.join(root, page), 'utf8').replaceAll(/^```sh[^]*?^```$/gm, '');
+
+  it('mentions only files and folders that exist', () => {
+    const named = [...text.matchAll(place)].map((match) => match[1] ?? '');
+    expect(named.filter((name) => !existsSync(path.join(root, name)))).toEqual([]);
+  });
+
+  it('links to pages and headings that exist', () => {
+    const links = [...text.matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)/g)];
+    const broken = links.filter(([, target = '', heading]) => {
+      const file = target === '' ? path.join(root, page) : path.join(root, path.dirname(page), target);
+      return !existsSync(file) || (heading !== undefined && !anchors(file).includes(heading));
+    });
+    expect(broken.map(([link]) => link)).toEqual([]);
+  });
+});
+
+/** The anchors that GitHub derives from headings. */
+function anchors(file: string): string[] {
+  return [...readFileSync(file, 'utf8').matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
+    heading
+      .toLowerCase()
+      .replaceAll(/[^\w\- ]/g, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+describe('the README', () => {
+  it('links to every page in docs', () => {
+    const files = readdirSync(path.join(root, 'docs'))
+      .filter((name) => name.endsWith('.md'))
+      .map((name) => `docs/${name}`);
+    expect(manual.slice(1).toSorted()).toEqual(files.toSorted());
+  });
+});
+
+describe('metrics that pages and alerts mention', () => {
+  const monitoring = readdirSync(path.join(root, 'config/monitoring')).map((name) => `config/monitoring/${name}`);
+  const named = [...pages, ...monitoring].flatMap((page) =>
+    [...readFileSync(path.join(root, page), 'utf8').matchAll(/easegress_[a-z_]+/g)].map(([name]) => name),
+  );
+
+  it('exist in the code', () => {
+    const code = ['operator', 'proxy']
+      .flatMap((folder) =>
+        readdirSync(path.join(root, folder), { recursive: true, encoding: 'utf8' }).map((file) =>
+          path.join(folder, file),
+        ),
+      )
+      .filter((file) => file.endsWith('.ts') && !file.endsWith('.test.ts'))
+      .map((file) => readFileSync(path.join(root, file), 'utf8'))
+      .join('');
+    // The names of request metrics consist of a family and a suffix.
+    const parts = /^(easegress_[a-z]+)(_[a-z_]+)$/;
+    const isThere = (sample: string): boolean => {
+      const name = sample.replace(/(?<=_seconds)_(bucket|count|sum)$/, '');
+      const [, family = '', counted = ''] = parts.exec(name) ?? [];
+      return code.includes(`'${name}'`) || (code.includes(`'${family}'`) && code.includes(`${counted}`));
+    };
+    expect(named.filter((name) => !isThere(name))).toEqual([]);
+    expect(named.length).toBeGreaterThan(20);
+  });
+});
+
+describe('the shell blocks of a page', () => {
+  it('have a flag if they need a cluster', () => {
+    const blocks = manual.flatMap((page) => shellBlocks(readFileSync(path.join(root, page), 'utf8')));
+    expect(blocks.filter(({ flags, text }) => flags.length === 0 && /^(kubectl|helm) /m.test(text))).toEqual([]);
+  });
+
+  it('are found with their flags, while blocks in other languages are ignored', () => {
+    const text = 'a\n```sh serve\nx\n```\n```yaml\ny\n```\n```sh\nz\n1\n```\n';
+    expect(shellBlocks(text)).toEqual([
+      { line: 2, flags: ['serve'], text: 'x' },
+      { line: 8, flags: [], text: 'z\n1' },
+    ]);
+  });
+});

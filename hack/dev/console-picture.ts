@@ -1,0 +1,24 @@
+// `node hack/dev/console-picture.ts [MINUTES]` takes the README's picture of the console. It first sends requests for some
+// minutes, so that the charts have a history.
+
+import path from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { launchChromium, openConsole } from '#test/support/clients/console-browser.ts';
+import { startConsoleShop } from '#test/support/fixtures/console-shop.ts';
+
+const minutes = Number(process.argv[2] ?? 6);
+await using shop = await startConsoleShop();
+await using browser = await launchChromium();
+await using opened = await openConsole(browser, shop.files);
+const { page } = opened;
+await page.getByRole('button', { name: 'Pause' }).click();
+for (let second = 0; second < minutes * 60; second++) {
+  const visits = Math.round(2.5 + Math.sin(second / 25) + Math.random());
+  for (let visit = 0; visit < visits; visit++) await Promise.all([shop.visit(), setTimeout(1000 / visits)]);
+}
+await page.setViewportSize({ width: 1440, height: 1170 });
+await page.mouse.move(0, 0);
+await page.reload();
+for (const text of ['Percentiles', 'Cause:']) await page.getByText(text).first().waitFor();
+await setTimeout(500);
+await page.screenshot({ path: path.join(import.meta.dirname, '../../docs/console.png') });

@@ -1,0 +1,16 @@
+// The rows of the limits page for the access log.
+
+import { accessLogLimits } from '#proxy/common/contract/units/access-log.ts';
+
+export function accessLogRows(size: (bytes: number) => string): [string, string, string, string][] {
+  const { waiting, exporting, line } = accessLogLimits;
+  const dropped = (metric: string): string =>
+    `further ones are dropped; \`easegress_access_log_${metric}_dropped_total\``;
+  const shared = (bytes: number): string =>
+    `${size(bytes)}; of the second half, each owner of routes leaves as much free as it takes`;
+  return [
+    ['access log lines of a thread that wait to be written', shared(waiting), 'none', dropped('lines')],
+    ['access log records of a thread that wait for the collector', shared(exporting), 'none', dropped('export')],
+    ['text that a template puts into an access log line', size(line), 'none', 'further variables are empty'],
+  ];
+}

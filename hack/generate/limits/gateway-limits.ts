@@ -1,0 +1,35 @@
+// The rows of docs/limits.md about the Gateway API and Knative's routes.
+
+import { maxSetListeners } from '#operator/dialects/gateway-api/compile/gateways/listener-sets.ts';
+import { maxRoutePaths } from '#operator/dialects/gateway-api/compile/routes/routes.ts';
+import { maxPerNamespace, podPorts } from '#operator/dialects/gateway-api/services/port-ledger.ts';
+import { knativeBounds } from '#operator/dialects/knative/routes.ts';
+
+const count = (value: number): string => value.toLocaleString('en-US');
+
+export const gatewayRows = [
+  [
+    'ports of Gateways with [their own address](gateway-addresses.md#ports-on-the-proxies): all; of one namespace',
+    [podPorts.last - podPorts.first + 1, maxPerNamespace].map(count).join('; '),
+    'none',
+    '`Programmed=False` with `NoResources`; `easegress_operator_gateway_ports`',
+  ],
+  [
+    'listeners in the ListenerSets of one Gateway',
+    count(maxSetListeners),
+    'none',
+    '`TooManyListeners` for those of the youngest',
+  ],
+  [
+    'combinations of match, backend and listener in an HTTPRoute or GRPCRoute',
+    count(maxRoutePaths),
+    'none',
+    '`InvalidField`: its matches answer 503',
+  ],
+  [
+    'hosts, splits, and paths with `rewriteHost` of a Knative Ingress',
+    [knativeBounds.hosts, knativeBounds.splits, knativeBounds.rewrites].map(count).join('; '),
+    'none',
+    'its hosts answer 503, and it is not ready',
+  ],
+] as const;

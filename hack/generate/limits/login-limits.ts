@@ -1,0 +1,20 @@
+// The rows of docs/limits.md for filters that log people in.
+
+import { verdictBytes } from '#proxy/filters/forward-auth/verdict-cache.ts';
+import { maxSealedLength, maxSessionLength } from '#proxy/filters/oidc-adaptor/session-cookies.ts';
+import { count, size } from '../amounts.ts';
+
+export const loginRows = [
+  [
+    'cached verdicts of ForwardAuth filters per data thread',
+    `${size(verdictBytes.admissions)} of admissions, ${size(verdictBytes.refusals)} of refusals`,
+    'none',
+    'verdicts that were not used recently are removed; the filter event `cached` counts hits',
+  ],
+  [
+    'tokens and claims of an OIDCAdaptor session',
+    `${size(maxSessionLength)}, and ${count(maxSealedLength)} characters in cookies after compression`,
+    'none',
+    'UserInfo claims and the refresh token are left out, then the login gets 502; the filter event `too_long`',
+  ],
+] as const;

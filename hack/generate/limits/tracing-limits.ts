@@ -1,0 +1,23 @@
+// The rows of docs/limits.md about tracing.
+
+import { largestBatchLimits, proxyBatchLimits, usualBatchLimits } from '#proxy/common/contract/units/tracing.ts';
+import { maxWaitingSpans } from '#proxy/telemetry/tracing/span-exports.ts';
+import { maxAttemptSpans } from '#proxy/telemetry/tracing/traced-request.ts';
+
+const count = (value: number): string => value.toLocaleString('en-US');
+
+export const tracingRows = [
+  [
+    'spans that wait for the collector of the proxy, per data thread',
+    `${count(proxyBatchLimits.maxQueueSize)}; of the second half, each owner of routes leaves as much free as it takes`,
+    'none',
+    'the spans of its further requests are dropped; `easegress_spans_dropped_total`',
+  ],
+  [
+    'spans that wait for the collector of an HTTPServer, per data thread',
+    `${count(usualBatchLimits.maxQueueSize)}; ${count(maxWaitingSpans)} for all of these together, and each leaves as much free as it takes`,
+    `\`tracing.batchLimits.maxQueueSize\`, up to ${count(largestBatchLimits.maxQueueSize)}`,
+    'the spans of further requests are dropped; `easegress_spans_dropped_total`',
+  ],
+  ['spans of attempts in one request', count(maxAttemptSpans), 'none', 'later attempts have no span'],
+] as const;

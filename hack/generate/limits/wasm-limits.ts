@@ -1,0 +1,26 @@
+// The rows of the limits page for WasmHost.
+
+import { dataLimits } from '#proxy/common/contract/reports/shared-data.ts';
+import { wasmHostSchema } from '#proxy/filters/wasm-host/schema.ts';
+
+export function wasmRows(size: (bytes: number) => string): (readonly [string, string, string, string])[] {
+  const { timeout, maxMemoryMiB } = wasmHostSchema.spec.parse({ code: 'a.wasm' });
+  const { keys, bytes, keyBytes, valueBytes, stores, storesPerTenant } = dataLimits;
+  const fails = '500, `wasmError`';
+  return [
+    ['CPU time of a WebAssembly run', timeout, '`timeout`, up to 1s', fails],
+    ['memory of a WebAssembly module, in each data thread', `${maxMemoryMiB} MiB`, '`maxMemoryMiB`', fails],
+    [
+      'shared data of a WebAssembly filter: keys; size; one key; one value',
+      [keys.toLocaleString('en'), size(bytes), size(keyBytes), size(valueBytes)].join('; '),
+      'none',
+      fails,
+    ],
+    [
+      'WebAssembly filters with shared data: in a proxy; in a namespace of a cluster',
+      `${stores}; ${storesPerTenant}`,
+      'none',
+      'proxies reject the pipeline',
+    ],
+  ];
+}

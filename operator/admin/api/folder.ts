@@ -1,0 +1,176 @@
+// Stores the objects of the admin API in the folder of manifests, which stays the only state. A write resolves when the
+// operator has read it back and the proxies serve it.
+
+import { readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
+import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
+import { decodeText } from '#operator/resources/yaml/text.ts';
+import { maxFileBytes, readYaml } from '#operator/resources/yaml/yaml.ts';
+import type { Store } from '#operator/control/store.ts';
+import { withDocument, withDocumentAdded } from './manifest-edits.ts';
+import { ApiError } from './route.ts';
+
+export interface FolderDeps {
+  readonly kinds: Kinds;
+  /** The folder or file with manifests. */
+  readonly files: string;
+  readonly store: Store;
+  /** Whether all proxies serve the current contents of the store. */
+  readonly isServed: () => boolean;
+}
+
+/** Without a file system watch, the operator finds a change within five seconds. */
+const readBackMs = 15_000;
+/** A proxy that is behind must not block the API. */
+const servedMs = 2_000;
+const pollMs = 5;
+
+export class ManifestFolder {
+  private readonly deps: FolderDeps;
+
+  constructor(deps: FolderDeps) {
+    this.deps = deps;
+  }
+
+  /** `document` is the text that defines `object`. */
+  async put(object: RawObject, document: string): Promise<void> {
+    const key = keyOf(object);
+    const known = this.deps.store.get(key);
+    const file = await (known === undefined ? this.newFile(object) : this.fileAt(placeOf(known)));
+    const name = path.basename(file);
+    const text = await readText(file);
+    const isJson = /\.json$/i.test(file) && readYaml(text).documents.length <= 1 && known !== undefined;
+    const stored = isJson ? JSON.stringify(readYaml(document).documents[0]?.value, null, 2) : document;
+    const edited =
+      known === undefined
+        ? withDocumentAdded(text, stored)
+        : withDocument(text, { keys: [key], file: name, kinds: this.deps.kinds }, stored);
+    await writeText(file, edited);
+    await this.takesEffect(name, () => sameObject(this.deps.store.get(key), object));
+  }
+
+  async remove(objects: readonly RawObject[]): Promise<void> {
+    const { store } = this.deps;
+    const root = await this.root();
+    // All files are edited in memory first, so that a refusal changes none of them.
+    const edits: { place: string; file: string; left: string }[] = [];
+    for (const [place, some] of Map.groupBy(objects, placeOf)) {
+      const file = await this.fileAt(place);
+      const left = withDocument(
+        await readText(file),
+        { keys: some.map(keyOf), file: path.basename(file), kinds: this.deps.kinds },
+        null,
+      );
+      edits.push({ place, file, left });
+    }
+    for (const { place, file, left } of edits) {
+      if (left.trim() !== '' || root.file !== null) await writeText(file, left);
+      // For a symbolic link, only the link itself is removed.
+      else await rm(path.join(root.folder, place)).catch(unwritable(file));
+    }
+    const hasLeft = (object: RawObject): boolean => placeOf(store.get(keyOf(object))) !== placeOf(object);
+    await this.takesEffect('its file', () => objects.every(hasLeft));
+    // Another file may define the same object.
+    const duplicates = objects.flatMap((object) => store.get(keyOf(object)) ?? []);
+    if (duplicates.length > 0) await this.remove(duplicates);
+  }
+
+  /** When each object's file was last written, by the object's key. */
+  async times(objects: readonly RawObject[]): Promise<ReadonlyMap<string, string>> {
+    const { folder } = await this.root();
+    const byPlace = new Map<string, string>();
+    for (const place of new Set(objects.map(placeOf))) {
+      const found = await stat(path.join(folder, place)).catch(() => null);
+      if (found !== null) byPlace.set(place, found.mtime.toISOString().replace(/\.\d+/, ''));
+    }
+    return new Map(objects.map((object) => [keyOf(object), byPlace.get(placeOf(object)) ?? '']));
+  }
+
+  private async root(): Promise<{ folder: string; file: string | null }> {
+    const real = await realpath(this.deps.files);
+    return (await stat(real)).isDirectory() ? { folder: real, file: null } : { folder: path.dirname(real), file: real };
+  }
+
+  private async fileAt(place: string): Promise<string> {
+    return realpath(path.join((await this.root()).folder, place)).catch(() => {
+      throw new ApiError(409, `${place} has just been moved or deleted; try again`);
+    });
+  }
+
+  /** Paths in an object are relative to its file, so new files are at the top of the folder. */
+  private async newFile({ kind, namespace, name }: ObjectKey): Promise<string> {
+    const { folder, file } = await this.root();
+    const parts = [kind.toLowerCase(), ...(namespace === '' || namespace === 'default' ? [] : [namespace]), name];
+    return file ?? path.join(folder, `${parts.join('-').slice(0, 200)}.yaml`);
+  }
+
+  private async takesEffect(file: string, isRead: () => boolean): Promise<void> {
+    if (!(await until(isRead, readBackMs))) {
+      throw new ApiError(409, `the change is saved in ${file}, but not in effect; \`easegress validate\` shows why`);
+    }
+    await until(this.deps.isServed, servedMs);
+  }
+}
+
+/** The file of an object, relative to the folder. Empty for objects that the operator generated. */
+export function placeOf(object: RawObject | undefined): string {
+  return object?.location.replace(/:\d+$/, '') ?? '';
+}
+
+function sameObject(stored: RawObject | undefined, sent: RawObject): boolean {
+  const meaning = ({ spec, labels, annotations, imported }: RawObject): unknown => [
+    spec,
+    labels,
+    annotations,
+    imported,
+  ];
+  return stored !== undefined && stored.refusedEdit === undefined && sameValue(meaning(stored), meaning(sent));
+}
+
+async function until(holds: () => boolean, ms: number): Promise<boolean> {
+  const deadline = performance.now() + ms;
+  while (!holds()) {
+    if (performance.now() > deadline) return false;
+    await delay(pollMs, undefined, { ref: false });
+  }
+  return true;
+}
+
+async function readText(file: string): Promise<string> {
+  const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) =>
+    error.code === 'ENOENT' ? Buffer.alloc(0) : unwritable(file)(error),
+  );
+  const decoded = decodeText(bytes);
+  if ('text' in decoded) return decoded.text;
+  throw new ApiError(409, `cannot read ${path.basename(file)}: ${decoded.message}`);
+}
+
+/** Replaces the file atomically. A new file is private, because objects can hold keys. */
+async function writeText(file: string, text: string): Promise<void> {
+  if (Buffer.byteLength(text) > maxFileBytes) {
+    throw new ApiError(413, `${path.basename(file)} would exceed ${maxFileBytes / 2 ** 20} MiB; split it`);
+  }
+  const mode = await stat(file).then(
+    (found) => found.mode & 0o777,
+    () => 0o600,
+  );
+  // The operator skips names that begin with a dot.
+  const draft = path.join(path.dirname(file), `.admin-api-${process.pid}.tmp`);
+  try {
+    await writeFile(draft, text, { mode, flush: true });
+    await rename(draft, file);
+  } catch (error) {
+    await rm(draft, { force: true }).catch(() => null);
+    unwritable(file)(error as NodeJS.ErrnoException);
+  }
+}
+
+function unwritable(file: string): (error: NodeJS.ErrnoException) => never {
+  return ({ code }) => {
+    const remedy = code === 'ENOSPC' ? 'free some disk space' : 'make the folder of manifests writable for the gateway';
+    throw new ApiError(code === 'ENOSPC' ? 507 : 409, `cannot change ${path.basename(file)} (${code}); ${remedy}`);
+  };
+}

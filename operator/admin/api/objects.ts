@@ -1,0 +1,154 @@
+// The objects behind the admin API: selecting them as Easegress's routes do, and validating what a client sends.
+
+import { isMapping } from '#proxy/common/primitives/mapping.ts';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { errorsOf } from '#operator/control/admission/edit-validator.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
+import { readDocument } from '#operator/resources/documents.ts';
+import { withoutEffect } from '#operator/resources/validation/finding.ts';
+import type { ResourceKind, Kinds } from '#operator/resources/kind.ts';
+import { newFindings } from '#operator/resources/validation/new-findings.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { documentTexts, readYaml, writeYaml } from '#operator/resources/yaml/yaml.ts';
+import type { Store } from '#operator/control/store.ts';
+import { placeOf, type ManifestFolder } from './folder.ts';
+import { isOwnKind, placeholderIn, storedForm, withStoredSecrets } from './forms.ts';
+import { ApiError, type Call } from './route.ts';
+
+export interface ObjectDeps {
+  readonly store: Store;
+  readonly folder: ManifestFolder;
+  readonly compiling: CompilerOptions;
+}
+
+export interface Sent {
+  readonly object: RawObject;
+  readonly document: string;
+}
+
+/** The objects that `?namespace`, `?all-namespaces` and `?kind` select. Without a kind, only those of our own kinds. */
+export function selected({ store, compiling: { kinds } }: ObjectDeps, query: Call['query']): RawObject[] {
+  const everywhere = isTrue(query['all-namespaces']);
+  const { namespace = '', kind: typed = '' } = query;
+  if (everywhere && namespace !== '') {
+    throw new ApiError(400, '`namespace` and `all-namespaces` exclude each other; keep one of them');
+  }
+  const kind = typed === '' || typed === 'all' ? undefined : kindNamed(typed, kinds);
+  return store
+    .list(kind)
+    .filter((object) => placeOf(object) !== '' && (typed !== '' || isOwnKind(object.kind, kinds)))
+    .filter((object) => everywhere || object.namespace === '' || object.namespace === (namespace || 'default'))
+    .toSorted((a, b) => (a.name === b.name ? 0 : a.name < b.name ? -1 : 1));
+}
+
+/** Easegress has one object per name. Here two kinds can share a name, and `?kind` chooses between them. */
+export function named(kit: ObjectDeps, { params: { name = '' }, query }: Pick<Call, 'params' | 'query'>): RawObject {
+  const all = selected(kit, query);
+  const [object, other] = all.filter((one) => one.name === name);
+  if (object === undefined) {
+    const near = nearest(
+      name,
+      all.map((one) => one.name),
+    );
+    throw new ApiError(404, `not found: ${name}${near === null ? '' : `; did you mean ${near}?`}`);
+  }
+  if (other === undefined) return object;
+  throw new ApiError(409, `${name} is the name of both a ${object.kind} and a ${other.kind}; add ?kind=${object.kind}`);
+}
+
+/** The only document of a request body. */
+export function documentIn(body: string): { readonly value: unknown; readonly text: string } {
+  const { documents, problems } = readYaml(body);
+  const [problem] = problems;
+  if (problem !== undefined) throw new ApiError(400, `line ${problem.line}: ${problem.message}`);
+  const [first] = documents;
+  if (first === undefined || documents.length > 1) {
+    throw new ApiError(400, `the body has ${documents.length} documents; send one in each request, as YAML or JSON`);
+  }
+  const own = documentTexts(body).find((part) => readYaml(part).documents.length > 0) ?? '';
+  const text = own.replace(/^---[ \t]*\n/, '');
+  // Markers and directives cannot be embedded in another file, and JSON is stored as YAML.
+  return { value: first.value, text: /^(?:---|\.\.\.|%)|^\s*\{/m.test(text) ? writeYaml(first.value) : text };
+}
+
+export function sentIn({ body, query }: Pick<Call, 'body' | 'query'>, kinds: Kinds): Sent {
+  const { value, text } = documentIn(body);
+  const { objects, findings } = readDocument(value, '', kinds);
+  const [object] = objects;
+  const refusals = findings.filter(({ code }) => object === undefined || code !== 'NotYetActive');
+  if (refusals.length > 0) throw new ApiError(400, refusals.map(({ message }) => message).join('\n'));
+  if (object === undefined || objects.length > 1)
+    throw new ApiError(400, 'the body is a list; send one object in each request');
+  const { namespace = '' } = query;
+  if (namespace === '' || object.namespace === '' || namespace === object.namespace) return { object, document: text };
+  const stated = isMapping(value) && (isMapping(value['metadata']) ? value['metadata'] : value)['namespace'];
+  if (typeof stated === 'string' && stated !== '') {
+    throw new ApiError(400, `the object has the namespace ${stated}, and the request ${namespace}; remove one of them`);
+  }
+  return sentIn({ body: writeYaml(storedForm({ ...object, namespace }, kinds)), query: {} }, kinds);
+}
+
+/** Validates and stores an object. As in a cluster, an update may keep errors that the object had before. */
+export async function save(sent: Sent, { store, folder, compiling }: ObjectDeps): Promise<void> {
+  const known = store.get(keyOf(sent.object));
+  const { object, document } = known === undefined ? sent : asUpdateOf(known, sent, compiling.kinds);
+  const title = `${object.kind} ${object.name}`;
+  const placeholder = placeholderIn(object.spec) ?? placeholderIn(object.annotations);
+  if (placeholder !== null) {
+    throw new ApiError(
+      400,
+      `${title}: ${placeholder}: no stored secret belongs to this placeholder; send the value itself`,
+    );
+  }
+  const found = newFindings(errorsOf(object, compiling), known === undefined ? [] : errorsOf(known, compiling));
+  // Easegress ignores misspelt fields, and its own examples have some. As in a new file, they only get a warning.
+  const errors = known === undefined && object.imported ? found.filter(({ severity }) => severity === 'error') : found;
+  if (errors.length > 0) {
+    const lines = errors.map(
+      ({ path, message }) => `${title}: ${path === '' ? '' : `${path}: `}${withoutEffect(message)}`,
+    );
+    throw new ApiError(400, lines.join('\n'));
+  }
+  await folder.put(object, document);
+}
+
+/** A manifest stays a manifest, because Easegress's form has weaker defaults, such as unverified certificates. */
+function asUpdateOf(known: RawObject, sent: Sent, kinds: Kinds): Sent {
+  const changesForm = sent.object.imported && !known.imported;
+  if (!changesForm && placeholderIn([sent.object.spec, sent.object.annotations]) === null) return sent;
+  const kept = changesForm ? { imported: false, annotations: known.annotations, createdAt: known.createdAt } : {};
+  return sentIn(
+    { body: writeYaml(storedForm({ ...withStoredSecrets(sent.object, known, kinds), ...kept }, kinds)), query: {} },
+    kinds,
+  );
+}
+
+/** Easegress's short names, which are too short for CRDs that share a cluster with others. */
+const egctlAliases: Readonly<Record<string, readonly string[]>> = {
+  HTTPServer: ['hs'],
+  Pipeline: ['pl'],
+  MQTTProxy: ['mqtt', 'mp'],
+  ServiceRegistry: ['sr'],
+};
+
+export function aliasesOf({ kind, plural, shortNames }: ResourceKind): string[] {
+  return [plural, ...(egctlAliases[kind] ?? []), ...shortNames];
+}
+
+/** The kind that a name, plural or short name stands for, in any letter case. */
+export function kindNamed(typed: string, kinds: Kinds): string {
+  const word = typed.toLowerCase();
+  const found = kinds.all.find((one) => [one.kind.toLowerCase(), one.singular, ...aliasesOf(one)].includes(word));
+  if (found !== undefined) return found.kind;
+  const names = kinds.all.map(({ kind }) => kind);
+  const near = nearest(typed, names);
+  throw new ApiError(
+    404,
+    `there is no kind ${typed}; ${near === null ? `use one of ${names.join(', ')}` : `did you mean ${near}?`}`,
+  );
+}
+
+/** Parses a boolean as Go does. */
+export function isTrue(text = ''): boolean {
+  return /^(?:1|t|true)$/i.test(text.trim());
+}

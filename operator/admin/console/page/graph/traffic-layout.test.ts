@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import type { GraphNode, NodeKind } from '#operator/admin/console/api.ts';
+import { layOutTraffic } from './traffic-layout.ts';
+
+function node(kind: NodeKind, id: string, rate = 1, failureRate = 0): GraphNode {
+  return { id, kind, label: id, object: null, traffic: { rate, errorRate: failureRate, failureRate, p50: 1, p99: 1 } };
+}
+
+const edges = ['port a', 'port b', 'port c', 'a shared', 'b shared', 'c own', 'shared own', 'own shared', 'c gone'].map(
+  (pair) => ({ from: pair.split(' ')[0] ?? '', to: pair.split(' ')[1] ?? '', traffic: null }),
+);
+const others = [node('listener', 'port'), node('pipeline', 'shared'), node('pipeline', 'own')];
+
+function rowsOf(...routes: GraphNode[]): Record<string, number> {
+  const { nodes } = layOutTraffic({ nodes: [...routes, ...others], edges });
+  return Object.fromEntries(nodes.map((placed) => [placed.node.id, placed.row]));
+}
+
+test('places each node once, in the row of the first node that leads to it, whatever the rates are', () => {
+  const rows = rowsOf(node('route', 'c', 900), node('route', 'b', 50), node('route', 'a', 1));
+  expect(rows).toEqual({ port: 0, a: 0, shared: 0, b: 1, c: 2, own: 2 });
+});
+
+test('puts failing routes first and idle ones last', () => {
+  expect(rowsOf(node('route', 'a', 0), node('route', 'b'), node('route', 'c', 1, 1))).toMatchObject({
+    c: 0,
+    b: 1,
+    a: 2,
+  });
+});
+
+test('puts slow routes first on request', () => {
+  const slow = { ...node('route', 'b'), traffic: { rate: 1, errorRate: 0, failureRate: 0, p50: 1, p99: 900 } };
+  const { nodes } = layOutTraffic({ nodes: [node('route', 'a', 1, 1), slow], edges: [] }, true);
+  expect(nodes.map((placed) => placed.node.id)).toEqual(['b', 'a']);
+});
+
+test('keeps a second listener for the same routes next to the first', () => {
+  const nodes = [...others, node('listener', 'tls'), ...['a', 'b', 'c'].map((id) => node('route', id))];
+  const layout = layOutTraffic({ nodes, edges: [...edges, { from: 'tls', to: 'a', traffic: null }] });
+  expect(layout.nodes.find((placed) => placed.node.id === 'tls')?.row).toBe(1);
+});

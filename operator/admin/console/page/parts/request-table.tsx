@@ -1,0 +1,97 @@
+// Failed and sampled requests. A request opens in a dialog, which stays unchanged while the list updates.
+
+import { useState } from 'preact/hooks';
+import type { RequestRow } from '#operator/admin/console/api.ts';
+import { clock, duration } from '../format.ts';
+import { linkTo } from '../state/address.ts';
+import { Badge, Facts, ObjectLink, Prose, StatusCode } from './basics.tsx';
+import { Dialog } from './controls.tsx';
+import { Table, type Column } from './table.tsx';
+
+export function RequestTable({ title, rows }: { readonly title: string; readonly rows: readonly RequestRow[] }) {
+  const [opened, setOpened] = useState<RequestRow | null>(null);
+  const columns: readonly Column<RequestRow>[] = [
+    { title: 'Time', shape: 'narrow', cell: ({ time }) => <span class="muted">{clock(time)}</span> },
+    { title: 'Status', shape: 'narrow', cell: ({ status }) => <StatusCode status={status} /> },
+    {
+      title: 'Request',
+      cell: (row) => (
+        <button type="button" class="request mono" onClick={() => setOpened(row)}>
+          {requestLine(row)}
+        </button>
+      ),
+    },
+    { title: 'Outcome', cell: (row) => <Outcome row={row} /> },
+    { title: 'Object', cell: ({ object }) => <ObjectLink object={object} /> },
+    { title: 'Duration', shape: 'number', cell: ({ durationMs }) => duration(durationMs) },
+  ];
+  return (
+    <div class="card">
+      <Table title={title} columns={columns} rows={rows} keyOf={({ id }) => id} />
+      {opened !== null && <RequestDialog row={opened} onClose={() => setOpened(null)} />}
+    </div>
+  );
+}
+
+function requestLine({ method, host, path }: RequestRow): string {
+  return `${method} ${host}${path}`.trim() || 'unreadable request';
+}
+
+function Outcome({ row: { failure, pipeline, server } }: { readonly row: RequestRow }) {
+  if (failure === null) return <>{[pipeline, server].filter((part) => part !== '').join(' → ')}</>;
+  return (
+    <>
+      <Badge tone="idle">{failure.layer}</Badge> <Prose text={failure.detail === '' ? failure.code : failure.detail} />
+      {server !== '' && <span class="muted"> · {server}</span>}
+    </>
+  );
+}
+
+function stepText({ filter, result, durationMs }: RequestRow['steps'][number]): string {
+  return `${filter}${result === '' ? '' : ` → ${result}`}, ${duration(durationMs)}`;
+}
+
+function attemptText({ endpoint, status, error, durationMs }: RequestRow['attempts'][number]): string {
+  return `${endpoint} → ${error === '' ? status : error}, ${duration(durationMs)}`;
+}
+
+function lines(texts: readonly string[]) {
+  return texts.length === 0 ? '' : texts.map((text) => <p>{text}</p>);
+}
+
+function RequestDialog({ row, onClose }: { readonly row: RequestRow; readonly onClose: () => void }) {
+  const { method, host, path, failure, object, headers } = row;
+  return (
+    <Dialog title="Request" onClose={onClose}>
+      <p class="mono">
+        <StatusCode status={row.status} /> {requestLine(row)}
+      </p>
+      <Facts
+        facts={[
+          ['Failure', failure === null ? '' : <Outcome row={row} />],
+          ['Code', failure?.code ?? ''],
+          [
+            'Time',
+            new Date(row.time).toLocaleString('en', { dateStyle: 'medium', timeStyle: 'long', hourCycle: 'h23' }),
+          ],
+          ['Duration', duration(row.durationMs)],
+          ['Client', row.client],
+          ['Proxy', row.proxy],
+          ['Object', object === null ? '' : <ObjectLink object={object} />],
+          ['Pipeline', row.pipeline],
+          ['Filters', lines(row.steps.map(stepText))],
+          ['Attempts', lines(row.attempts.map(attemptText))],
+          ['Trace ID', row.traceId],
+        ]}
+      />
+      {headers.length > 0 && <pre>{headers.map(([name, value]) => `${name}: ${value}\n`)}</pre>}
+      {host !== '' && (
+        <p>
+          <a class="button primary" href={linkTo('why', { url: `${host}${path.split('?')[0]}`, method })}>
+            Explain this request
+          </a>
+        </p>
+      )}
+    </Dialog>
+  );
+}

@@ -1,0 +1,157 @@
+// The start page: how much traffic there is, where it goes, and where it fails. With `focus`, the same for one node.
+
+import type { GraphNode, Overview, WindowName } from '#operator/admin/console/api.ts';
+import { clock, plural } from '../format.ts';
+import { kindNames, TrafficGraphView } from '../graph/traffic-graph.tsx';
+import { Card, CoverageNotice, Empty, Heading, Loaded, Notice, ObjectLink } from '../parts/basics.tsx';
+import { Choices } from '../parts/controls.tsx';
+import { StatsDetails, StatsSummary } from '../parts/stats.tsx';
+import { Problems } from '../parts/problems.tsx';
+import { Troubles } from '../parts/troubles.tsx';
+import { linkTo, linkWith, useParam } from '../state/address.ts';
+import { useRead } from '../state/use-read.ts';
+
+const orders = [
+  ['', 'Failing first'],
+  ['latency', 'Slow first'],
+] as const;
+
+const windows = [
+  ['', '1 min'],
+  ['5m', '5 min'],
+  ['15m', '15 min'],
+] as const;
+
+export function TrafficView({ overview }: { readonly overview: Overview | null }) {
+  const focus = useParam('focus');
+  const chosen = useParam('window');
+  const window: WindowName = chosen === '5m' || chosen === '15m' ? chosen : '1m';
+  const limit = useParam('routes') === 'more' ? 100 : 20;
+  const order = useParam('order') === 'latency' ? 'latency' : 'failures';
+  const graph = useRead('/api/graph', { window, focus, limit, order });
+  const stats = useRead('/api/figures', { id: focus === '' ? 'all' : focus }).value;
+  const node = focus === '' ? undefined : stats?.node;
+  return (
+    <>
+      <Heading
+        title={node === undefined ? 'Traffic' : `${kindNames[node.kind]} ${node.label}`}
+        about={focus === '' ? <Scope overview={overview} /> : <Origin node={node} />}
+      >
+        <Choices label="Order of routes" param="order" choices={orders} />
+        <Choices label="Time window" param="window" choices={windows} />
+      </Heading>
+      <Loaded reading={graph}>
+        {(value) =>
+          value.nodes.length === 0 && focus === '' ? (
+            <>
+              <Warnings overview={overview} />
+              <Troubles />
+              <NoRoutes overview={overview} />
+            </>
+          ) : (
+            <>
+              <CoverageNotice coverage={value.coverage} />
+              {focus === '' && <Problems />}
+              {focus === '' && <Warnings overview={overview} />}
+              {focus === '' && <Troubles />}
+              {stats !== null && <StatsSummary stats={stats} window={window} />}
+              <Card
+                title="From listener to server"
+                aside="Edges show the rate and P99 · ✕ failed (5xx) · ⊘ refused (4xx)"
+              >
+                <TrafficGraphView graph={value} focus={focus} slowFirst={order === 'latency'} />
+                {value.omittedRoutes > 0 && value.nodes.filter(({ kind }) => kind === 'route').length >= limit && (
+                  <div class="pager">
+                    {plural(value.omittedRoutes, 'more route is', 'more routes are')} not drawn.
+                    {limit < 100 && (
+                      <a class="button" href={linkWith({ routes: 'more' })}>
+                        Draw more
+                      </a>
+                    )}
+                    <a class="button" href={linkTo('routes')}>
+                      Search all routes
+                    </a>
+                  </div>
+                )}
+              </Card>
+              {stats !== null && stats.requests > 0 && <StatsDetails stats={stats} />}
+            </>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
+
+function Scope({ overview }: { readonly overview: Overview | null }) {
+  if (overview === null) return <>All routes</>;
+  return <>{`${plural(overview.routes, 'route')} on ${plural(overview.proxies, 'proxy', 'proxies')}`}</>;
+}
+
+/** The filter expression for the requests of a node. Empty if expressions have no field for its kind. */
+function sampleFilter({ id, kind, label }: GraphNode): string {
+  if (kind === 'endpoint') return `server == ${JSON.stringify(label)}`;
+  // The label lacks the namespace, which the expression needs.
+  return kind === 'pipeline' ? `pipeline == ${JSON.stringify(id.replace(/^pipeline\//, ''))}` : '';
+}
+
+function Origin({ node }: { readonly node: GraphNode | undefined }) {
+  const filter = node === undefined ? '' : sampleFilter(node);
+  return (
+    <span class="row">
+      <a href={linkWith({ focus: '' })}>← All traffic</a>
+      {node?.object && <ObjectLink object={node.object} />}
+      {filter !== '' && <a href={linkTo('live', { filter })}>Watch its requests</a>}
+    </span>
+  );
+}
+
+function Warnings({ overview }: { readonly overview: Overview | null }) {
+  const broken = overview?.objects.error ?? 0;
+  const unread = overview?.fileFindings.length ?? 0;
+  const gone = overview?.gone ?? null;
+  if (broken + unread === 0 && gone === null) return null;
+  return (
+    <Notice tone="warning">
+      {gone !== null && (
+        <>
+          <a href={linkTo('proxies')}>{plural(gone.count, 'proxy has', 'proxies have')} disconnected</a>
+          {gone.count > 1 && ', the last'} at {clock(gone.time)}.{' '}
+        </>
+      )}
+      {broken > 0 && (
+        <>
+          <a href={linkTo('objects', { health: 'error' })}>{plural(broken, 'object has', 'objects have')} errors</a>
+          .{' '}
+        </>
+      )}
+      {unread > 0 && <a href={linkTo('objects')}>The files have {plural(unread, 'problem')}.</a>}
+    </Notice>
+  );
+}
+
+const firstRoute = `apiVersion: easegress.megaease.com/v1alpha1
+kind: FunctionSpec
+metadata: { name: hello }
+spec:
+  runtime: inline
+  route: { path: /hello }
+  source:
+    inline: export default () => new Response('Hello');`;
+
+function NoRoutes({ overview }: { readonly overview: Overview | null }) {
+  return (
+    <Empty title="There are no routes yet">
+      {overview?.mode === 'files' ? (
+        <>
+          <p>
+            Save this as <code>hello.yaml</code> in the folder that the gateway reads. Its route appears here at once.
+          </p>
+          <pre>{firstRoute}</pre>
+        </>
+      ) : (
+        <p>Create an Ingress, an HTTPRoute or an HTTPServer. You only see the routes of objects that you may read.</p>
+      )}
+    </Empty>
+  );
+}

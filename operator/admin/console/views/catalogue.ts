@@ -1,0 +1,156 @@
+// An index of objects, routes and references for the views. It is built on demand from the store and the compiled
+// units, and is the same for all viewers. It knows units, but no particular kind of object.
+
+import { isSidecarListener } from '#proxy/common/contract/sidecar.ts';
+import { statsId } from '#proxy/common/contract/reports/traffic.ts';
+import {
+  unitReferences,
+  type AnyUnit,
+  type HostMatch,
+  type PathContent,
+  type Unit,
+  type UnitKind,
+} from '#proxy/common/contract/units/units.ts';
+import { whyNotOurs, type WhyNotOurs } from '#operator/admin/explain/not-ours.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import type { ObjectRef, RouteRow } from '../api.ts';
+import type { ConsoleSource } from '../source.ts';
+import type { Scopes, ViewRights } from '../access/viewer.ts';
+
+export interface Route {
+  readonly row: RouteRow;
+  readonly rule: Unit<'rule'>;
+  readonly index: number;
+  readonly listeners: readonly string[];
+  /** The units of its own pipeline and of those that run before and after it. */
+  readonly pipelines: readonly string[];
+  /** In lower case, for the search. */
+  readonly text: string;
+}
+
+export class Catalogue {
+  readonly objects: readonly RawObject[];
+  readonly scopes: Scopes;
+  readonly routes: readonly Route[];
+  readonly whyNotOurs: WhyNotOurs;
+  private readonly portOffset: number;
+  private readonly units = new Map<string, AnyUnit>();
+  private readonly byObject = new Map<string, AnyUnit[]>();
+  private readonly referrers = new Map<string, AnyUnit[]>();
+
+  constructor({ control, portOffset }: ConsoleSource) {
+    this.portOffset = portOffset;
+    this.objects = control.store.list();
+    this.whyNotOurs = whyNotOurs(this.objects, control.compiling);
+    const scopes = new Map<string, Set<string>>();
+    const addScope = ({ kind, namespace }: ObjectRef): unknown =>
+      scopes.get(namespace)?.add(kind) ?? scopes.set(namespace, new Set([kind]));
+    for (const object of this.objects) if (isListable(object, control)) addScope(object);
+    for (const { unit } of control.compiler.units().values()) {
+      // Sidecars report no stats, so their listeners and routes would always look idle.
+      if (isSidecarListener(unit.kind === 'owner' ? unit.content.listener : unit.name)) continue;
+      this.units.set(unit.name, unit);
+      for (const origin of unit.origins) {
+        addScope(origin);
+        append(this.byObject, keyOf(origin), unit);
+      }
+      for (const name of unitReferences(unit)) append(this.referrers, name, unit);
+    }
+    this.scopes = scopes;
+    this.routes = this.all('rule').flatMap((rule) => this.routesOf(rule));
+  }
+
+  unit(name: string | null): AnyUnit | undefined;
+  unit<K extends UnitKind>(name: string | null, kind: K): Unit<K> | undefined;
+  unit(name: string | null, kind?: UnitKind): Unit | undefined {
+    const unit = this.units.get(name ?? '');
+    return kind === undefined || unit?.kind === kind ? unit : undefined;
+  }
+
+  /** Ordered by name. */
+  all<K extends UnitKind>(kind: K): Unit<K>[] {
+    const found = [...this.units.values()].filter((unit) => unit.kind === kind);
+    // The filter has checked the kind.
+    return found.toSorted((a, b) => byText(a.name, b.name)) as Unit[] as Unit<K>[];
+  }
+
+  unitsOf(object: ObjectRef): readonly AnyUnit[] {
+    return this.byObject.get(keyOf(object)) ?? [];
+  }
+
+  /** The units that refer to this one. */
+  usersOf(unit: string): readonly AnyUnit[] {
+    return this.referrers.get(unit) ?? [];
+  }
+
+  listenerLabel(name: string): string {
+    const content = this.unit(name, 'listener')?.content;
+    if (content === undefined) return name;
+    const address = content.address.includes(':') ? `[${content.address}]` : content.address;
+    return `${address}:${content.port + this.portOffset}`;
+  }
+
+  private routesOf(rule: Unit<'rule'>): Route[] {
+    const owners = this.usersOf(rule.name).flatMap((user) => (user.kind === 'owner' ? [user.content] : []));
+    const listeners = [...new Set(owners.map(({ listener }) => listener))].toSorted();
+    if (listeners.length === 0) return [];
+    const listener = listeners.map((name) => this.listenerLabel(name)).join(', ');
+    const hosts = rule.content.hosts.map(hostText);
+    const object = objectOf(rule);
+    const { before = null, after = null } = owners[0] ?? {};
+    const common = `${listener} ${object === null ? '' : keyOf(object)}`;
+    return rule.content.paths.map((content, index) => {
+      const { methods, redirect, pipeline, through = [] } = content;
+      const path = pathText(content);
+      const title = this.unit(pipeline, 'pipeline')?.content.title ?? null;
+      const backend = redirect === undefined ? title : 'redirect to https';
+      const runs = redirect === undefined && pipeline !== null;
+      return {
+        row: { id: statsId(rule.name, index), listener, hosts, path, methods, backend, object },
+        rule,
+        index,
+        listeners,
+        pipelines: runs ? [before, ...through, pipeline, after].filter((name) => name !== null) : [],
+        text: `${hosts.join(' ')}${path} ${methods.join(' ')} ${backend ?? '503'} ${common}`.toLowerCase(),
+      };
+    });
+  }
+}
+
+/** Objects with a status, and others, such as Secrets, while they have findings. */
+export function isListable(object: ObjectRef, { compiler, compiling }: ConsoleSource['control']): boolean {
+  return compiling.kinds.get(object.kind)?.status !== undefined || compiler.diagnostics().has(keyOf(object));
+}
+
+export function objectOf({ origins: [first] }: Pick<Unit, 'origins'>): ObjectRef | null {
+  return first ?? null;
+}
+
+/**
+ * A unit shows the configuration of its first origin and of further ones, such as a Filter that a Pipeline refers to.
+ * Origins without a status only contribute values, such as those of a Secret, which no view shows.
+ */
+export function maySee(rights: ViewRights, { origins }: Pick<Unit, 'origins'>): boolean {
+  return origins.every(
+    (origin, index) => (index > 0 && rights.kinds.get(origin.kind)?.status === undefined) || rights.object(origin),
+  );
+}
+
+export function byText(a: string, b: string): number {
+  return a < b ? -1 : Number(a > b);
+}
+
+function hostText({ kind, value }: HostMatch): string {
+  return { exact: value, suffix: `*${value}`, label: `*${value}`, prefix: `${value}*`, regexp: `~ ${value}` }[kind];
+}
+
+function pathText({ path, pathPrefix, pathRegexp }: PathContent): string {
+  const forms = [path, pathPrefix && `${pathPrefix}*`, pathRegexp && `~ ${pathRegexp}`];
+  return forms.filter((form) => form !== '').join(' or ') || '*';
+}
+
+function append<T>(lists: Map<string, T[]>, key: string, item: T): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
+}

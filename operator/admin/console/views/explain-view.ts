@@ -1,0 +1,116 @@
+// Explains what would happen to a request, omitting the parts that reveal objects that the viewer may not read.
+
+import { z } from 'zod';
+import type { StatesPage } from '#proxy/common/contract/reports/live-state.ts';
+import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import { explainWhy } from '#operator/admin/explain/explain.ts';
+import type { WhyAnswer, WhyStep } from '#operator/admin/explain/types.ts';
+import type { ExplainResult, ObjectRef } from '../api.ts';
+import { maySee } from './catalogue.ts';
+import { findingOf } from './listing.ts';
+import { Refusal } from '../refusal.ts';
+import { stateText } from './state-text.ts';
+import type { ViewContext } from './view-context.ts';
+
+export const explainBody = z.object({
+  url: z.string(),
+  method: z.string().default(''),
+  headers: z.array(z.tuple([z.string(), z.string()])).default([]),
+  ip: z.string().default(''),
+});
+
+const hiddenAnswer = 'The request goes to an object that you may not get.';
+const troubledAnswer = 'The request reaches a pipeline, but proxies report problems on its way.';
+
+export async function explainRequest(context: ViewContext, body: z.infer<typeof explainBody>): Promise<ExplainResult> {
+  const { control, loadRouter, portOffset, rights } = context;
+  const headers = body.headers.map(([name, value]) => `${name}: ${value}`);
+  const question = { url: body.url, method: body.method || 'GET', headers, ip: body.ip || '127.0.0.1' };
+  const why = await explainWhy({ ...control, loadRouter, portOffset }, question);
+  if ('bad' in why) throw new Refusal(400, `Cannot read the ${why.bad.field}: ${why.bad.message}`);
+
+  const claims = why.claims
+    .filter(({ object }) => rights.object(object))
+    .map(({ object, reasons }) => ({ label: titleOf(object), taken: false, reason: reasons.join('; '), object }));
+  const [best, ...others] = why.answers.toSorted((a, b) => progressOf(b) - progressOf(a));
+  if (best === undefined) {
+    const answer = 'No listener has this scheme and port, so the connection would be refused.';
+    return { answer, status: null, rules: claims, steps: [], findings: [] };
+  }
+
+  const sees = ({ objects }: { readonly objects: readonly ObjectRef[] }): boolean =>
+    maySee(rights, { origins: objects });
+  // The route determines which object the request belongs to, since several objects can share the host.
+  const isOwn = ({ steps }: WhyAnswer): boolean =>
+    sees(
+      steps.findLast(({ layer, objects }) => ['host', 'route'].includes(layer) && objects.length > 0) ?? {
+        objects: [],
+      },
+    );
+  const summaryOf = (answer: WhyAnswer): string => (isOwn(answer) ? answer.summary : hiddenAnswer);
+  const elsewhere = others.map((other) => `${other.url}: ${summaryOf(other)}`);
+  const routes = best.routes.filter(sees).map(({ match, verdict, reason, objects }) => {
+    return { label: match, taken: verdict === 'selected' || verdict === 'shares', reason, object: objects[0] ?? null };
+  });
+  const rivals = best.rivals
+    .flatMap(({ objects }) => objects.filter((object) => rights.object(object)))
+    .map((object) => ({
+      label: titleOf(object),
+      taken: false,
+      reason: 'another object has precedence for this host',
+      object,
+    }));
+  const omitted = { label: `${best.routesOmitted} more routes`, taken: false, reason: 'not listed', object: null };
+  const live = isOwn(best) && best.steps.some(runs) ? await askStates(control.askFleet) : null;
+  const steps = best.steps.map((step) => (live !== null && runs(step) ? withStates(context, step, live) : step));
+  const isTroubled = best.isServed && steps.some((step) => runs(step) && !step.isOk);
+  return {
+    answer: isTroubled ? troubledAnswer : summaryOf(best),
+    status: isOwn(best) ? best.status : null,
+    rules: [...routes, ...(best.routesOmitted > 0 && isOwn(best) ? [omitted] : []), ...rivals, ...claims],
+    steps: steps.flatMap((step) => {
+      if (step.layer === 'listener') return stepOf(context, { ...step, details: elsewhere });
+      return isOwn(best) ? stepOf(context, step) : [];
+    }),
+    findings: best.findings
+      .filter(({ object }) => rights.object(object))
+      .map((one) => ({ ...findingOf(one, control.store.get(keyOf(one.object))), object: one.object })),
+  };
+}
+
+function runs({ layer, unit }: WhyStep): boolean {
+  return unit !== '' && (layer === 'pipeline' || layer === 'upstream');
+}
+
+/** The states name servers, so they go into the details, which require permission to see servers. */
+function withStates(context: ViewContext, step: WhyStep, { states, proxies, truncated }: StatesPage): WhyStep {
+  const problems = states.filter(({ unit, degraded }) => degraded && unit === step.unit);
+  if (problems.length > 0) {
+    const details = [...step.details, ...problems.map((state) => stateText(context, state, proxies))];
+    return { ...step, isOk: false, text: `${step.text} Proxies report problems with it.`, details };
+  }
+  if (step.layer !== 'upstream' || !step.isOk) return step;
+  const isKnown = proxies > 0 && !truncated;
+  const state = isKnown ? 'No proxy reports a problem with them.' : 'Their live state is unknown.';
+  return { ...step, text: `${step.text} ${state}` };
+}
+
+function stepOf({ catalogue, rights }: ViewContext, step: WhyStep): ExplainResult['steps'] {
+  const { layer, text: label, details, isOk: ok, objects } = step;
+  if (!maySee(rights, { origins: objects })) {
+    return [{ layer, label: 'This step belongs to an object that you may not get.', details: [], ok, object: null }];
+  }
+  const endpoints = catalogue.unit(catalogue.unit(step.unit, 'upstream')?.content.endpoints ?? null);
+  const seesAddresses = endpoints === undefined || maySee(rights, endpoints);
+  return [{ layer, label, details: seesAddresses ? details : [], ok, object: objects[0] ?? null }];
+}
+
+/** Without a port, every listener is queried. The listener on which the request gets furthest is shown. */
+function progressOf({ isServed, steps }: WhyAnswer): number {
+  return (isServed ? 1_000 : 0) + steps.filter(({ layer }) => layer !== 'certificate').length;
+}
+
+function titleOf({ kind, namespace, name }: ObjectRef): string {
+  return `${kind} ${namespace}/${name}`;
+}

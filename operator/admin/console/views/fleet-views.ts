@@ -1,0 +1,136 @@
+// Proxies, certificates, and the counts of the start page.
+
+import { X509Certificate } from 'node:crypto';
+import type { z } from 'zod';
+import type { CertificateContent, Unit } from '#proxy/common/contract/units/units.ts';
+import { build } from '#proxy/common/process/build.ts';
+import type { FleetProxy } from '#operator/fleet/publish/ask-fleet.ts';
+import { readGoneProxies } from '#operator/admin/traffic/gone-proxies.ts';
+import type { CertificateRow, Listing, ObjectRef, Overview, ProxyList, ProxyRow } from '../api.ts';
+import { byText, maySee } from './catalogue.ts';
+import { distinct, findingOf, matcher, pageOf, type listQuery } from './listing.ts';
+import { visibleRoutes } from './nodes.ts';
+import { objectRows } from './object-views.ts';
+import { Refusal } from '../refusal.ts';
+import { visibleBrokers } from './service-views.ts';
+import type { ViewContext } from './view-context.ts';
+
+const dayMs = 86_400_000;
+/** As for the finding CertificateExpiring. */
+const soonMs = 21 * dayMs;
+const maxListed = 100;
+
+export async function showOverview(context: ViewContext): Promise<Overview> {
+  const { control, mode } = context;
+  const proxies = (await fleetOf(context)).length;
+  const gone = await goneOf(context);
+  const now = context.now();
+  const objects = { ok: 0, pending: 0, warning: 0, error: 0 };
+  for (const { health } of objectRows(context)) objects[health]++;
+  const expiring = certificatesOf(context).filter(
+    ({ unit: { content } }) => content.certificate !== '' && content.notAfter - now < soonMs,
+  );
+  // In a cluster these findings belong to no object whose permissions could be checked.
+  const places = mode === 'files' ? [...control.store.placeDiagnostics()] : [];
+  const fileFindings = places.flatMap(([file, found]) => found.map((one) => ({ ...findingOf(one), file })));
+  return {
+    version: build,
+    mode,
+    now,
+    objects,
+    routes: visibleRoutes(context).length,
+    proxies,
+    gone: gone[0] === undefined ? null : { count: gone.length, time: gone[0].time },
+    hasMesh: context.catalogue.objects.some((object) => object.kind === 'ServiceMesh' && context.rights.object(object)),
+    hasBrokers: visibleBrokers(context).length > 0,
+    expiringCertificates: expiring.length,
+    fileFindings: fileFindings.slice(0, maxListed),
+  };
+}
+
+export async function listProxies(context: ViewContext): Promise<ProxyList> {
+  const { control, catalogue, rights } = context;
+  if (!rights.proxies) {
+    throw new Refusal(403, 'To see the proxies, you need the permission to get Pods in the namespace of the gateway.');
+  }
+  const fleet = await fleetOf(context);
+  const own = new Map(control.sessions.rows().map((row) => [row.session, row]));
+  // Only the leader has the acks of other replicas.
+  const acks = control.sessions.acks().sessions;
+  const rows = fleet.map(({ proxy, session, build: version, protocol, answered }): ProxyRow => {
+    const row = own.get(session);
+    const acked = acks.find(({ id }) => id === session);
+    const progress = row === undefined ? 'connected' : row.version === row.wanted ? 'current' : 'updating';
+    const rejected = [...(acked?.rejected ?? [])].flatMap(([name, found]) => {
+      const unit = catalogue.unit(name);
+      return unit !== undefined && maySee(rights, unit) ? found.map(({ message }) => ({ unit: name, message })) : [];
+    });
+    return {
+      name: proxy,
+      // The proxy of `easegress run` is in this process and reports no version.
+      version: version || build,
+      protocol,
+      state: !answered || acked?.quarantined === true ? 'not responding' : progress,
+      rejected: rejected.slice(0, maxListed),
+    };
+  });
+  return { operatorVersion: build, rows: rows.toSorted((a, b) => byText(a.name, b.name)), gone: await goneOf(context) };
+}
+
+async function goneOf({ control, now, rights }: ViewContext): Promise<ProxyList['gone']> {
+  const gone = rights.proxies ? await readGoneProxies(control.askFleet) : [];
+  return gone.map(({ proxy, secondsAgo }) => ({ name: proxy, time: now() - secondsAgo * 1000 }));
+}
+
+/** Any query lists the proxies of all replicas. This query is cheap, and the object pages use it too. */
+async function fleetOf({ control }: ViewContext): Promise<(FleetProxy & { readonly answered: boolean })[]> {
+  const { answers, missing } = await control.askFleet('states', null);
+  return [
+    ...answers.map((proxy) => ({ ...proxy, answered: true })),
+    ...missing.flatMap(({ proxy }) => (proxy === null ? [] : [{ ...proxy, answered: false }])),
+  ];
+}
+
+export function listCertificates(context: ViewContext, query: z.infer<typeof listQuery>): Listing<CertificateRow> {
+  const now = context.now();
+  const matches = matcher(query.q);
+  const found = certificatesOf(context)
+    .filter(({ unit, objects }) => {
+      const users = objects.map(({ namespace, name }) => `${namespace}/${name}`);
+      return matches([...unit.content.names, ...users].join(' ').toLowerCase());
+    })
+    .toSorted((a, b) => a.unit.content.notAfter - b.unit.content.notAfter);
+  return pageOf(found, query, ({ unit: { name: id, content }, objects }): CertificateRow => {
+    const { names, notBefore, notAfter } = content;
+    const common = { id, names, objects: objects.slice(0, maxListed) };
+    if (content.certificate === '') return { ...common, issuer: '', notBefore: null, notAfter: null, daysLeft: null };
+    return {
+      ...common,
+      issuer: issuerOf(content),
+      notBefore,
+      notAfter,
+      daysLeft: Math.floor((notAfter - now) / dayMs),
+    };
+  });
+}
+
+/**
+ * Every client can see a certificate, so permission to read an object that serves it is enough. Few users may read its
+ * Secret.
+ */
+function certificatesOf({ catalogue, rights }: ViewContext): { unit: Unit<'certificate'>; objects: ObjectRef[] }[] {
+  return catalogue.all('certificate').flatMap((unit) => {
+    const all = [unit, ...catalogue.usersOf(unit.name)].flatMap(({ origins }) => origins);
+    const objects = distinct(all.filter((object) => rights.object(object)));
+    return objects.length === 0 ? [] : [{ unit, objects }];
+  });
+}
+
+const issuers = new WeakMap<CertificateContent, string>();
+
+function issuerOf(content: CertificateContent): string {
+  // Node returns no string for an empty name.
+  const issuer = issuers.get(content) ?? (new X509Certificate(content.certificate).issuer || '').replaceAll('\n', ', ');
+  issuers.set(content, issuer);
+  return issuer;
+}

@@ -1,0 +1,77 @@
+// Turns the flow of a pipeline into steps and links that the page can draw.
+
+import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
+import type { Flow, FlowStep, Traffic } from '../api.ts';
+import { maySee } from './catalogue.ts';
+import type { ViewContext } from './view-context.ts';
+
+type FlowNode = PipelineContent['flow'][number];
+
+const endName = 'END';
+const maxServers = 20;
+
+/** `trafficOf` takes the name of a node: its alias, or else the name of its filter. */
+export function flowOf(
+  context: ViewContext,
+  { name, content }: Unit<'pipeline'>,
+  trafficOf: (node: string) => Traffic | null,
+): Flow {
+  const plain = { kind: '', pools: [], traffic: null };
+  const steps: FlowStep[] = [{ id: 'start', type: 'start', label: 'request', ...plain }];
+  const links: Flow['links'][number][] = [];
+
+  /** Returns the first step of the nodes. `exit` is the step that follows them. */
+  const add = (nodes: readonly FlowNode[], prefix: string, exit: string): string => {
+    const idAt = (index: number): string =>
+      (nodes[index]?.filter ?? endName) === endName ? exit : `${prefix}${index}`;
+    for (const [index, node] of nodes.entries()) {
+      if (node.filter === endName) continue;
+      const id = idAt(index);
+      const label = nameOf(node);
+      // A jump for the empty result replaces the step to the next node.
+      const jumpTo = (target: string): string =>
+        idAt(nodes.findIndex((one, at) => at > index && nameOf(one) === target));
+      const { '': always, ...jumps } = node.jumpIf;
+      const next = always === undefined ? idAt(index + 1) : jumpTo(always);
+      if (node.parallel === undefined) {
+        const filter = content.filters.find((one) => one.name === node.filter);
+        const pools = Object.values(filter?.upstreams ?? {}).flatMap((upstream) => poolOf(context, upstream));
+        steps.push({ id, type: 'filter', label, kind: filter?.kind ?? '', pools, traffic: trafficOf(label) });
+        links.push({ from: id, to: next, label: '' });
+      } else {
+        steps.push({ id, type: 'parallel', label: label || 'parallel', ...plain });
+        for (const [number, branch] of node.parallel.branches.entries()) {
+          links.push({ from: id, to: add(branch, `${id}.${number}.`, next), label: '' });
+        }
+      }
+      for (const [result, target] of Object.entries(jumps)) links.push({ from: id, to: jumpTo(target), label: result });
+    }
+    return idAt(0);
+  };
+
+  // Without a flow, all filters run in order.
+  const inOrder = content.filters.map((filter) => ({ filter: filter.name, alias: '', namespace: '', jumpIf: {} }));
+  const first = add(content.flow.length > 0 ? content.flow : inOrder, '', 'end');
+  steps.push({ id: 'end', type: 'end', label: 'response', ...plain });
+  return { id: name, title: content.title, steps, links: [{ from: 'start', to: first, label: '' }, ...links] };
+}
+
+function nameOf({ alias, filter }: FlowNode): string {
+  return alias || filter;
+}
+
+function poolOf(context: ViewContext, name: string): FlowStep['pools'] {
+  const pool = context.catalogue.unit(name, 'upstream');
+  if (pool === undefined) return [];
+  const servers = serversOf(context, pool);
+  const more = servers.length > maxServers ? [`and ${servers.length - maxServers} more`] : [];
+  return [{ id: name, label: pool.content.title, servers: [...servers.slice(0, maxServers), ...more] }];
+}
+
+/** As `host:port`. A Service's addresses are only shown with permission to read the Service. */
+export function serversOf({ catalogue, rights }: ViewContext, { content }: Unit<'upstream'>): string[] {
+  const endpoints = catalogue.unit(content.endpoints, 'endpoints');
+  const addresses = endpoints !== undefined && maySee(rights, endpoints) ? endpoints.content.addresses : [];
+  const all = [...content.servers, ...addresses.map(({ ip, port }) => ({ host: ip, port }))];
+  return [...new Set(all.map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port}`))];
+}

@@ -1,0 +1,156 @@
+// The traffic graph. Its shape comes from the units, so that idle routes appear too, and its numbers from the proxies.
+
+import { z } from 'zod';
+import { statsId, maxNames, maxRows } from '#proxy/common/contract/reports/traffic.ts';
+import { sumStats, type TrafficStats } from '#operator/admin/traffic/stats.ts';
+import { edgesOf } from '#operator/admin/traffic/graph.ts';
+import { readStats } from '#operator/admin/traffic/read-stats.ts';
+import type { GraphEdge, TrafficGraph } from '../api.ts';
+import type { Route } from './catalogue.ts';
+import { serversOf } from './flow.ts';
+import { consoleLimits } from '../limits.ts';
+import { coverageOf } from './listing.ts';
+import { nodeOf, routeNode, seesListeners, trafficOf, visibleRoutes, type PlainNode } from './nodes.ts';
+import { Refusal } from '../refusal.ts';
+import type { ViewContext } from './view-context.ts';
+
+export const graphQuery = z.object({
+  window: z.enum(['1m', '5m', '15m']).default('1m'),
+  order: z.enum(['failures', 'latency']).default('failures'),
+  focus: z.string().max(2048).default(''),
+  limit: z.coerce.number().int().min(1).max(consoleLimits.graphRoutes).default(20),
+});
+
+class Shape {
+  readonly nodes = new Map<string, PlainNode>();
+  readonly links = new Map<string, Omit<GraphEdge, 'traffic'>>();
+
+  /** Returns false for a node that may not be shown. */
+  add(from: string | null, node: PlainNode | null): boolean {
+    if (node === null) return false;
+    this.nodes.set(node.id, node);
+    if (from !== null) this.links.set(linkKey(from, node.id), { from, to: node.id });
+    return true;
+  }
+
+  /** Sorted, so that viewers of the same graph share one query to the proxies. */
+  ids(kind?: PlainNode['kind']): string[] {
+    return [...this.nodes.values()].flatMap((node) => ((kind ?? node.kind) === node.kind ? [node.id] : [])).toSorted();
+  }
+}
+
+export async function showGraph(context: ViewContext, query: z.infer<typeof graphQuery>): Promise<TrafficGraph> {
+  const { askFleet } = context.control;
+  const { window, focus, limit } = query;
+  const visible = visibleRoutes(context);
+  const candidates = focus === '' ? visible : routesAround(context, visible, focus);
+  const routes = await selectRoutes(context, candidates, query);
+  const wholeListeners = seesListeners(context, visible);
+  const shape = shapeOf(context, routes, focus);
+  if (wholeListeners && focus === '') {
+    for (const { name } of context.catalogue.all('listener').slice(0, limit)) shape.add(null, nodeOf(context, name));
+  }
+  const pools = shape.ids('pool');
+  const [stats, endpoints] = await Promise.all([
+    readStats(askFleet, { names: shape.ids().slice(0, maxNames) }),
+    pools.length === 0
+      ? { rows: [] }
+      : readStats(askFleet, { kinds: ['endpoint'], under: pools, sort: 'failures', limit: maxRows }),
+  ]);
+  for (const pool of pools) addEndpoints(context, shape, { pool, busy: endpoints.rows });
+
+  const rows = new Map([...stats.rows, ...endpoints.rows].map((row) => [row.id, row]));
+  const edges = new Map(edgesOf([...rows.values()]).map((edge) => [linkKey(edge.from, edge.to), edge]));
+  const statsOf = ({ id, kind }: PlainNode): TrafficStats | null | undefined =>
+    kind !== 'listener' || wholeListeners
+      ? rows.get(id)
+      : sumStats(routes.flatMap(({ row, listeners }) => (listeners.includes(id) ? (rows.get(row.id) ?? []) : [])));
+  return {
+    now: context.now(),
+    window,
+    nodes: [...shape.nodes.values()].map((node) => ({ ...node, traffic: trafficOf(statsOf(node), window) })),
+    edges: [...shape.links].map(([key, link]) => ({ ...link, traffic: trafficOf(edges.get(key), window) })),
+    omittedRoutes: visible.length - routes.length,
+    coverage: coverageOf(stats, context.rights),
+  };
+}
+
+function routesAround(context: ViewContext, routes: readonly Route[], focus: string): Route[] {
+  const node = nodeOf(context, focus);
+  if (node === null) throw new Refusal(404, 'This part of the graph does not exist any more. Show the whole graph.');
+  const pool = node.kind === 'endpoint' ? focus.slice(0, focus.lastIndexOf('#')) : focus;
+  const isBelowPipeline = node.kind === 'pool' || node.kind === 'endpoint';
+  const wanted = new Set(isBelowPipeline ? context.catalogue.usersOf(pool).map(({ name }) => name) : [focus]);
+  return routes.filter(
+    ({ row, listeners, pipelines }) =>
+      row.id === focus || listeners.includes(focus) || pipelines.some((name) => wanted.has(name)),
+  );
+}
+
+/**
+ * Selects failing or slow routes first, then busy routes. The result keeps the order of `routes`, so that the layout
+ * stays stable.
+ */
+async function selectRoutes(
+  context: ViewContext,
+  routes: readonly Route[],
+  { limit, order }: z.infer<typeof graphQuery>,
+): Promise<readonly Route[]> {
+  if (routes.length <= limit) return routes;
+  const among = routes.length === context.catalogue.routes.length ? { limit } : amongRoutes(routes);
+  const top = async (sort: typeof order | 'requests'): Promise<readonly TrafficStats[]> =>
+    (await readStats(context.control.askFleet, { kinds: ['route'], sort, ...among })).rows;
+  const [worst, busy] = await Promise.all([top(order), top('requests')]);
+  const ids = new Set(routes.map(({ row }) => row.id));
+  const active = [...worst.filter(({ rates }) => order === 'latency' || rates.m1.failures > 0), ...busy].map(
+    ({ id }) => id,
+  );
+  const chosen = new Set<string>();
+  for (const id of [...active, ...ids]) if (chosen.size < limit && ids.has(id)) chosen.add(id);
+  return routes.filter(({ row }) => chosen.has(row.id));
+}
+
+/** The query fields that best approximate these routes. The result can still include other routes. */
+export function amongRoutes(routes: readonly Route[]): { under?: string[]; limit: number } {
+  const under = [...new Set(routes.map(({ rule }) => rule.name))];
+  return under.length > maxNames ? { limit: maxRows } : { under, limit: maxRows };
+}
+
+function shapeOf(context: ViewContext, routes: readonly Route[], focus: string): Shape {
+  const shape = new Shape();
+  let pools = 0;
+  for (const route of routes) {
+    for (const listener of route.listeners) {
+      shape.add(null, nodeOf(context, listener));
+      shape.add(listener, routeNode(route));
+    }
+    // A GlobalFilter's pipelines would be linked to every route, so they only appear when they have the focus.
+    const { pipeline: own, through = [] } = route.rule.content.paths[route.index] ?? {};
+    for (const name of route.pipelines.filter((one) => one === own || through.includes(one) || one === focus)) {
+      const isNew = !shape.nodes.has(name);
+      if (!shape.add(route.row.id, nodeOf(context, name)) || !isNew) continue;
+      const filters = context.catalogue.unit(name, 'pipeline')?.content.filters ?? [];
+      for (const pool of filters.flatMap(({ upstreams }) => Object.values(upstreams))) {
+        if (pools++ < consoleLimits.graphPools) shape.add(name, nodeOf(context, pool));
+      }
+    }
+  }
+  return shape;
+}
+
+function addEndpoints(
+  context: ViewContext,
+  shape: Shape,
+  { pool, busy }: { readonly pool: string; readonly busy: readonly TrafficStats[] },
+): void {
+  const unit = context.catalogue.unit(pool, 'upstream');
+  const used = busy.filter((row) => row.unit === pool).map(({ part }) => part);
+  const servers = [...new Set([...used, ...(unit === undefined ? [] : serversOf(context, unit))])];
+  for (const server of servers.slice(0, consoleLimits.graphServersOfPool).toSorted()) {
+    shape.add(pool, nodeOf(context, statsId(pool, server)));
+  }
+}
+
+function linkKey(from: string, to: string): string {
+  return `${from}\n${to}`;
+}

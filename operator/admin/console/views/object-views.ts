@@ -1,0 +1,184 @@
+// Objects with their findings, and the routes that they define.
+
+import { z } from 'zod';
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { unitReferences, type AnyUnit } from '#proxy/common/contract/units/units.ts';
+import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { redactedObject } from '#operator/resources/redacted.ts';
+import { writeYaml } from '#operator/resources/yaml/yaml.ts';
+import { conditionReasons, intendedReasons, type Condition } from '#operator/control/status/conditions.ts';
+import type { Health, Listing, ObjectDetail, ObjectListing, ObjectRef, ObjectRow, RouteRow } from '../api.ts';
+import { isListable, maySee, type Route } from './catalogue.ts';
+import { stepTraffic } from './stats-views.ts';
+import { flowOf } from './flow.ts';
+import { distinct, findingOf, listQuery, matcher, pageOf } from './listing.ts';
+import { Refusal } from '../refusal.ts';
+import { stateText } from './state-text.ts';
+import type { ViewContext } from './view-context.ts';
+
+const worstFirst = ['error', 'warning', 'pending', 'ok'] as const satisfies readonly Health[];
+const maxFlows = 20;
+const maxRelated = 100;
+
+export const objectsQuery = listQuery.extend({ kind: z.string().default(''), health: z.enum(worstFirst).optional() });
+export const objectQuery = z.object({ kind: z.string(), namespace: z.string().default(''), name: z.string() });
+
+export function objectRows(context: ViewContext): ObjectRow[] {
+  const { catalogue, control, rights } = context;
+  return catalogue.objects
+    .filter((object) => rights.object(object) && isListable(object, control))
+    .map((object) => rowOf(context, object));
+}
+
+export function listObjects(context: ViewContext, query: z.infer<typeof objectsQuery>): ObjectListing {
+  const all = objectRows(context);
+  const kinds: Record<string, number> = {};
+  for (const { kind } of all) kinds[kind] = (kinds[kind] ?? 0) + 1;
+  const matches = matcher(query.q);
+  const found = all.filter(
+    (row) => (query.kind === '' || row.kind === query.kind) && matches(`${keyOf(row)} ${row.summary}`.toLowerCase()),
+  );
+  const wanted = query.health === undefined ? worstFirst : [query.health];
+  const ordered = wanted.flatMap((health) => found.filter((row) => row.health === health));
+  return { ...pageOf(ordered, query, (row) => row), kinds };
+}
+
+export function listRoutes(context: ViewContext, query: z.infer<typeof listQuery>): Listing<RouteRow> {
+  const matches = matcher(query.q);
+  const found = context.catalogue.routes.filter(({ text, rule }) => matches(text) && maySee(context.rights, rule));
+  return pageOf(found, query, ({ row }) => row);
+}
+
+export async function showObject(context: ViewContext, ref: ObjectRef): Promise<ObjectDetail> {
+  const { catalogue, control, rights } = context;
+  // Both cases get the same response, so that it does not reveal which objects exist.
+  const object = rights.object(ref) ? control.store.get(keyOf(ref)) : undefined;
+  if (object === undefined) {
+    const reason = context.mode === 'cluster' ? 'does not exist, or you may not get it' : 'does not exist';
+    throw new Refusal(404, `${ref.kind} ${ref.namespace}/${ref.name} ${reason}.`);
+  }
+  const units = catalogue.unitsOf(ref).filter((unit) => maySee(rights, unit));
+  const pipelines = units.flatMap((unit) => (unit.kind === 'pipeline' ? [unit] : [])).slice(0, maxFlows);
+  const [states, trafficOf] = await Promise.all([statesOf(context, units), stepTraffic(context, pipelines)]);
+  const names = new Set(units.map(({ name }) => name));
+  const isOwn = ({ rule, pipelines: used }: Route): boolean =>
+    (names.has(rule.name) || used.some((name) => names.has(name))) && maySee(rights, rule);
+  const { conditions, diagnostics, foreign } = statusOf(context, object);
+  const notOurs = {
+    severity: 'info',
+    code: 'OtherClass',
+    title: 'Left to another gateway',
+    path: '',
+    remedy: '',
+  } as const;
+  return {
+    ...ref,
+    health: rowOf(context, object).health,
+    location: object.location,
+    conditions: conditions.map(({ type, status, reason, message }) => ({ type, status, reason, message })),
+    findings: [
+      ...diagnostics.map((one) => findingOf(one, object)),
+      ...(foreign === null ? [] : [{ ...notOurs, message: foreign }]),
+    ],
+    states,
+    manifest: manifestOf(object, control.compiling.kinds),
+    routes: pageOf(catalogue.routes.filter(isOwn), { offset: 0, limit: 100 }, ({ row }) => row),
+    flows: pipelines.map((pipeline) => flowOf(context, pipeline, (node) => trafficOf(pipeline.name, node))),
+    ...relatedTo(context, ref),
+  };
+}
+
+interface Status {
+  readonly conditions: readonly Condition[];
+  readonly diagnostics: readonly Diagnostic[];
+  /** Why the object is left to another gateway. */
+  readonly foreign: string | null;
+}
+
+function statusOf({ control, catalogue }: ViewContext, object: RawObject): Status {
+  const key = keyOf(object);
+  const status = control.statuses.all.get(key);
+  const diagnostics = status?.diagnostics ?? control.compiler.diagnostics().get(key) ?? [];
+  const foreign = control.statuses.hasUnits(key) ? null : catalogue.whyNotOurs(object);
+  // A replica without proxies of its own does not know whether those of other replicas run the object.
+  const isKnown = ({ reason }: Condition): boolean =>
+    reason !== conditionReasons.noProxy || control.questions.others === null;
+  return { conditions: foreign === null ? (status?.conditions ?? []).filter(isKnown) : [], diagnostics, foreign };
+}
+
+function rowOf(context: ViewContext, object: RawObject): ObjectRow {
+  const { conditions, diagnostics, foreign } = statusOf(context, object);
+  const { kind, namespace, name } = object;
+  const row = (health: Health, summary: string): ObjectRow => {
+    return { kind, namespace, name, health, summary, findings: diagnostics.length };
+  };
+  const error = diagnostics.find(({ severity }) => severity === 'error');
+  if (error !== undefined) return row('error', error.message);
+  const unmet = conditions.filter(({ status }) => status !== 'True');
+  const wrong = unmet.filter(({ reason }) => !intendedReasons.has(reason));
+  const failed = wrong.find(
+    ({ status, reason }) =>
+      status === 'False' && reason !== conditionReasons.pending && reason !== conditionReasons.noProxy,
+  );
+  if (failed !== undefined) return row('error', failed.message || failed.reason);
+  const warning = diagnostics.find(({ severity }) => severity === 'warning');
+  if (warning !== undefined) return row('warning', warning.message);
+  if (wrong[0] !== undefined) return row('pending', wrong[0].message || wrong[0].reason);
+  return row('ok', foreign === null ? (unmet[0]?.message ?? '') : `Left to another gateway: ${foreign}`);
+}
+
+async function statesOf(
+  { control, now, rights }: ViewContext,
+  units: readonly AnyUnit[],
+): Promise<ObjectDetail['states']> {
+  const page = await askStates(control.askFleet);
+  const names = new Set(units.map(({ name }) => name));
+  const own = page.states.filter(({ unit }) => names.has(unit)).toSorted((a, b) => +b.degraded - +a.degraded);
+  return own.map((state) => ({
+    text: stateText({ rights, now }, state, page.proxies),
+    degraded: state.degraded,
+  }));
+}
+
+function manifestOf(object: RawObject, kinds: Kinds): string {
+  const { name, namespace } = object;
+  // Redaction keeps the shape of the object.
+  const { spec, labels, annotations } = redactedObject(object, kinds) as RawObject;
+  const { group = '', version = '', apiKind = object.kind, body } = kinds.get(object.kind) ?? {};
+  const stated = Object.entries({ namespace, labels, annotations }).filter(
+    ([, value]) => Object.keys(value).length > 0,
+  );
+  return writeYaml({
+    apiVersion: group === '' ? version : `${group}/${version}`,
+    kind: apiKind,
+    metadata: { name, ...Object.fromEntries(stated) },
+    ...(body === 'whole' ? spec : { spec }),
+  });
+}
+
+function relatedTo({ catalogue, control, rights }: ViewContext, ref: ObjectRef): Pick<ObjectDetail, 'uses' | 'usedBy'> {
+  const key = keyOf(ref);
+  const uses: ObjectRef[] = [];
+  const usedBy: ObjectRef[] = [];
+  // The Ingresses of one host share an owner unit without using each other.
+  const isShared = (unit: AnyUnit): boolean => unit.kind === 'owner' && unit.origins.length > 1;
+  for (const unit of catalogue.unitsOf(ref)) {
+    const [first, ...further] = unit.origins;
+    if (first === undefined || isShared(unit)) continue;
+    if (keyOf(first) !== key) {
+      usedBy.push(first);
+      continue;
+    }
+    uses.push(...further);
+    for (const name of unitReferences(unit)) uses.push(...(catalogue.unit(name)?.origins.slice(0, 1) ?? []));
+    for (const user of catalogue.usersOf(unit.name)) {
+      if (unit.kind !== 'rule' || !isShared(user)) usedBy.push(...user.origins.slice(0, 1));
+    }
+  }
+  const isShown = (other: ObjectRef): boolean =>
+    keyOf(other) !== key && rights.object(other) && control.store.get(keyOf(other)) !== undefined;
+  const shown = (objects: ObjectRef[]): ObjectRef[] => distinct(objects).filter(isShown).slice(0, maxRelated);
+  return { uses: shown(uses), usedBy: shown(usedBy) };
+}

@@ -1,0 +1,121 @@
+// The last failures and the live sample. Proxies have redacted them; this file removes what the viewer may not see.
+
+import { z } from 'zod';
+import { parseFilter, type RequestFilter } from '#proxy/common/contract/reports/request-filter.ts';
+import { shownFailures } from '#proxy/common/contract/reports/seen-requests.ts';
+import { readFailures, readSample } from '#operator/admin/explain/requests.ts';
+import type { Sample, ShownRequest, Silent } from '#operator/admin/explain/types.ts';
+import type { RequestList, RequestRow } from '../api.ts';
+import { maySee } from './catalogue.ts';
+import { consoleLimits } from '../limits.ts';
+import { coverageOf } from './listing.ts';
+import { Refusal } from '../refusal.ts';
+import type { ViewContext } from './view-context.ts';
+
+export const failuresQuery = z.object({ kind: z.enum(['error', 'refusal']).optional() });
+export const sampleQuery = z.object({ filter: z.string().default('') });
+
+export async function listFailures(
+  context: ViewContext,
+  { kind }: z.infer<typeof failuresQuery>,
+): Promise<RequestList> {
+  requireTraffic(context);
+  return listOf(context, await readFailures(context.control, kind === undefined ? {} : { kind }), 0);
+}
+
+export async function listSample(context: ViewContext, { filter }: z.infer<typeof sampleQuery>): Promise<RequestList> {
+  requireTraffic(context);
+  const sample = await sampleFor(context, filter);
+  const { rights } = context;
+  const requests = asksAboutServers(parseFilter(filter))
+    ? sample.requests.filter(({ pipelineObjects }) => maySee(rights, { origins: pipelineObjects }))
+    : sample.requests;
+  // Match counts for other tenants would reveal what their requests contain.
+  const dropped = rights.allTraffic ? sample.counts.dropped + sample.counts.skipped : 0;
+  return listOf(context, { requests, missing: sample.missing }, dropped);
+}
+
+/** With such a filter, a match would reveal what rowOf() hides from viewers who may not read the pipeline. */
+function asksAboutServers(filter: RequestFilter): boolean {
+  if ('parts' in filter) return filter.parts.some(asksAboutServers);
+  if ('part' in filter) return asksAboutServers(filter.part);
+  return 'field' in filter && (filter.field === 'server' || filter.field === 'attempts');
+}
+
+/** After this long without a poll, proxies reassign the filter's slot. */
+const followedMs = 4_000;
+/** The tenants' filters that proxies are currently sampling with, per operator. */
+const followed = new WeakMap<object, readonly { tenant: string; filter: string; at: number }[]>();
+
+/** Proxies support only a few filters at a time, so one tenant must not take them all. */
+function claimFilter({ control, now }: ViewContext, tenant: string, filter: string): void {
+  const at = now();
+  const others = (followed.get(control) ?? []).filter(
+    (one) => Math.abs(at - one.at) < followedMs && (one.tenant !== tenant || one.filter !== filter),
+  );
+  const max = consoleLimits.tenantFilters;
+  if (others.filter((one) => one.tenant === tenant).length >= max) {
+    throw new Refusal(429, `Your namespaces already have ${max} different filters in use. Close a live sample.`);
+  }
+  followed.set(control, [...others, { tenant, filter, at }]);
+}
+
+function requireTraffic({ rights }: ViewContext): void {
+  if (rights.someTraffic) return;
+  throw new Refusal(
+    403,
+    'To see live requests, you need the permission to get httpservers/traffic in their namespace.',
+  );
+}
+
+/** A tenant gets a sample of their own namespace, so that busier tenants do not crowd their requests out. */
+async function sampleFor(context: ViewContext, filter: string): Promise<Sample> {
+  const { control, catalogue, rights } = context;
+  const own = rights.allTraffic ? [] : catalogue.objects.filter((object) => rights.traffic(object));
+  const namespaces = [...new Set(own.map((object) => object.namespace))].toSorted();
+  if (!rights.allTraffic) claimFilter(context, namespaces.join(), filter.trim());
+  const [namespace, another] = namespaces;
+  const scoped = namespace !== undefined && another === undefined ? { scope: { namespace } } : {};
+  let sample = await readSample(control, { filter, ...scoped });
+  if ('bad' in sample && sample.bad.field === 'scope') sample = await readSample(control, { filter });
+  if ('bad' in sample) throw new Refusal(400, `The filter is invalid: ${sample.bad.message}`);
+  return sample;
+}
+
+async function listOf(
+  context: ViewContext,
+  { requests, missing }: { readonly requests: readonly ShownRequest[]; readonly missing: readonly Silent[] },
+  dropped: number,
+): Promise<RequestList> {
+  const { rights, control } = context;
+  const isShown = ({ objects }: ShownRequest): boolean =>
+    objects.length === 0 ? rights.allTraffic : objects.every((object) => rights.traffic(object));
+  const rows = requests.filter(isShown).slice(0, shownFailures);
+  const { answers } = await control.askFleet('states', null);
+  const proxies = answers.filter(({ proxy }) => !missing.some(({ who }) => who === `proxy ${proxy}`)).length;
+  return { rows: rows.map((one) => rowOf(context, one)), dropped, coverage: coverageOf({ proxies, missing }, rights) };
+}
+
+function rowOf({ rights, catalogue }: ViewContext, request: ShownRequest): RequestRow {
+  const { id, time, method, host, status, durationMs, client, traceId, failure } = request;
+  const seesPipeline = maySee(rights, { origins: request.pipelineObjects });
+  return {
+    id,
+    time,
+    proxy: rights.proxies ? request.proxy : '',
+    method,
+    host,
+    path: request.target,
+    status,
+    durationMs,
+    client,
+    headers: request.requestHeaders,
+    object: request.objects[0] ?? null,
+    pipeline: catalogue.unit(request.pipeline, 'pipeline')?.content.title ?? '',
+    server: seesPipeline ? (request.attempts.at(-1)?.endpoint ?? '') : '',
+    traceId,
+    failure: failure && { layer: failure.layer, code: failure.code, detail: seesPipeline ? failure.detail : '' },
+    steps: seesPipeline ? request.steps : [],
+    attempts: seesPipeline ? request.attempts : [],
+  };
+}

@@ -1,0 +1,76 @@
+// The stats of one node of the graph, and of pipeline steps.
+
+import { z } from 'zod';
+import { statsId, maxNames } from '#proxy/common/contract/reports/traffic.ts';
+import type { Unit } from '#proxy/common/contract/units/units.ts';
+import { sumStats } from '#operator/admin/traffic/stats.ts';
+import { readStats, type FleetStats } from '#operator/admin/traffic/read-stats.ts';
+import type { NodeStats, Traffic, WindowName } from '../api.ts';
+import { amongRoutes } from './graph-view.ts';
+import { coverageOf } from './listing.ts';
+import { nodeOf, seesListeners, trafficOf, visibleRoutes, windows, type PlainNode } from './nodes.ts';
+import { Refusal } from '../refusal.ts';
+import type { ViewContext } from './view-context.ts';
+
+export const statsQuery = z.object({ id: z.string().max(2048) });
+
+const everything: PlainNode = { id: 'all', kind: 'listener', label: 'All traffic', object: null };
+
+export async function showStats(context: ViewContext, { id }: z.infer<typeof statsQuery>): Promise<NodeStats> {
+  const node = id === everything.id ? everything : nodeOf(context, id);
+  if (node === null) throw new Refusal(404, 'This part of the graph does not exist any more.');
+  const read = await readNode(context, node);
+  const stats = sumStats(read.rows);
+  const within = (window: WindowName): NodeStats['windows'][WindowName] => {
+    const { requests = 0, errors = 0, failures = 0 } = stats?.rates[windows[window]] ?? {};
+    return { rate: requests, errorRate: errors, failureRate: failures };
+  };
+  const { requests = 0, errors = 0, bytesIn = 0, bytesOut = 0 } = stats?.totals ?? {};
+  const now = context.now();
+  return {
+    node: { ...node, traffic: trafficOf(stats, '1m') },
+    windows: { '1m': within('1m'), '5m': within('5m'), '15m': within('15m') },
+    latency: stats?.latency ?? null,
+    requests,
+    errors,
+    bytesIn,
+    bytesOut,
+    codes: stats?.codes ?? {},
+    history: (stats?.history ?? []).map((point) => ({
+      time: now - point.secondsAgo * 1000,
+      rate: point.requests,
+      errorRate: point.errors,
+      failureRate: point.failures,
+      meanMs: point.meanMs,
+    })),
+    failingForSeconds: stats?.failingForSeconds ?? null,
+    coverage: coverageOf(read, context.rights),
+  };
+}
+
+/** For a viewer who may only see some routes, a listener's stats are the sum over those routes. */
+async function readNode(context: ViewContext, node: PlainNode): Promise<FleetStats> {
+  const { askFleet } = context.control;
+  const one = { names: [node.id], history: true };
+  if (node.kind !== 'listener') return readStats(askFleet, one);
+  const visible = visibleRoutes(context);
+  if (seesListeners(context, visible)) {
+    const all = context.catalogue.all('listener').map(({ name }) => name);
+    return readStats(askFleet, node === everything ? { ...one, names: all.slice(0, maxNames) } : one);
+  }
+  const routes = visible.filter(({ listeners }) => node === everything || listeners.includes(node.id));
+  const ids = new Set(routes.map(({ row }) => row.id));
+  const read = await readStats(askFleet, { kinds: ['route'], ...amongRoutes(routes), history: true });
+  return { ...read, rows: read.rows.filter(({ id }) => ids.has(id)), isPartial: read.isPartial || read.isCut };
+}
+
+export async function stepTraffic(
+  { control }: ViewContext,
+  pipelines: readonly Unit<'pipeline'>[],
+): Promise<(pipeline: string, node: string) => Traffic | null> {
+  if (pipelines.length === 0) return () => null;
+  const under = pipelines.map(({ name }) => name);
+  const { rows } = await readStats(control.askFleet, { kinds: ['filter'], under, limit: 200 });
+  const byId = new Map(rows.map((row) => [row.id, row]));
+  return (pipeline, node) => trafficOf(byId.get(statsId(pipeline, node)), '1m');
+}

@@ -1,0 +1,38 @@
+// The functions that a pipeline calls, for `explain`. Unlike other pools, a function's empty pool makes requests wait.
+
+import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
+import { expandedFunctionSchema } from '#proxy/filters/schemas.ts';
+
+export interface FunctionCall {
+  /** `namespace/name`. */
+  readonly function: string;
+  readonly stopped: boolean;
+  /** Empty for a folder, whose revisions only a running operator knows. */
+  readonly revisions: readonly { readonly name: string; readonly percent: number; readonly tags: readonly string[] }[];
+  /** Names of the upstream units. */
+  readonly upstreams: readonly string[];
+}
+
+export function callsOf(pipeline: AnyUnit | undefined): FunctionCall[] {
+  if (pipeline?.kind !== 'pipeline') return [];
+  const { namespace = '' } = pipeline.origins[0] ?? {};
+  return pipeline.content.filters.flatMap(({ kind, spec, upstreams }) => {
+    if (kind !== expandedFunctionSchema.kind) return [];
+    const call = expandedFunctionSchema.spec.parse(spec);
+    const revisions = call.revisions.map(({ name, percent, tags }) => ({ name, percent, tags }));
+    return {
+      function: `${namespace}/${call.function}`,
+      stopped: call.stopped,
+      revisions,
+      upstreams: Object.values(upstreams),
+    };
+  });
+}
+
+export function callText({ function: name, stopped, revisions }: FunctionCall): string {
+  if (stopped) return `${name} is stopped, so it answers 503`;
+  const shares = revisions.map(({ name: revision, percent, tags }) =>
+    [revision, `${percent}%`, ...tags.map((tag) => `tag ${tag}`)].join(' '),
+  );
+  return shares.length === 0 ? name : `${name}: ${shares.join(', ')}`;
+}

@@ -1,0 +1,106 @@
+// Splits an explanation into the steps of the request. The texts of a step mention only its own objects, so that the
+// console can hide each step from viewers without permission.
+
+import type { ExplainedPipeline, ExplainedUpstream } from '#proxy/common/contract/reports/explanation.ts';
+import { isServed, waitsFor, type ListenerAnswer } from './request.ts';
+import { callText } from './function-calls.ts';
+import type { CompiledUnit } from '#operator/compile/result.ts';
+import { originsOf } from './origins.ts';
+import type { WhyStep } from './types.ts';
+
+type Units = ReadonlyMap<string, CompiledUnit>;
+/** `of` names the unit whose objects the step belongs to, if that is not `unit`. */
+type Step = Omit<WhyStep, 'objects' | 'details'> & { readonly of?: string; readonly details?: readonly string[] };
+
+export function stepsOf(answer: ListenerAnswer, units: Units): WhyStep[] {
+  const listener = answer.listener ?? '';
+  const text = `Port ${listener.slice(listener.lastIndexOf(':') + 1)} receives the request.`;
+  const steps: Step[] = [{ layer: 'listener', unit: listener, of: '', isOk: true, text }, ...afterListener(answer)];
+  return steps.map(({ of, details = [], ...step }) => ({
+    ...step,
+    details,
+    objects: originsOf(units, [of ?? step.unit]),
+  }));
+}
+
+export function summaryOf(answer: ListenerAnswer): string {
+  const { status, owner, pipeline, functions = [] } = answer;
+  if (status === 404 && owner === null) return 'The gateway answers 404, because no object has this host.';
+  if (isPassedThrough(answer)) {
+    return status === null
+      ? 'The TLS connection is passed through.'
+      : 'The TLS connection is closed: no server is ready.';
+  }
+  if (status !== null) return `The gateway answers ${status}: ${causeOf(answer)}.`;
+  if (functions.some(({ stopped }) => stopped)) return 'The request reaches a stopped function, which answers 503.';
+  if (!isServed(answer)) return 'The request reaches a pipeline in which a pool has no ready server and answers 503.';
+  if (functions.length > 0) return 'The request reaches a function, unless a filter answers first.';
+  if (pipeline?.upstreams.length === 0) return 'The request reaches a pipeline, whose filters answer it.';
+  return 'The request reaches a server, unless a filter answers first.';
+}
+
+function afterListener(answer: ListenerAnswer): Step[] {
+  const { owner, rule, path, pipeline, status } = answer;
+  if (owner === null) {
+    // Any other status means that the listener responded before it checked the host.
+    const isUnknown = status === 404 || status === 503;
+    return isUnknown ? [{ layer: 'host', unit: '', isOk: false, text: 'No object has this host.' }] : [];
+  }
+  if (isPassedThrough(answer))
+    return [{ layer: 'host', unit: owner, isOk: status === null, text: `${answer.answer}.` }];
+  const host: Step = {
+    layer: 'host',
+    unit: owner,
+    isOk: true,
+    text: `The host belongs to ${answer.origins.join(', ')}.`,
+  };
+  const before = [...certificateSteps(answer, owner), host];
+  if (rule === null) return [...before, { layer: 'route', unit: '', of: owner, isOk: false, text: summaryOf(answer) }];
+  const taken = answer.routes.find(({ verdict }) => verdict === 'selected');
+  const text = `Path ${path ?? 0}${taken === undefined ? '' : ` (${taken.match})`} ${taken?.reason ?? 'takes the request'}.`;
+  const route: Step = { layer: 'route', unit: rule, isOk: true, text, details: [`sent on as ${answer.target ?? ''}`] };
+  if (status !== null && status < 400) return [...before, { ...route, details: ['redirected to HTTPS'] }];
+  if (status === null && pipeline !== null) return [...before, route, ...pipelineSteps(answer, pipeline)];
+  const missing = 'The pipeline is missing or invalid, so the route answers 503.';
+  return [...before, { ...route, details: [] }, { layer: 'pipeline', unit: '', of: rule, isOk: false, text: missing }];
+}
+
+function certificateSteps({ certificate }: ListenerAnswer, owner: string): Step[] {
+  if (certificate === null) return [];
+  const { name, fits } = certificate;
+  if (fits) return [{ layer: 'certificate', unit: name ?? '', isOk: true, text: 'A certificate covers the host.' }];
+  const text =
+    'No certificate covers the host, so clients reject the connection. Add one to `tls` of the Ingress, or to `certificateRefs` of the HTTPServer or Gateway.';
+  return [{ layer: 'certificate', unit: '', of: owner, isOk: false, text }];
+}
+
+function pipelineSteps(answer: ListenerAnswer, { name, flow, upstreams }: ExplainedPipeline): Step[] {
+  const around = (unit: string | null, when: string): Step[] =>
+    unit === null ? [] : [{ layer: 'pipeline', unit, isOk: true, text: `A GlobalFilter runs ${when} the pipeline.` }];
+  return [
+    ...around(answer.before, 'before'),
+    { layer: 'pipeline', unit: name, isOk: true, text: 'The pipeline runs its filters.', details: flow },
+    ...(answer.functions ?? []).map((call): Step => {
+      return { layer: 'function', unit: name, isOk: !call.stopped, text: `The function ${callText(call)}.` };
+    }),
+    ...upstreams.map((upstream) => upstreamStep(upstream, waitsFor(answer, upstream))),
+    ...around(answer.after, 'after'),
+  ];
+}
+
+function upstreamStep({ name, title, servers, addresses, usable }: ExplainedUpstream, waits: boolean): Step {
+  const lacking = waits ? 'no ready instance, so requests wait for one' : 'no ready server, so it answers 503';
+  const text = `The pool ${title} ${usable ? 'selects one of its servers' : `has ${lacking}`}.`;
+  return { layer: 'upstream', unit: name, isOk: usable || waits, text, details: [...servers, ...addresses] };
+}
+
+/** No route is considered for a connection whose requests the gateway cannot see. */
+function isPassedThrough({ owner, routes, answer }: ListenerAnswer): boolean {
+  return owner !== null && routes.length === 0 && answer.startsWith('TLS passthrough');
+}
+
+function causeOf({ answer, owner, status }: ListenerAnswer): string {
+  // That text names the listener.
+  if (owner === null && status === 503) return 'no object answers ACME challenges for this host';
+  return answer.replace(/^\d+: /, '');
+}

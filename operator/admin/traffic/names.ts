@@ -1,0 +1,79 @@
+// Human-readable names. Proxies send only unit names, so the rest comes from what the operator has compiled.
+
+import type { CompiledUnit } from '#operator/compile/result.ts';
+import type { TrafficStats } from './stats.ts';
+import type { HostMatch, Origin, PathContent, Unit, UnitKind } from '#proxy/common/contract/units/units.ts';
+
+export type Units = ReadonlyMap<string, CompiledUnit>;
+
+export function unitOf<K extends UnitKind>(units: Units, name: string | null, kind: K): Unit<K> | null {
+  const unit: Unit | undefined = units.get(name ?? '')?.unit;
+  // The comparison has checked the kind.
+  return unit?.kind === kind ? (unit as Unit<K>) : null;
+}
+
+export function objectOf(units: Units, unit: string | null): Origin | null {
+  return units.get(unit ?? '')?.unit.origins[0] ?? null;
+}
+
+/** `Pipeline shop/api`. */
+export function titleOf({ kind, namespace, name }: Origin): string {
+  return `${kind} ${namespace === '' ? '' : `${namespace}/`}${name}`;
+}
+
+/** Returns the id of a row whose unit no longer exists. */
+export function nameOf(units: Units, { id, unit: name, part }: Pick<TrafficStats, 'id' | 'unit' | 'part'>): string {
+  const unit = units.get(name)?.unit;
+  if (unit?.kind === 'listener') {
+    const { protocol, address, port } = unit.content;
+    return `${protocol} ${address.includes(':') ? `[${address}]` : address}:${port}`;
+  }
+  if (unit?.kind === 'owner') {
+    const hosts = unit.content.rules.flatMap((rule) => hostsOf(unitOf(units, rule, 'rule')?.content.hosts ?? []));
+    const port = unitOf(units, unit.content.listener, 'listener')?.content.port;
+    return `${firstOf([...new Set(hosts)])}${port === undefined ? '' : ` on port ${port}`}`;
+  }
+  if (unit?.kind === 'rule') {
+    const path = unit.content.paths[Number(part)];
+    return path === undefined ? id : routeName(unit.content.hosts, path);
+  }
+  if (unit?.kind === 'pipeline') return part === '' ? unit.content.title : part;
+  if (unit?.kind === 'upstream') return part === '' ? unit.content.title : `${part} in ${unit.content.title}`;
+  return id;
+}
+
+/** `/cart*`. */
+export function pathPattern({ path, pathPrefix, pathRegexp }: PathContent): string {
+  return path || (pathPrefix && `${pathPrefix}*`) || (pathRegexp && `~${pathRegexp}`) || '/*';
+}
+
+/**
+ * `GET shop.test/cart* [X-Canary]`. The keys of conditions distinguish routes with the same path; their values may be
+ * secret.
+ */
+function routeName(hosts: readonly HostMatch[], path: PathContent): string {
+  const [host = '', ...others] = hosts.length === 0 ? [] : hostsOf(hosts);
+  const keys = [...path.headers.map(({ key }) => key), ...path.queries.map(({ key }) => `?${key}`)];
+  const share = path.share === undefined ? [] : [`${path.share.weight}:${path.share.rest}`];
+  const conditions = [...keys, ...share].join(' ');
+  return [
+    path.methods.join(','),
+    `${host}${pathPattern(path)}`,
+    others.length === 0 ? '' : `+${others.length}`,
+    conditions && `[${conditions}]`,
+  ]
+    .filter((text) => text !== '')
+    .join(' ');
+}
+
+function hostsOf(hosts: readonly HostMatch[]): string[] {
+  if (hosts.length === 0) return ['*'];
+  return hosts.map(
+    ({ kind, value }) =>
+      ({ exact: value, suffix: `*${value}`, label: `*${value}`, prefix: `${value}*`, regexp: `~${value}` })[kind],
+  );
+}
+
+function firstOf([first = '*', ...others]: readonly string[]): string {
+  return others.length === 0 ? first : `${first} +${others.length}`;
+}

@@ -1,0 +1,138 @@
+// The request and response of the page /debug/top, which `easegress top` reads. The command prints the response with
+// `-o json`.
+
+import { z } from 'zod';
+import { reportedState, statesPage } from '#proxy/common/contract/reports/live-state.ts';
+import { maxRows, type StatsKind } from '#proxy/common/contract/reports/traffic.ts';
+
+/** In the order in which a request passes them. */
+export const viewNames = ['listeners', 'hosts', 'routes', 'pipelines', 'filters', 'pools', 'servers'] as const;
+export type View = (typeof viewNames)[number];
+
+export const kindOfView: Readonly<Record<View, StatsKind>> = {
+  listeners: 'listener',
+  hosts: 'owner',
+  routes: 'route',
+  pipelines: 'pipeline',
+  filters: 'filter',
+  pools: 'pool',
+  servers: 'endpoint',
+};
+
+export const sortNames = ['requests', 'errors', 'failures', 'latency'] as const;
+
+export const topQuery = z.object({
+  view: z.enum(viewNames).default('routes'),
+  sort: z.enum(sortNames).default('requests'),
+  limit: z.coerce.number().int().min(1).max(maxRows).default(20),
+  /** Together they select objects; '' matches all. `kind` may be in any case, and plural. */
+  kind: z.string().default(''),
+  namespace: z.string().default(''),
+  name: z.string().default(''),
+});
+export type TopQuery = z.infer<typeof topQuery>;
+
+const objectKey = z.object({ kind: z.string(), namespace: z.string(), name: z.string() });
+const rate = z.object({
+  requests: z.number(),
+  errors: z.number(),
+  failures: z.number(),
+  meanMs: z.number().nullable(),
+});
+const ms = z.number();
+
+/** The fields mean the same as those of `Figures` in operator/admin/traffic. */
+const traffic = z.object({
+  rates: z.object({ now: rate, m1: rate, m5: rate, m15: rate }),
+  latency: z
+    .object({ min: ms, mean: ms, max: ms, p25: ms, p50: ms, p75: ms, p90: ms, p95: ms, p98: ms, p99: ms, p999: ms })
+    .nullable(),
+  codes: z.record(z.string(), z.number()),
+  totals: z.object({ requests: z.number(), errors: z.number(), bytesIn: z.number(), bytesOut: z.number() }),
+  /** One for each of the last 15 minutes, oldest first. */
+  minutes: z.array(rate),
+});
+export type Traffic = z.infer<typeof traffic>;
+
+const row = traffic.extend({
+  id: z.string(),
+  name: z.string(),
+  /** Null if the object has been deleted. */
+  object: objectKey.nullable(),
+});
+export type TopRow = z.infer<typeof row>;
+
+/** Most urgent first. */
+export const problemKinds = ['failing', 'slower', 'refusing', 'slow', 'recovered'] as const;
+
+const problem = z.object({
+  /** The id of the route or listener, as in the rows. */
+  id: z.string().default(''),
+  kind: z.enum(problemKinds),
+  route: z.string(),
+  object: objectKey.nullable(),
+  /** Other routes to the same pipeline with the same problem. */
+  moreRoutes: z.number(),
+  symptom: z.string(),
+  /** Seconds ago. 900 means that it began before the history. */
+  since: z.number(),
+  /** Seconds ago. Null while it continues. */
+  until: z.number().nullable(),
+  cause: z.object({ object: objectKey.nullable(), text: z.string() }).nullable(),
+  /** Empty if it is not known. */
+  lastFailure: z.string(),
+  /** What changed on the route's path when the problem began. */
+  changes: z.array(z.object({ what: z.string(), secondsAgo: z.number() })),
+});
+export type Problem = z.infer<typeof problem>;
+
+const meshService = z.object({
+  /** `namespace/name`. */
+  name: z.string(),
+  object: objectKey,
+  /** Ready instances. Null if nothing may call the service. */
+  instances: z.number().nullable(),
+  /** Connected sidecars, and the first few releases that they run. */
+  sidecars: z.number(),
+  versions: z.array(z.string()),
+  /** Why some sidecars do not have the current configuration. Empty if all have it. */
+  fault: z.string(),
+});
+export type MeshService = z.infer<typeof meshService>;
+
+export const topPage = z.object({
+  /** Proxies that answered. */
+  proxies: z.number(),
+  /** Whether there is a port for proxies to serve. */
+  hasListeners: z.boolean().default(true),
+  /** Requests to these proxies are missing from the stats. */
+  missing: z.array(z.object({ who: z.string(), reason: z.string() })),
+  /** Proxies that have disconnected in the last 15 minutes, newest first. */
+  gone: z.array(z.object({ proxy: z.string(), secondsAgo: z.number() })).default([]),
+  /** A proxy answered, but without some of its requests. */
+  isPartial: z.boolean(),
+  /** All listeners together, whatever the query selects. Null without requests in the last 15 minutes. */
+  total: traffic.nullable(),
+  problems: z.array(problem),
+  /** Live states that refuse or divert requests. */
+  live: statesPage,
+  /** The first few unreadable files and objects that are not served as specified, and their total count. */
+  broken: z.object({ objects: z.array(z.object({ object: objectKey, message: z.string() })), count: z.number() }),
+  /** The states of running MQTT brokers. An older operator sends neither these nor `mesh`. */
+  brokers: z.array(reportedState).default([]),
+  /** The totals of the mesh, and the first few services with a fault or without a ready instance. */
+  mesh: z
+    .object({
+      services: z.number(),
+      sidecars: z.number(),
+      isPartial: z.boolean(),
+      troubled: z.array(meshService),
+      troubledCount: z.number(),
+    })
+    .nullable()
+    .default(null),
+  rows: z.array(row),
+  /** More rows match than the page has. */
+  isCut: z.boolean(),
+});
+export type TopPage = z.infer<typeof topPage>;

@@ -1,0 +1,163 @@
+// The problems at the top of `top`: which routes are affected, since when, and why.
+//
+//   the routes that lead by failures, errors, latency and requests ─▶ symptoms.ts ─▶ one per pipeline ─▶ causes.ts
+
+import { ratesOf, type TrafficStats, type Rates } from './stats.ts';
+import { readStats, type FleetStats } from './read-stats.ts';
+import { readAnswers, type AskFleet } from '#operator/fleet/publish/ask-fleet.ts';
+import {
+  failuresAnswer,
+  type FailureKind,
+  type FailuresInput,
+  type SeenRequest,
+} from '#proxy/common/contract/reports/seen-requests.ts';
+import { maxRows, stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
+import { unitReferences } from '#proxy/common/contract/units/units.ts';
+import { causeOf } from './causes.ts';
+import { nameOf, objectOf, titleOf, unitOf, type Units } from './names.ts';
+import { problemKinds, sortNames, type Problem } from './page.ts';
+import type { RecentChanges } from '#operator/control/recent-changes.ts';
+import { readRows, type Scope } from './scope.ts';
+import { refusingMore, symptomsOf, type Symptom } from './symptoms.ts';
+
+export interface ProblemSources {
+  readonly askFleet: AskFleet;
+  readonly units: Units;
+  readonly changes: Pick<RecentChanges, 'secondsAgo'>;
+  /** Why the object of a unit is not served as it specifies. Empty if it is. */
+  readonly faultOf: (unit: string) => string;
+}
+
+interface Suspect extends Symptom {
+  readonly route: TrafficStats;
+}
+
+/** The number of routes examined for each sort order. */
+const candidates = 20;
+const maxProblems = 10;
+/** A change counts if it happened at most this long before the problem began. */
+const changeSeconds = 60;
+
+export async function readProblems(sources: ProblemSources, scope: Scope | null): Promise<Problem[]> {
+  const { askFleet, units } = sources;
+  const lists = await Promise.all(
+    sortNames.map((sort) => readRows(askFleet, scope, { kind: 'route', sort, limit: candidates })),
+  );
+  const routes = new Map(lists.flatMap(({ rows }) => rows).map((row) => [row.id, row]));
+  const suspects = [...routes.values()]
+    .flatMap((route) => symptomsOf(route).map((symptom): Suspect => ({ ...symptom, route })))
+    .toSorted((a, b) => problemKinds.indexOf(a.kind) - problemKinds.indexOf(b.kind) || b.weight - a.weight);
+  const alike = Map.groupBy(suspects, ({ kind, route }) => `${kind} ${route.row.pipeline || route.unit}`);
+  const groups = [...alike.values()].slice(0, maxProblems);
+  const worst = groups.flatMap((group) => group.slice(0, 1));
+  const anyFails = worst.some(({ kind }) => isFailure(kind));
+  const [below, failures] = await Promise.all([
+    readBelow(sources, worst),
+    anyFails ? readRequests(askFleet, 'error') : [],
+  ]);
+  const problems = worst.map(({ kind, route, symptom, since, until }, index): Problem => ({
+    id: route.id,
+    kind,
+    route: nameOf(units, route),
+    object: objectOf(units, route.unit),
+    moreRoutes: (groups[index]?.length ?? 1) - 1,
+    symptom,
+    since,
+    until,
+    cause: causeOf(kind, { ...sources, route, below }),
+    lastFailure: isFailure(kind) ? lastFailureOf(route, failures) : '',
+    changes: changesAt(since, route, sources),
+  }));
+  const unrouted = scope === null ? await readUnrouted(sources, [...routes.values()]) : [];
+  return [...problems, ...unrouted].toSorted((a, b) => problemKinds.indexOf(a.kind) - problemKinds.indexOf(b.kind));
+}
+
+/** Requests that reach no route only show at their listener, as after the deletion of an Ingress. */
+async function readUnrouted({ askFleet, units }: ProblemSources, routes: readonly TrafficStats[]): Promise<Problem[]> {
+  const refusalsOf = ({ m1 }: Rates): number => m1.errors - m1.failures;
+  const { rows } = await readListeners(askFleet);
+  const found = rows.flatMap((listener) => {
+    const onIt = routes.flatMap(({ row }) => row.rates.filter(([from]) => from === listener.id));
+    const symptom = refusalsOf(ratesOf(onIt)) < refusalsOf(listener.rates) / 2 ? refusingMore(listener) : null;
+    return symptom === null ? [] : [{ ...symptom, listener }];
+  });
+  const refusals = found.length === 0 ? [] : await readRequests(askFleet, 'refusal');
+  return found.slice(0, maxProblems).map(({ listener, kind, symptom, since, until }) => {
+    const last = refusals.find((request) => request.listener === listener.id && request.pathIndex < 0);
+    return {
+      id: listener.id,
+      kind,
+      route: `listener ${nameOf(units, listener)}`,
+      object: null,
+      moreRoutes: 0,
+      symptom,
+      since,
+      until,
+      cause:
+        last === undefined
+          ? null
+          : { object: null, text: 'no route takes them; `easegress explain HOST/PATH` shows why' },
+      lastFailure: failureText(last),
+      changes: [],
+    };
+  });
+}
+
+/** The totals ask the same question, so they share the answer. */
+export function readListeners(askFleet: AskFleet): Promise<FleetStats> {
+  return readStats(askFleet, { kinds: ['listener'], limit: maxRows, history: true });
+}
+
+/** One question for each pipeline, so that a large pool cannot displace the servers of another. */
+async function readBelow({ askFleet, units }: ProblemSources, suspects: readonly Suspect[]): Promise<TrafficStats[]> {
+  const parts = await Promise.all(
+    suspects.map(async ({ kind, route }) => {
+      const pipeline = unitOf(units, route.row.pipeline, 'pipeline');
+      if (pipeline === null) return [];
+      const under = [pipeline.name, ...unitReferences(pipeline)];
+      const sort = isFailure(kind) ? 'failures' : kind === 'refusing' ? 'errors' : 'latency';
+      return (await readStats(askFleet, { kinds: ['filter', 'pool', 'endpoint'], under, sort, limit: maxRows })).rows;
+    }),
+  );
+  return [...new Map(parts.flat().map((row) => [row.id, row])).values()];
+}
+
+/** Newest first. */
+async function readRequests(askFleet: AskFleet, kind: FailureKind): Promise<SeenRequest[]> {
+  const input: FailuresInput = { kind };
+  const { answers } = readAnswers(await askFleet('failures', input), failuresAnswer);
+  return answers.flatMap(({ value }) => value.requests).toSorted((a, b) => a.ageMs - b.ageMs);
+}
+
+function lastFailureOf({ unit, part }: TrafficStats, failures: readonly SeenRequest[]): string {
+  return failureText(failures.find(({ rule, pathIndex }) => rule === unit && String(pathIndex) === part));
+}
+
+function failureText(last: SeenRequest | undefined): string {
+  if (last === undefined || last.failure === null) return '';
+  const { method, host, target, status, failure, traceId } = last;
+  const reason = [failure.code, failure.detail].filter((text) => text !== '').join(': ');
+  const trace = traceId === '' ? '' : ` (trace ${traceId})`;
+  return `${method} ${(host + target).slice(0, 100)} got ${status || 'no response'}${reason && `: ${reason}`}${trace}`;
+}
+
+function changesAt(since: number, route: TrafficStats, { units, changes }: ProblemSources): Problem['changes'] {
+  const pipeline = unitOf(units, route.row.pipeline, 'pipeline');
+  const pools = pipeline === null ? [] : unitReferences(pipeline);
+  const endpoints = pools.flatMap((pool) => unitOf(units, pool, 'upstream')?.content.endpoints ?? []);
+  const found = new Map<string, number>();
+  for (const unit of [route.unit, route.row.pipeline, ...pools, ...endpoints]) {
+    const object = objectOf(units, unit);
+    // The history gives the start time only to within two steps.
+    const ago = changes
+      .secondsAgo(unit)
+      .findLast((one) => one >= since - 2 * stepSeconds && one <= since + changeSeconds);
+    if (object === null || ago === undefined) continue;
+    found.set(`the ${endpoints.includes(unit) ? 'endpoints' : 'configuration'} of ${titleOf(object)}`, ago);
+  }
+  return [...found].map(([what, secondsAgo]) => ({ what, secondsAgo: Math.round(secondsAgo) }));
+}
+
+function isFailure(kind: Problem['kind']): boolean {
+  return kind === 'failing' || kind === 'recovered';
+}

@@ -1,0 +1,201 @@
+// Incidents over simulated minutes: real meters count the requests, and `top` must say what a person would conclude.
+
+import { describe, expect, it } from 'vitest';
+import type { AskFleet } from '#operator/fleet/publish/ask-fleet.ts';
+import type { FullQuery } from '#proxy/common/contract/reports/traffic.ts';
+import { answerTraffic } from '#proxy/telemetry/traffic/answer-traffic.ts';
+import { TrafficCounter } from '#proxy/telemetry/traffic/count-traffic.ts';
+import { MeterTable } from '#proxy/telemetry/traffic/meter-table.ts';
+import { pageBytes, SeriesPages } from '#proxy/common/process/metrics/series.ts';
+import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { FakeClock } from '#test/support/harness/fake-clock.ts';
+import { service } from '#test/support/fixtures/ingress-manifests.ts';
+import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
+import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
+import { requestTo } from '#test/support/clients/traffic.ts';
+import type { Problem } from './page.ts';
+import { readTop } from './read-top.ts';
+import { RecentChanges } from '#operator/control/recent-changes.ts';
+import { createCompiler } from '#test/support/extensions.ts';
+
+const listener = 'listener/default/127.0.0.1:80';
+const upstream = 'upstream/default/shop/proxy/pools[0]';
+const filters = [
+  { name: 'limit', kind: 'Mock', rules: [] },
+  { name: 'proxy', kind: 'Proxy', pools: [{ service: { name: 'cart', port: 80 } }] },
+];
+const objects = objectsFromYaml(
+  manifest(
+    server('shop', 80, [route('/a', 'shop'), route('/b', 'shop')]),
+    pipeline('shop', filters),
+    ...service('cart', 80),
+  ),
+);
+
+/** The request to server 1, 2 or 3. */
+function call(to: number, more: Partial<RequestRecord> = {}): RequestRecord {
+  const record = requestTo('shop', { listener, ...more });
+  return { ...record, upstreams: record.upstreams.map((note) => ({ ...note, upstream, endpoint: `10.0.0.${to}:80` })) };
+}
+
+/** A request that the filter `limit` answers. */
+function filtered(status: number, result: string, durationMs = 1): RequestRecord {
+  const traces = [{ pipeline: 'shop', unit: 'pipeline/default/shop', steps: [{ node: 'limit', result, durationMs }] }];
+  return call(1, { status, durationMs, traces, upstreams: [] });
+}
+
+function gateway() {
+  const clock = new FakeClock();
+  const table = new MeterTable({ now: clock.now, timer: () => undefined, budgetBytes: 1 << 24, counted: () => {} });
+  const series = new SeriesPages(new SharedArrayBuffer(pageBytes));
+  const counter = new TrafficCounter(table);
+  const compiler = createCompiler();
+  const initial = compiler.update(objects.map((object) => ({ type: 'upsert', object })));
+  const changes = new RecentChanges(clock.now);
+  changes.start();
+  const askFleet: AskFleet = async (question, input) => {
+    const value =
+      question === 'traffic' ? await answerTraffic({ table, series }, input as FullQuery) : { requests: [] };
+    return { answers: [{ proxy: 'a', session: 'a', replica: '', build: '', protocol: '', value }], missing: [] };
+  };
+  const readStates = () => Promise.resolve({ proxies: 1, states: [], truncated: false });
+  const sources = {
+    askFleet,
+    compiler,
+    changes,
+    readStates,
+    store: { list: () => objects, placeDiagnostics: () => new Map() },
+    statuses: { all: new Map() },
+  };
+  let count = 0;
+  return {
+    /** Sends one request a second to each of three servers. */
+    run: (minutes: number, request: (to: number, count: number) => RequestRecord = (to) => call(to)): void => {
+      for (let second = 0; second < minutes * 60; second++) {
+        for (const to of [1, 2, 3]) counter.done(request(to, ++count));
+        clock.advance(1_000);
+      }
+    },
+    changeEndpoints: () =>
+      changes.published({ ...initial, upserts: initial.upserts.filter(({ unit }) => unit.kind === 'endpoints') }),
+    problems: async (query = {}): Promise<Problem[]> => {
+      const page = await readTop(sources, query);
+      if ('error' in page) throw new Error(page.error);
+      return page.problems;
+    },
+  };
+}
+
+/** Within the two steps that the history can resolve. */
+const about = (seconds: number): unknown => expect.toSatisfy((found: number) => Math.abs(found - seconds) <= 30);
+
+describe('top', () => {
+  it('finds nothing in steady traffic, even if it is uneven or has many 404', async () => {
+    const { run, problems } = gateway();
+    run(15, (to, count) => call(to, { durationMs: count % 97 === 0 ? 900 : 20, status: to === 1 ? 404 : 200 }));
+    expect(await problems()).toEqual([]);
+  });
+
+  it('reports a server that hangs until clients give up as slow, not as refusing', async () => {
+    const { run, problems } = gateway();
+    run(10);
+    run(2, (to) => call(to, { status: 499, durationMs: 10_000 }));
+    expect(await problems()).toMatchObject([
+      { kind: 'slower', symptom: expect.stringMatching(/; clients give up on 100%/) },
+    ]);
+  });
+
+  it('does not blame the servers for clients that leave early', async () => {
+    const { run, problems } = gateway();
+    run(10);
+    run(2, (to) => call(to, { status: 499 }));
+    expect(await problems()).toMatchObject([
+      { kind: 'refusing', symptom: expect.stringMatching(/^clients give up/), cause: null },
+    ]);
+  });
+
+  it('names the failing server, and dates the rise rather than the usual few failures', async () => {
+    const { run, problems, changeEndpoints } = gateway();
+    const usual = (to: number, count: number) => call(to, { status: count % 100 === 0 ? 500 : 200 });
+    run(5, usual);
+    changeEndpoints();
+    run(6, usual);
+    changeEndpoints();
+    run(4, (to) => call(to, { status: to === 2 ? 502 : 200 }));
+    const expected = {
+      kind: 'failing',
+      route: '/a*',
+      symptom: '33% of 3 req/s fail with 502',
+      since: about(240),
+      cause: { text: '100% of the calls to server 10.0.0.2:80 of Service default/cart fail; 2 other servers work' },
+      changes: [{ what: 'the endpoints of Service default/cart', secondsAgo: 240 }],
+    };
+    expect(await problems()).toMatchObject([expected]);
+    expect(await problems({ kind: 'service', name: 'cart' })).toMatchObject([expected]);
+  });
+
+  it('groups the routes to one pipeline, and still reports an incident that is over', async () => {
+    const { run, problems } = gateway();
+    run(16, (to, count) => call(to, { status: 500, pathIndex: count % 2 }));
+    const cause = { text: '100% of the calls to all 3 servers of Service default/cart fail' };
+    expect(await problems()).toMatchObject([{ kind: 'failing', moreRoutes: 1, since: 900, cause }]);
+    run(5, (to, count) => call(to, { pathIndex: count % 2 }));
+    expect(await problems()).toMatchObject([{ kind: 'recovered', since: 900, until: about(300) }]);
+  });
+
+  it.each([
+    [
+      'one server',
+      (to: number) => call(to, { durationMs: to === 3 ? 600 : 2 }),
+      'calls to server 10.0.0.3:80 of Service default/cart take 600ms; the fastest server takes 2ms',
+    ],
+    [
+      'all servers',
+      (to: number) => call(to, { durationMs: 200 }),
+      'calls to all 3 servers of Service default/cart take 200ms',
+    ],
+    ['a filter', () => filtered(200, '', 300), 'filter limit (Mock) takes 300ms'],
+  ])('finds that %s became slower', async (_, request, text) => {
+    const { run, problems } = gateway();
+    run(5);
+    run(10, request);
+    const symptom = expect.stringMatching(/^requests take \d+ms on average .* up from 2ms$/) as string;
+    expect(await problems()).toMatchObject([{ kind: 'slower', symptom, since: about(600), cause: { text } }]);
+  });
+
+  it('still sees a slowdown that is older than the history', async () => {
+    const { run, problems } = gateway();
+    run(60);
+    run(17, (to) => call(to, { durationMs: 400 }));
+    expect(await problems()).toMatchObject([{ kind: 'slower', since: 900 }]);
+  });
+
+  it('shows a route that has always been slow', async () => {
+    const { run, problems } = gateway();
+    run(2, (to) => call(to, { durationMs: 3_000 }));
+    expect(await problems()).toMatchObject([{ kind: 'slow', since: about(120) }]);
+  });
+
+  it('finds the filter that began to refuse requests', async () => {
+    const { run, problems } = gateway();
+    run(5);
+    run(2, (to) => (to === 1 ? call(to) : filtered(429, 'rateLimited')));
+    expect(await problems()).toMatchObject([
+      {
+        kind: 'refusing',
+        symptom: '67% of the requests end with 429, up from 0%',
+        since: about(120),
+        cause: { text: 'filter limit (Mock) ends them with the result rateLimited' },
+      },
+    ]);
+  });
+
+  it('notices at the listener when requests no longer reach a route', async () => {
+    const { run, problems } = gateway();
+    run(5);
+    run(2, (to) => call(to, { status: 404, owner: '', rule: '', pipeline: '', traces: [], upstreams: [] }));
+    expect(await problems()).toMatchObject([
+      { kind: 'refusing', route: 'listener http 127.0.0.1:80', since: about(120) },
+    ]);
+  });
+});

@@ -1,0 +1,142 @@
+// Builds the page /debug/top from the stats of the whole fleet, the live states and the status of objects.
+
+import { sumStats, type TrafficStats, type Rate } from './stats.ts';
+import type { AskFleet, MissingAnswer } from '#operator/fleet/publish/ask-fleet.ts';
+import type { ObjectStatus } from '#operator/control/status/status.ts';
+import type { Store } from '#operator/control/store.ts';
+import type { StatesPage } from '#proxy/common/contract/reports/live-state.ts';
+import { isSidecarListener } from '#proxy/common/contract/sidecar.ts';
+import { stepSeconds, trafficQuestion } from '#proxy/common/contract/reports/traffic.ts';
+import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { faultIn, faultOfUnit } from './fault.ts';
+import { readGoneProxies } from './gone-proxies.ts';
+import { readMesh, type MeshServices } from './mesh.ts';
+import { nameOf, objectOf, type Units } from './names.ts';
+import { kindOfView, topQuery, type TopPage, type TopQuery, type Traffic } from './page.ts';
+import { readListeners, readProblems } from './problems.ts';
+import type { RecentChanges } from '#operator/control/recent-changes.ts';
+import { matcherOf, readRows, scopeOf } from './scope.ts';
+
+export interface TopSources {
+  readonly askFleet: AskFleet;
+  readonly compiler: { units(): Units };
+  readonly store: Pick<Store, 'list' | 'placeDiagnostics'>;
+  readonly statuses: { readonly all: ReadonlyMap<string, ObjectStatus> };
+  readonly changes: Pick<RecentChanges, 'secondsAgo'>;
+  readonly readStates: () => Promise<StatesPage>;
+}
+
+const maxBroken = 5;
+
+export async function readTop(sources: TopSources, input: unknown): Promise<TopPage | { readonly error: string }> {
+  const { compiler, store, statuses, changes } = sources;
+  const { data: query } = topQuery.safeParse(input);
+  if (query === undefined) return { error: 'the query is invalid; use the `easegress top` of this version' };
+  const units = compiler.units();
+  const matches = matcherOf(query);
+  if (matches !== null && !store.list().some(matches)) return { error: notFound(query, store.list()) };
+  const scope = matches === null ? null : scopeOf(units, matches);
+  // A proxy that is missing from any of the stats may hide a problem.
+  const unanswered: MissingAnswer[] = [];
+  const askFleet: AskFleet = async (question, given) => {
+    const result = await sources.askFleet(question, given);
+    if (question === trafficQuestion) unanswered.push(...result.missing);
+    return result;
+  };
+  const faultOf = (unit: string): string => faultOfUnit(units, statuses.all, unit);
+  const [listeners, table, problems, live, mesh, gone] = await Promise.all([
+    readListeners(askFleet),
+    readRows(askFleet, scope, { ...query, kind: kindOfView[query.view] }),
+    readProblems({ askFleet, units, changes, faultOf }, scope),
+    sources.readStates(),
+    readMesh(askFleet, units),
+    readGoneProxies(askFleet),
+  ]);
+  const total = sumStats(listeners.rows);
+  const inScope = scope === null ? null : new Set(Object.values(scope.under).flat());
+  const isSelected = (unit: string): boolean =>
+    inScope === null || inScope.has(unit) || units.get(unit)?.unit.origins.some((one) => matches?.(one)) === true;
+  const states = live.states.filter(({ unit }) => isSelected(unit));
+  const missing = new Map([...listeners.missing, ...unanswered].map(({ who, reason }) => [who, { who, reason }]));
+  return {
+    proxies: listeners.proxies,
+    hasListeners: [...units.values()].some(({ unit }) => unit.kind === 'listener' && !isSidecarListener(unit.name)),
+    missing: [...missing.values()],
+    gone,
+    isPartial: listeners.isPartial || table.isPartial,
+    total: total === null ? null : trafficOf(total),
+    problems,
+    live: { ...live, states: states.filter(({ degraded }) => degraded) },
+    brokers: states.filter(({ kind, degraded }) => kind === 'broker' && !degraded),
+    mesh: meshOf({ ...mesh, services: mesh.services.filter(({ object }) => matches?.(object) !== false) }),
+    broken: brokenOf(sources, matches),
+    rows: table.rows.map((row) => ({
+      id: row.id,
+      name: nameOf(units, row),
+      object: objectOf(units, row.unit),
+      ...trafficOf(row),
+    })),
+    isCut: table.isCut,
+  };
+}
+
+function brokenOf({ store, statuses }: TopSources, matches: ((object: Origin) => boolean) | null): TopPage['broken'] {
+  const files = [...store.placeDiagnostics()].flatMap(([name, found]) => {
+    const message = found.find(({ severity }) => severity === 'error')?.message ?? '';
+    return { object: { kind: 'File', namespace: '', name }, message };
+  });
+  const objects = Array.from(statuses.all.values(), ({ object, conditions }) => ({
+    object: originOf(object),
+    message: faultIn(conditions),
+  }));
+  const broken = [...files, ...objects].filter(({ object, message }) => message !== '' && matches?.(object) !== false);
+  return { objects: broken.slice(0, maxBroken), count: broken.length };
+}
+
+function meshOf({ services, isPartial }: MeshServices): TopPage['mesh'] {
+  if (services.length === 0) return null;
+  const troubled = services.filter(({ fault, instances }) => fault !== '' || instances === 0);
+  return {
+    services: services.length,
+    sidecars: services.reduce((sum, { sidecars }) => sum + sidecars, 0),
+    isPartial,
+    troubled: troubled.slice(0, maxBroken),
+    troubledCount: troubled.length,
+  };
+}
+
+function notFound(query: TopQuery, objects: readonly Origin[]): string {
+  const { kind, namespace, name } = query;
+  const place = namespace === '' ? '' : ` in the namespace ${namespace}`;
+  if (name === '') return `there are no objects${place}; check --namespace`;
+  const others = objects.filter(matcherOf({ ...query, name: '' }) ?? (() => true));
+  const near = nearest(name, new Set(others.map((object) => object.name)));
+  const remedy = near === null ? '`easegress status` lists the objects' : `did you mean ${near}?`;
+  return `there is no ${kind || 'object'} ${name}${place}; ${remedy}`;
+}
+
+function originOf({ kind, namespace, name }: Origin): Origin {
+  return { kind, namespace, name };
+}
+
+function trafficOf({ rates, latency, codes, totals, history }: TrafficStats): Traffic {
+  const steps = 60 / stepSeconds;
+  const minutes = Array.from({ length: history.length / steps }, (_, minute) =>
+    meanOf(history.slice(minute * steps, (minute + 1) * steps)),
+  );
+  const { requests, errors, bytesIn, bytesOut } = totals;
+  return { rates, latency, codes, totals: { requests, errors, bytesIn, bytesOut }, minutes };
+}
+
+function meanOf(rates: readonly Rate[]): Rate {
+  const mean = (valueOf: (rate: Rate) => number): number =>
+    rates.reduce((sum, rate) => sum + valueOf(rate), 0) / rates.length;
+  const requests = mean((rate) => rate.requests);
+  return {
+    requests,
+    errors: mean(({ errors }) => errors),
+    failures: mean(({ failures }) => failures),
+    meanMs: requests === 0 ? null : mean((rate) => rate.requests * (rate.meanMs ?? 0)) / requests,
+  };
+}

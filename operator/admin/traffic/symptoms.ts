@@ -1,0 +1,180 @@
+// Decides from the stats of one route whether it has a problem, and since when. A route is compared with its own last
+// 15 minutes, because what is slow for one route is normal for another.
+
+import type { TrafficStats, HistoryPoint, Rate } from './stats.ts';
+import { stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
+import { amount, duration, percent } from './amounts.ts';
+import type { Problem } from './page.ts';
+
+export interface Symptom extends Pick<Problem, 'kind' | 'symptom' | 'since' | 'until'> {
+  /** How much traffic is affected. Orders the symptoms of one kind. */
+  readonly weight: number;
+}
+
+/** Bad steps with more good traffic than this between them belong to different incidents. */
+const quietSteps = 60 / stepSeconds;
+/** A few slow or refused requests are not a trend. */
+const minRequests = 5;
+const slower = { factor: 3, byMs: 50 };
+const slowMedianMs = 1_000;
+const refusing = { factor: 4, share: 0.2 };
+
+export function symptomsOf(route: TrafficStats): Symptom[] {
+  const [failure, delay, refusal] = [
+    failing(route) ?? recovered(route),
+    slowerThanUsual(route) ?? slow(route),
+    refusingMore(route),
+  ];
+  // A server that hangs causes both: requests take as long as clients wait, and then the clients leave.
+  const isOne = delay !== null && refusal !== null && clientsLeave(route);
+  const others = isOne ? [{ ...delay, symptom: `${delay.symptom}; ${refusal.symptom}` }] : [delay, refusal];
+  return [failure, ...others].filter((symptom) => symptom !== null);
+}
+
+/** Whether the most frequent 4xx is 499, which stands for a client that left before the response. */
+export function clientsLeave({ codes }: Pick<TrafficStats, 'codes'>): boolean {
+  return frequentCodes(codes, 4)[0] === '499';
+}
+
+/**
+ * The last minute would understate a problem that has just begun. The last step is more accurate, if it has enough
+ * failures.
+ */
+export function failureWindow({ rates }: TrafficStats): 'now' | 'm1' {
+  return rates.now.failures * stepSeconds >= minRequests ? 'now' : 'm1';
+}
+
+function failing(route: TrafficStats): Symptom | null {
+  const { history, codes } = route;
+  const current = route.rates[failureWindow(route)];
+  if (current.failures === 0) return null;
+  // A route's constant trickle of failures must not hide when they spiked.
+  const share = (rate: Rate): number => rate.failures / rate.requests;
+  const { since } = incident(history, (point) => share(point) >= share(current) / 4) ?? { since: 60 };
+  const symptom = `${percent(current.failures, current.requests)} of ${amount(current.requests)} req/s fail${withCodes(codes, 5)}`;
+  return { kind: 'failing', symptom, since, until: null, weight: current.failures };
+}
+
+function recovered({ history }: TrafficStats): Symptom | null {
+  const last = incident(history, ({ failures }) => failures > 0, history.length);
+  if (last === null) return null;
+  const failures = sumOf(last.points, 'failures');
+  if (failures < minRequests) return null;
+  const symptom = `${amount(Math.round(failures))} requests failed`;
+  return { kind: 'recovered', symptom, since: last.since, until: last.until, weight: failures };
+}
+
+function slowerThanUsual(route: TrafficStats): Symptom | null {
+  const { history, latency } = route;
+  const usualMs = Math.min(
+    usual(history, ({ meanMs }) => meanMs ?? 0),
+    meanBeforeHistory(route),
+  );
+  const limit = Math.max(usualMs * slower.factor, usualMs + slower.byMs);
+  const found = ongoing(history, ({ meanMs }) => (meanMs ?? 0) >= limit);
+  if (found === null) return null;
+  const recent = found.points.slice(0, quietSteps);
+  const requests = sumOf(recent, 'requests');
+  const meanMs = timeOf(recent) / requests;
+  const tail = latency === null ? '' : ` (p99 ${duration(latency.p99)})`;
+  const symptom = `requests take ${duration(meanMs)} on average${tail}, up from ${duration(usualMs)}`;
+  return { kind: 'slower', symptom, since: found.since, until: null, weight: requests * (meanMs - usualMs) };
+}
+
+/** Reveals a slowdown that is older than the history. Infinity if there were too few requests before it. */
+function meanBeforeHistory({ history, totals }: TrafficStats): number {
+  const requests = totals.requests - sumOf(history, 'requests');
+  // The history is rounded, so a small difference means nothing.
+  if (requests < Math.max(100, totals.requests / 4)) return Infinity;
+  return Math.max(0, totals.durationMs - timeOf(history)) / requests;
+}
+
+function slow({ rates: { m1 }, history, latency }: TrafficStats): Symptom | null {
+  if (latency === null || latency.p50 < slowMedianMs) return null;
+  const found = incident(history, ({ meanMs }) => (meanMs ?? 0) >= slowMedianMs / 2);
+  if (found === null || m1.requests === 0) return null;
+  const symptom = `half of the requests take ${duration(latency.p50)} or more (p99 ${duration(latency.p99)})`;
+  return { kind: 'slow', symptom, since: found.since, until: null, weight: m1.requests * latency.p50 };
+}
+
+export function refusingMore({ history, codes }: TrafficStats): Symptom | null {
+  const share = ({ errors, failures, requests }: Rate): number => (errors - failures) / requests;
+  const usualShare = usual(history, share);
+  const found = ongoing(history, (point) => share(point) >= Math.max(refusing.share, usualShare * refusing.factor));
+  if (found === null) return null;
+  const recent = found.points.slice(0, quietSteps);
+  const refused = sumOf(recent, 'errors') - sumOf(recent, 'failures');
+  if (refused < minRequests) return null;
+  const now = percent(refused, sumOf(recent, 'requests'));
+  const symptom = clientsLeave({ codes })
+    ? `clients give up on ${now} of the requests`
+    : `${now} of the requests end${withCodes(codes, 4) || ' without a response'}, up from ${percent(usualShare, 1)}`;
+  return { kind: 'refusing', symptom, since: found.since, until: null, weight: refused };
+}
+
+interface Incident {
+  /** Seconds ago. */
+  readonly since: number;
+  readonly until: number;
+  /** The bad steps, newest first. */
+  readonly points: readonly HistoryPoint[];
+}
+
+/** The latest run of bad steps, if it reaches into the last `within` steps. Steps without requests do not end a run. */
+function incident(
+  history: readonly HistoryPoint[],
+  isBad: (point: HistoryPoint) => boolean,
+  within = quietSteps,
+): Incident | null {
+  const points: HistoryPoint[] = [];
+  let good = 0;
+  for (const [age, point] of history.toReversed().entries()) {
+    if (points.length === 0 ? age >= within : good >= quietSteps) break;
+    if (point.requests === 0) continue;
+    good = isBad(point) ? 0 : good + 1;
+    if (good === 0) points.push(point);
+  }
+  const [newest, oldest] = [points[0], points.at(-1)];
+  if (newest === undefined || oldest === undefined) return null;
+  return { since: oldest.secondsAgo + stepSeconds, until: newest.secondsAgo, points };
+}
+
+/** An incident in the last two steps that has enough requests to be significant. */
+function ongoing(history: readonly HistoryPoint[], isBad: (point: HistoryPoint) => boolean): Incident | null {
+  const found = incident(history, isBad, 2);
+  return found !== null && sumOf(found.points, 'requests') >= minRequests ? found : null;
+}
+
+/**
+ * The lowest decile of the steps with requests. This is still the normal value when an incident fills most of the
+ * history.
+ */
+function usual(history: readonly HistoryPoint[], valueOf: (point: HistoryPoint) => number): number {
+  const values = history
+    .filter(({ requests }) => requests > 0)
+    .map(valueOf)
+    .toSorted((a, b) => a - b);
+  return values[Math.floor(values.length / 10)] ?? 0;
+}
+
+/** The total duration of all requests, in milliseconds. */
+function timeOf(points: readonly HistoryPoint[]): number {
+  return points.reduce((sum, { meanMs, requests }) => sum + (meanMs ?? 0) * requests * stepSeconds, 0);
+}
+
+function sumOf(points: readonly HistoryPoint[], column: 'requests' | 'errors' | 'failures'): number {
+  return points.reduce((sum, point) => sum + point[column] * stepSeconds, 0);
+}
+
+/** ` with 503 and 504`: the two most frequent codes of a class. */
+function withCodes(codes: TrafficStats['codes'], hundreds: 4 | 5): string {
+  const frequent = frequentCodes(codes, hundreds).slice(0, 2);
+  return frequent.length === 0 ? '' : ` with ${frequent.join(' and ')}`;
+}
+
+function frequentCodes(codes: TrafficStats['codes'], hundreds: 4 | 5): string[] {
+  return Object.entries(codes)
+    .filter(([code]) => Math.floor(Number(code) / 100) === hundreds)
+    .toSorted((a, b) => b[1] - a[1])
+    .map(([code]) => code);
+}

@@ -1,0 +1,158 @@
+// Flags shared by validate, compile, status and explain: which objects to read, how to compile them, and the output
+// format. The Ingress flags are the operator's own, so that the results match.
+
+import { z } from 'zod';
+import { flagOf, oneOf, readSettings, SettingsError, unknownFlag, offFlag } from '#proxy/common/process/flags.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
+import type { Settings } from '#operator/extension.ts';
+import { compilerOptionsOf } from '#operator/startup/settings/compiler.ts';
+import { fleetFields, certificateFields } from '#operator/startup/settings/fleet.ts';
+import { ingressPortFault } from '#operator/dialects/ingress/settings.ts';
+import { referenceFields } from '#operator/startup/settings/references.ts';
+import { withDefaults } from '#operator/startup/settings/settings.ts';
+import { tenancyFields } from '#operator/startup/settings/tenancy.ts';
+import { flagFieldsOf } from '#operator/startup/combine.ts';
+import { extensions } from '#operator/startup/extensions.ts';
+import type { OperatorPlace } from './operator-flags.ts';
+import type { Terminal } from '../terminal.ts';
+
+const listField = z.string().transform((text) => text.split(',').filter((name) => name !== ''));
+
+/** A non-empty string. */
+export function settingField(usual: string, description: string) {
+  return z.string().min(1, 'a non-empty text').prefault(usual).describe(description);
+}
+
+export const commandFields = {
+  kubernetes: offFlag.describe(
+    'read objects from the cluster, also together with -f: the one of the kubeconfig, or in which the command runs',
+  ),
+  kubeconfig: z.string().default('').describe('path of the kubeconfig; default: $KUBECONFIG or ~/.kube/config'),
+  context: z.string().default('').describe('context of the kubeconfig; default: its current context'),
+  namespace: listField.prefault('').describe('namespaces to read, comma-separated; default: all'),
+  output: oneOf('text', 'json', 'yaml').prefault('text').describe('output format: text, json or yaml'),
+  release: z
+    .string()
+    .default('')
+    .describe('release to take the flags of the operator from, as name or namespace/name, if the cluster has several'),
+  ...referenceFields,
+  ...tenancyFields,
+  ...certificateFields,
+  ...fleetFields,
+  ...flagFieldsOf(extensions, 'run', 'commands'),
+};
+
+type CommandSettings = z.infer<z.ZodObject<typeof commandFields>>;
+
+export interface CommandArguments<S = CommandSettings> {
+  /** Files, folders, and `-` for standard input. */
+  readonly files: readonly string[];
+  /** Positional arguments. */
+  readonly words: readonly string[];
+  /** Flags that may be given several times, by name. */
+  readonly several: ReadonlyMap<string, readonly string[]>;
+  readonly settings: S & Settings;
+  /** Whether objects are read from a cluster. */
+  readonly cluster: boolean;
+  /** Whether a flag explicitly selects a cluster. */
+  readonly clusterNamed: boolean;
+  /** Returns the settings and compile options, using an operator's flags for those that were not given. */
+  readonly adopt: (
+    flags: readonly string[],
+    operator?: OperatorPlace,
+  ) => { readonly settings: S & Settings; readonly compiler: CompilerOptions };
+}
+
+const usualOperator: OperatorPlace = { release: 'easegress', podNamespace: '' };
+
+const short: Readonly<Record<string, string>> = { '-f': '--files', '-o': '--output', '-n': '--namespace' };
+
+interface Grammar {
+  /** Additional repeatable flags, such as `--header`. */
+  readonly several?: readonly string[];
+  /** The maximum number of positional arguments. */
+  readonly words?: number;
+}
+
+export function readArguments<F extends typeof commandFields>(
+  fields: F,
+  argv: readonly string[],
+  { env }: Pick<Terminal, 'env'>,
+  { several: repeatable = [], words: maxWords = 0 }: Grammar = {},
+): CommandArguments<z.infer<z.ZodObject<F>>> {
+  const schema = z.strictObject(fields);
+  const { several, words, rest } = sorted(argv, ['--files', ...repeatable], flagsOf(schema));
+  const files = several.get('--files') ?? [];
+  const named = rest.some((argument) => /^--(?:kubernetes|kubeconfig|context)(?:=|$)/.test(argument));
+  const cluster = files.length === 0 || named;
+  // Type-safe because `fields` has the flags of the extensions.
+  const read = (all: readonly string[]) =>
+    readSettings(schema, all, env) as z.infer<typeof schema> & CommandSettings & Settings;
+  const settings = read(rest);
+  if (words.length > maxWords) {
+    throw new SettingsError(`unexpected argument ${words[maxWords] ?? ''}; use -f for files and folders`);
+  }
+  const adopt = (flags: readonly string[], operator = usualOperator) => {
+    const adopted = read([...flags, ...rest]);
+    const shared = withDefaults({ ...(adopted as CommandSettings), kubernetes: cluster, ...operator });
+    const fault = ingressPortFault(shared);
+    if (fault !== null) throw new SettingsError(fault.message);
+    return { settings: adopted, compiler: compilerOptionsOf(shared) };
+  };
+  return { files, words, several, settings, cluster, clusterNamed: named, adopt };
+}
+
+export function flagsOf(schema: z.ZodObject): ReadonlySet<string> {
+  return new Set(Object.keys(schema.shape).map(flagOf));
+}
+
+interface Sorted {
+  readonly several: ReadonlyMap<string, readonly string[]>;
+  readonly words: readonly string[];
+  readonly rest: readonly string[];
+}
+
+/** Flags whose value is optional, with the form of that value. The address that `explain` takes has a dot or a slash. */
+const optionalValues: ReadonlyMap<string, RegExp> = new Map([
+  ['--configmap', /^[^-]/],
+  ['--nginx-class', /^(\w[\w,-]*)?$/],
+  ['--nginx-classless', /^\w+$/],
+  ['--nginx-snippets', /^\w+$/],
+]);
+
+function isBare(flag: string, next: string | undefined): boolean {
+  const value = optionalValues.get(flag);
+  return value !== undefined && (next === undefined || !value.test(next));
+}
+
+/** A flag takes the next argument as its value unless that is also a flag. `--kubernetes` needs no value. */
+export function sorted(argv: readonly string[], repeatable: readonly string[], flags: ReadonlySet<string>): Sorted {
+  const several = new Map<string, string[]>();
+  const words: string[] = [];
+  const rest: string[] = [];
+  const isFlag = (text = ''): boolean => {
+    const [typed = ''] = text.split('=');
+    return Object.hasOwn(short, typed) || repeatable.includes(typed) || flags.has(typed);
+  };
+  for (let i = 0; i < argv.length; i++) {
+    const argument = argv[i] ?? '';
+    const [typed = '', ...values] = argument.split('=');
+    const flag = short[typed] ?? typed;
+    const next = isFlag(argv[i + 1]) ? undefined : argv[i + 1];
+    if (!argument.startsWith('-') || argument === '-') words.push(argument);
+    else if (repeatable.includes(flag)) {
+      const value = values.length > 0 ? values.join('=') : next;
+      if (values.length === 0) i++;
+      if (value === undefined || value === '') throw new SettingsError(`${typed} needs a value`);
+      several.set(flag, [...(several.get(flag) ?? []), value]);
+    } else {
+      if (!flags.has(flag)) throw new SettingsError(unknownFlag(flag, [...repeatable, ...flags]));
+      const needs = values.length === 0 && flag !== '--kubernetes' && !isBare(flag, next);
+      if (needs && next === undefined) throw new SettingsError(`${typed} needs a value`);
+      const takes = needs && next !== undefined;
+      rest.push(takes ? `${flag}=${next}` : [flag, ...values].join('='));
+      if (takes) i++;
+    }
+  }
+  return { several, words, rest };
+}

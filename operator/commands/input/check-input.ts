@@ -1,0 +1,53 @@
+// Evaluates objects using only compile and the clock: units, conditions, and findings with their locations. No proxy is
+// involved, so the result says nothing about what is running.
+
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { addAll } from '#proxy/common/primitives/add-all.ts';
+import { createCompiler } from '#operator/compile/compile.ts';
+import { type CompiledUnit, unsendable } from '#operator/compile/result.ts';
+import { causesFirst } from '#operator/resources/validation/finding.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import { locationOf } from '#operator/control/sources/field-lines.ts';
+import { statusesOf } from '#operator/startup/combine.ts';
+import { kinds, extensions } from '#operator/startup/extensions.ts';
+import { createStatusTable, type ObjectStatus } from '#operator/control/status/status.ts';
+import type { PlacedFinding } from './placed-finding.ts';
+import { asChanges, type Input } from './read-input.ts';
+
+export interface CheckResult {
+  readonly units: ReadonlyMap<string, CompiledUnit>;
+  /** Statuses by object key, for the kinds that have one. */
+  readonly statuses: ReadonlyMap<string, ObjectStatus>;
+  /** Findings for the requested objects, by object and with causes first. */
+  readonly findings: readonly PlacedFinding[];
+}
+
+export function checkInput(input: Input, now: () => number): CheckResult {
+  const compiler = createCompiler(input.compiler);
+  const changes = asChanges(input.objects);
+  const delta = compiler.update(changes);
+  const table = createStatusTable({ kinds, statuses: statusesOf(extensions), now });
+  table.update({ objects: changes, delta });
+  const findings: PlacedFinding[] = [...input.places];
+  const unsent = Map.groupBy(unsendableOf(compiler.units().values()), ({ object }) => keyOf(object));
+  for (const object of input.objects.toSorted(causesFirst)) {
+    const key = keyOf(object);
+    if (!input.checked.has(key)) continue;
+    // Time-dependent findings come from the status. Kinds without one have only compile's findings.
+    const found = table.all.get(key)?.diagnostics ?? compiler.diagnostics().get(key) ?? [];
+    addAll(
+      findings,
+      [...found, ...(unsent.get(key) ?? [])].map((one) => ({ ...one, location: locationOf(object, one.path) })),
+    );
+  }
+  return { units: compiler.units(), statuses: table.all, findings };
+}
+
+/** The findings that publish would report for these units. */
+function unsendableOf(units: Iterable<CompiledUnit>): Diagnostic[] {
+  return Array.from(units, unsendable).filter((reason) => reason !== null);
+}
+
+export function hasErrors(findings: readonly Diagnostic[]): boolean {
+  return findings.some(({ severity }) => severity === 'error');
+}

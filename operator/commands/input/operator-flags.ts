@@ -1,0 +1,120 @@
+// Reads the compile flags from the operator's Deployment, found by the chart's labels, so that commands match that
+// operator without the user repeating its flags. If it is missing or unreadable, the defaults apply and a note says so.
+
+import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import { troubleOf } from '#operator/kubernetes/watch/trouble.ts';
+import { z } from 'zod';
+
+/** The operator's own `--release` and `--pod-namespace`. The commands' `--release` selects an operator instead. */
+export interface OperatorPlace {
+  readonly release: string;
+  readonly podNamespace: string;
+}
+
+export interface OperatorFlags {
+  /** Absent if there is no operator. */
+  readonly place?: OperatorPlace;
+  /** Absent if there is no operator. `release` is the name that Helm knows, and `args` are all of its flags. */
+  readonly deployment?: {
+    readonly namespace: string;
+    readonly name: string;
+    readonly release: string;
+    readonly args: readonly string[];
+  };
+  /** Why the Deployments could not be listed. */
+  readonly unreadable?: string;
+  readonly flags: readonly string[];
+  /** Empty if there is nothing to report. */
+  readonly note: string;
+}
+
+/** The flags that determine which objects are compiled, and how. */
+const taken = [
+  '--class-name',
+  '--config-maps',
+  '--custom-filters-from',
+  '--default-certificate',
+  '--easegress-gateway-classes',
+  '--external-names',
+  '--fleet-ports',
+  '--function-namespaces',
+  '--function-runtimes',
+  '--function-service-accounts',
+  '--gateway-api',
+  '--gateway-services',
+  '--ingress-class',
+  '--ingress-controller',
+  '--ingress-ports',
+  '--ingress-public-port',
+  '--knative',
+  '--knative-class',
+  '--mesh',
+  '--namespace',
+  '--nginx-class',
+  '--nginx-classless',
+  '--nginx-config',
+  '--nginx-snippets',
+  '--private-host',
+  '--private-port',
+  '--tenancy',
+];
+
+const deployments = z.object({
+  items: z.array(
+    z.object({
+      metadata: z.object({
+        name: z.string(),
+        namespace: z.string(),
+        labels: z.record(z.string(), z.string()).default({}),
+      }),
+      spec: z.object({
+        template: z.object({
+          spec: z.object({
+            containers: z.array(z.object({ name: z.string(), args: z.array(z.string()).default([]) })),
+          }),
+        }),
+      }),
+    }),
+  ),
+});
+
+const labelSelector = 'app.kubernetes.io/name=easegress,app.kubernetes.io/component=operator';
+
+/** `release`: `name` or `namespace/name`; `` selects the only release. */
+export async function readOperatorFlags(client: ApiClient, release: string): Promise<OperatorFlags> {
+  const slash = release.indexOf('/');
+  const [namespace, name] = slash === -1 ? ['', release] : [release.slice(0, slash), release.slice(slash + 1)];
+  const place = namespace === '' ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
+  const defaults = 'its default flags are used';
+  let answer: unknown;
+  try {
+    answer = await client.request({ path: `/apis/apps/v1${place}/deployments`, query: { labelSelector } });
+  } catch (error) {
+    const { message: unreadable } = troubleOf(error);
+    return { flags: [], unreadable, note: `the operator's Deployment cannot be read, so ${defaults}: ${unreadable}` };
+  }
+  const read = deployments.safeParse(answer);
+  const found = (read.success ? read.data.items : []).filter(
+    ({ metadata }) => name === '' || metadata.labels['app.kubernetes.io/instance'] === name,
+  );
+  const [one, another] = found;
+  if (another !== undefined) {
+    const names = found.map(({ metadata }) => titleOf(metadata)).join(', ');
+    throw new Error(`there are several operators (${names}); select one with --release`);
+  }
+  if (one === undefined) {
+    if (name !== '') throw new Error(`the cluster has no operator of the release ${release}; correct --release`);
+    return { flags: [], note: `the cluster has no operator, so ${defaults}` };
+  }
+  const { args } = one.spec.template.spec.containers.find((container) => container.name === 'operator') ?? { args: [] };
+  const flags = args.filter((arg) => taken.includes(arg.split('=')[0] ?? '')).map((arg) => arg.replaceAll('$$(', '$('));
+  const prefix = args.find((arg) => arg.startsWith('--release='))?.slice('--release='.length) ?? 'easegress';
+  const { metadata } = one;
+  const instance = metadata.labels['app.kubernetes.io/instance'] ?? prefix;
+  const deployment = { namespace: metadata.namespace, name: metadata.name, release: instance, args };
+  return { flags, note: '', place: { release: prefix, podNamespace: metadata.namespace }, deployment };
+}
+
+function titleOf({ namespace, name, labels }: z.infer<typeof deployments>['items'][number]['metadata']): string {
+  return `${namespace}/${labels['app.kubernetes.io/instance'] ?? name}`;
+}

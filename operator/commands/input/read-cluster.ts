@@ -1,0 +1,152 @@
+// Reads a cluster's objects once for a command: those that the Kubernetes source would report, with their Secrets and
+// ConfigMaps. Nothing is watched or written. A forbidden kind fails the command, since a result from half a cluster
+// would be wrong. A forbidden Secret or ConfigMap is only reported.
+
+import { SettingsError } from '#proxy/common/process/flags.ts';
+import { ApiError, createApiClient, type ApiClient } from '#operator/kubernetes/client/client.ts';
+import { objectPath } from '#operator/kubernetes/client/collection.ts';
+import { listObjects } from '#operator/kubernetes/watch/list-objects.ts';
+import { openCluster } from '#operator/kubernetes/client/open-cluster.ts';
+import { readKept, type KeptObject, type Observed } from '#operator/kubernetes/watch/read-object.ts';
+import { troubleOf } from '#operator/kubernetes/watch/trouble.ts';
+import { readApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
+import { isNeeded, namespacesOf } from '#operator/resources/enabled-kinds.ts';
+import type { ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
+import { isTerminating, namespaceKind } from '#operator/resources/builtin/namespace.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { referencesOf } from '#operator/resources/references.ts';
+import { kinds } from '#operator/startup/extensions.ts';
+import type { Terminal } from '../terminal.ts';
+
+export interface ClusterReading {
+  readonly objects: readonly RawObject[];
+  /** Status by object key, for the kinds whose status we write. */
+  readonly observed: ReadonlyMap<string, Observed>;
+  /** Caveats about the result, one per line. */
+  readonly notes: readonly string[];
+}
+
+const fetchesAtOnce = 16;
+
+export async function openClient(
+  { kubeconfig, context }: { readonly kubeconfig: string; readonly context: string },
+  { env, now }: Terminal,
+): Promise<ApiClient> {
+  return createApiClient(await openCluster(kubeconfig, env, now, context));
+}
+
+/** `named`: the namespaces that the user typed, which must exist. */
+export async function readCluster(
+  client: ApiClient,
+  options: ReadOptions,
+  named: readonly string[] = [],
+): Promise<ClusterReading> {
+  const { namespaces = [] } = options;
+  const read = await Promise.all(
+    kinds.all.flatMap((kind) => {
+      if (kind.fetch === 'referenced' || (kind === namespaceKind && !isNeeded('Namespace', options))) return [];
+      return readKind(
+        client,
+        kind,
+        namespacesOf(kind.alwaysListed === true ? { ...kind, enabled: () => true } : kind, options),
+      );
+    }),
+  );
+  const leaving = namespaces.length === 0 ? await terminatingNamespaces(client) : new Set();
+  // The operator no longer serves these.
+  const kept = read.flatMap(({ kept: some }) => some.filter(({ raw }) => !leaving.has(raw.namespace)));
+  const empty = named.filter((name) => !kept.some(({ raw }) => raw.namespace === name));
+  await Promise.all(empty.map((name) => existing(client, name)));
+  const raws = kept.map(({ raw }) => raw);
+  const keys = raws.flatMap((raw) => referencesOf(raw, options));
+  const referenced = await readReferenced(client, keys, namespaces);
+  return {
+    objects: [...raws, ...referenced.objects],
+    observed: new Map(kept.flatMap(({ raw, observed }) => (observed === null ? [] : [[keyOf(raw), observed]]))),
+    notes: [...read.flatMap(({ note }) => note ?? []), ...referenced.notes],
+  };
+}
+
+/** Empty if the user may not list namespaces. */
+async function terminatingNamespaces(client: ApiClient): Promise<ReadonlySet<string>> {
+  try {
+    const all = await listObjects(client, namespaceKind, '');
+    return new Set(all.filter(({ metadata }) => isTerminating(metadata)).map(({ metadata }) => metadata.name));
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 403) return new Set();
+    throw error;
+  }
+}
+
+/** An empty result for a namespace that does not exist must not look like success. */
+async function existing(client: ApiClient, namespace: string): Promise<void> {
+  try {
+    await client.request({ path: `/api/v1/namespaces/${encodeURIComponent(namespace)}` });
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 404) {
+      throw new SettingsError(`there is no namespace ${namespace}; correct --namespace`, { cause: error });
+    }
+    // If the check is forbidden or fails, the result simply lists no objects.
+    if (!(error instanceof ApiError) || error.status !== 403) throw error;
+  }
+}
+
+async function readKind(
+  client: ApiClient,
+  kind: ResourceKind,
+  namespaces: readonly string[],
+): Promise<{ kept: KeptObject[]; note?: string }> {
+  try {
+    const objects = await Promise.all(namespaces.map((namespace) => listObjects(client, kind, namespace)));
+    // `convert` recognizes its own routes by an annotation, which the operator does not keep.
+    const { annotations: _unused, ...annotated } = kind;
+    const read = kind.status === undefined ? kind : annotated;
+    return { kept: objects.flat().map((object) => readKept(read, object)) };
+  } catch (error) {
+    const trouble = troubleOf(error);
+    const what = `${kind.plural}${kind.group === '' ? '' : `.${kind.group}`}`;
+    if (trouble.kind === 'absent') {
+      return {
+        kept: [],
+        ...(kind.optional !== undefined ? {} : { note: `the cluster lacks ${what}; install the CRD` }),
+      };
+    }
+    if (trouble.kind === 'forbidden' && kind.optional !== undefined) {
+      return {
+        kept: [],
+        note: `${what} cannot be read, so this output assumes that ${kind.optional}: ${trouble.message}`,
+      };
+    }
+    const remedy = trouble.kind === 'forbidden' ? '; get permission to list them, or set --namespace' : '';
+    throw new Error(`${what} cannot be read: ${trouble.message}${remedy}`, { cause: error });
+  }
+}
+
+/** `keys`: `kind/namespace/name`. */
+async function readReferenced(
+  client: ApiClient,
+  keys: readonly string[],
+  namespaces: readonly string[],
+): Promise<{ objects: RawObject[]; notes: string[] }> {
+  const queue = [...new Set(keys)].toSorted();
+  const objects: RawObject[] = [];
+  const notes: string[] = [];
+  const work = async (): Promise<void> => {
+    for (let key = queue.shift(); key !== undefined; key = queue.shift()) {
+      const [named = '', namespace = '', name = ''] = key.split('/');
+      const kind = kinds.get(named);
+      if (kind === undefined || (namespaces.length > 0 && !namespaces.includes(namespace))) continue;
+      try {
+        const answer = await client.request({ path: objectPath(kind, namespace, name) });
+        objects.push(readKept(kind, readApiObject(answer)).raw);
+      } catch (error) {
+        if (error instanceof ApiError && error.status === 404) continue;
+        notes.push(
+          `${named} ${namespace}/${name} cannot be read and is treated as missing: ${troubleOf(error).message}`,
+        );
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: fetchesAtOnce }, work));
+  return { objects, notes };
+}

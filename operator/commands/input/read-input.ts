@@ -1,0 +1,134 @@
+// A command's input: objects from files, a cluster, or both. With both, the files override the cluster as if they had
+// been applied, and only their objects are validated.
+
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
+import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import { ClusterError } from '#operator/kubernetes/client/cluster.ts';
+import type { Observed } from '#operator/kubernetes/watch/read-object.ts';
+import { troubleOf } from '#operator/kubernetes/watch/trouble.ts';
+import { fileKind } from '#operator/resources/named-file.ts';
+import { type RawObject, keyOf } from '#operator/resources/object.ts';
+import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
+import { compilePolicies } from '#operator/control/sources/rego/compiled-policies.ts';
+import { createStore, type ObjectChange, type Store } from '#operator/control/store.ts';
+import { readShards } from '#operator/control/tenancy/config-maps.ts';
+import type { CommandArguments } from './arguments.ts';
+import { readOperatorFlags } from './operator-flags.ts';
+import type { PlacedFinding } from './placed-finding.ts';
+import { lines } from '../print.ts';
+import { type ClusterReading, openClient, readCluster } from './read-cluster.ts';
+import { readPlaces } from './read-files.ts';
+import type { Terminal } from '../terminal.ts';
+
+export interface Input {
+  /** Ordered by key. */
+  readonly objects: readonly RawObject[];
+  /** The keys of `objects`. */
+  readonly keys: readonly string[];
+  /** Keys of the objects that the command reports on. */
+  readonly checked: ReadonlySet<string>;
+  /** Findings about files and documents rather than objects. */
+  readonly places: readonly PlacedFinding[];
+  /** Status of a cluster's objects, by key. */
+  readonly observed: ReadonlyMap<string, Observed>;
+  readonly compiler: CompilerOptions;
+  readonly className: string;
+}
+
+export async function readInput(asked: CommandArguments, terminal: Terminal): Promise<Input> {
+  const { files, cluster } = asked;
+  const store = createStore();
+  const known = cluster ? await readClusterOrSay(asked, terminal) : null;
+  const { compiler, settings } = known ?? asked.adopt([]);
+  store.apply((known?.objects ?? []).map((object) => ({ type: 'upsert', object })));
+  store.takeChanges();
+  const before = store.list();
+  const events = await readPlaces(files, terminal);
+  const stated = events.flatMap((event) => (event.type === 'upsert' && !isFile(event) ? [keyOf(event.object)] : []));
+  const applied = (event: ObjectEvent): ObjectEvent => asApplied(event, store, terminal.now());
+  // With a cluster, the objects are treated as if applied there, where file paths cannot be resolved.
+  store.apply(cluster ? events.filter((event) => !isFile(event)).map(applied) : events);
+  const checked = files.length === 0 ? before.map(keyOf) : stated.filter((key) => store.get(key) !== undefined);
+  store.apply(await compilePolicies(store.list(), cluster));
+  const objects = store.list();
+  return {
+    objects,
+    keys: objects.map(keyOf),
+    checked: new Set(checked),
+    places: [...store.placeDiagnostics()].flatMap(([place, found]) => found.map((one) => placed(place, one))),
+    observed: known?.observed ?? new Map<string, Observed>(),
+    compiler,
+    className: settings.className,
+  };
+}
+
+/** An object's age comes from the cluster, and decides which object gets a host that has no holder. */
+function asApplied(event: ObjectEvent, store: Pick<Store, 'get'>, now: number): ObjectEvent {
+  if (event.type !== 'upsert') return event;
+  const known = store.get(keyOf(event.object));
+  const createdAt = known?.createdAt ?? new Date(now).toISOString().replace(/\.\d+/, '');
+  return { ...event, object: { ...event.object, createdAt } };
+}
+
+function isFile(event: ObjectEvent): boolean {
+  return event.type === 'upsert' && event.object.kind === fileKind;
+}
+
+type Known = ClusterReading & ReturnType<CommandArguments['adopt']>;
+
+async function readClusterOrSay(asked: CommandArguments, terminal: Terminal): Promise<Known> {
+  using client = await openClientOrSay(asked, terminal);
+  const { flags, note, place } = await readOperatorFlags(client, asked.settings.release);
+  const tell = (text: string): void => terminal.err(lines([`note: ${text}`]));
+  if (note !== '') tell(note);
+  const adopted = asked.adopt(flags, place);
+  const { namespace: named } = asked.settings;
+  const reading = await readCluster(client, adopted.compiler, named);
+  const watched = namespacesIn(flags);
+  const unread = named.filter((name) => watched.length > 0 && !watched.includes(name));
+  if (unread.length > 0)
+    tell(`the operator only reads ${watched.join(', ')}, so it serves nothing in ${unread.join(', ')}`);
+  reading.notes.forEach(tell);
+  if (place === undefined || adopted.compiler.tenancy !== 'strict') return { ...reading, ...adopted };
+  const hostRecord = await readShards(client, place).catch((error: unknown) => {
+    tell(`the record of host holders cannot be read, so the oldest claim counts: ${troubleOf(error).message}`);
+    return [];
+  });
+  return { ...reading, ...adopted, compiler: { ...adopted.compiler, hostRecord } };
+}
+
+/** Empty = all. */
+function namespacesIn(flags: readonly string[]): string[] {
+  const flag = flags.findLast((text) => text.startsWith('--namespace='));
+  return (flag?.slice('--namespace='.length) ?? '').split(',').filter((name) => name !== '');
+}
+
+export async function openClientOrSay(
+  { settings, clusterNamed }: CommandArguments,
+  terminal: Terminal,
+): Promise<ApiClient> {
+  try {
+    return await openClient(settings, terminal);
+  } catch (error) {
+    if (!(error instanceof ClusterError) || clusterNamed) throw error;
+    const message = 'no -f and no cluster; set manifests with -f PATH, or a kubeconfig with --kubeconfig';
+    throw new SettingsError(message, { cause: error });
+  }
+}
+
+/**
+ * The message of such a finding starts with its location, for the operator's log. Here the location is a separate
+ * field, as it is for objects.
+ */
+function placed(place: string, finding: Diagnostic): PlacedFinding {
+  const line = finding.message.startsWith(place) ? /^(?::\d+)?(?=: )/.exec(finding.message.slice(place.length)) : null;
+  if (line === null) return { ...finding, location: '' };
+  const location = place + line[0];
+  return { ...finding, message: finding.message.slice(location.length + 2), location };
+}
+
+export function asChanges(objects: readonly RawObject[]): ObjectChange[] {
+  return objects.map((object) => ({ type: 'upsert', object }));
+}

@@ -1,8 +1,0 @@
-// A finding with the file location of its field.
-
-import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
-
-export interface PlacedFinding extends Diagnostic {
-  /** `web.yaml:12`, or `` for an object from a cluster. */
-  readonly location: string;
-}

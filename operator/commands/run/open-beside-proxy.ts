@@ -1,0 +1,87 @@
+// The operator's half of `easegress run`: the control plane for a folder, with its console and admin API, for a proxy
+// in the same process.
+
+import { z } from 'zod';
+import type { ConnectSettings } from '#proxy/common/primitives/net/connect-policy.ts';
+import type { Admin } from '#proxy/common/process/admin.ts';
+import type { Log, LogLevel } from '#proxy/common/process/log.ts';
+import { createLogger, lineOutlet, linePrinter } from '#proxy/common/process/logger.ts';
+import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
+import type { LoadRouter } from '#operator/admin/explain/request.ts';
+import { adminApiFields } from '#operator/startup/settings/admin-api.ts';
+import { consoleFault, consoleFields } from '#operator/startup/settings/console.ts';
+import { certificateFields } from '#operator/startup/settings/fleet.ts';
+import { withDefaults } from '#operator/startup/settings/settings.ts';
+import { flagFieldsOf } from '#operator/startup/combine.ts';
+import type { Control } from '#operator/control/control.ts';
+import { registerPages } from '#operator/startup/debug-pages.ts';
+import { extensions } from '#operator/startup/extensions.ts';
+import { startFolderControl } from '#operator/startup/folder-control.ts';
+import { prepareAdminApi } from '#operator/startup/open-admin-api.ts';
+import { announceConsole, openConsole } from '#operator/startup/open-console.ts';
+
+/** The flags of `easegress run` that belong to the operator. */
+export const besideProxySettings = z
+  .strictObject({ ...flagFieldsOf(extensions, 'run'), ...certificateFields, ...consoleFields, ...adminApiFields })
+  .superRefine((settings, context) => {
+    const fault = consoleFault(settings);
+    if (fault !== null) context.addIssue({ code: 'custom', ...fault });
+  });
+
+export interface BesideProxyOptions {
+  readonly settings: z.infer<typeof besideProxySettings> & { readonly files: string };
+  readonly loadRouter: LoadRouter;
+  readonly proxy: {
+    readonly logLevel: LogLevel;
+    readonly logFormat: 'json' | 'text';
+    readonly portOffset: number;
+  } & ConnectSettings;
+}
+
+export interface BesideProxy extends AsyncDisposable {
+  readonly control: Control;
+  readonly log: Log;
+  /** Adds the operator's pages and metrics to those of the proxy. */
+  readonly pages: (admin: Admin, metrics: Metrics) => Promise<void>;
+}
+
+export async function openBesideProxy(options: BesideProxyOptions): Promise<BesideProxy> {
+  await using run = new AsyncDisposableStack();
+  const settings = withDefaults(options.settings);
+  const { files } = settings;
+  const { loadRouter } = options;
+  const { logLevel, logFormat, portOffset } = options.proxy;
+  const api = await prepareAdminApi(settings.apiAddr, createLogger({ level: logLevel, format: logFormat }));
+  const { log } = api;
+  // The access log may have standard output for itself.
+  const print = linePrinter(logFormat, log, lineOutlet(2));
+  const started = await startFolderControl(settings, { proxy: options.proxy, log, print });
+  const control = run.use(started.control);
+  const { compiling } = control;
+  if (![...control.compiler.units().values()].some(({ unit }) => unit.kind === 'owner' || unit.kind === 'broker')) {
+    log.warn({ files }, 'nothing is served yet: the files contain no usable route, function or MQTTProxy');
+  }
+  const source = { control, loadRouter, portOffset, now: () => Date.now() };
+  const web =
+    settings.console === null ? null : run.use(await openConsole(settings.console, { source, cluster: null, log }));
+  if (web !== null) announceConsole(web.link, logFormat, log);
+  const proxyMetrics = Promise.withResolvers<Metrics>();
+  run.use(
+    await api.open(
+      { control, files, compiling, metrics: async () => (await proxyMetrics.promise).render() },
+      started.extended,
+    ),
+  );
+  const opened = run.move();
+  return {
+    control,
+    log,
+    async pages(admin, metrics) {
+      proxyMetrics.resolve(metrics);
+      web?.register(admin, metrics);
+      registerPages(admin, control);
+      await started.extended.open({ control, admin, metrics, run: opened, fleet: null });
+    },
+    [Symbol.asyncDispose]: () => opened.disposeAsync(),
+  };
+}

@@ -1,0 +1,65 @@
+// The listener units for the ports of a fleet (fleet.ts), and their default certificate.
+
+import { noCertificate } from './certificates.ts';
+import { emit, type Output, sameOutput } from '../engine/emit.ts';
+import { type Fleet, fleetInput, fleetPort, selfMadeSecret } from './fleet.ts';
+import { type CellKind, type Reader, levels } from '../engine/graph.ts';
+import { listenerContent, listenerOf, portSettingsOf } from './port-settings.ts';
+import { secretPair, certificateCell } from './secret-pairs.ts';
+
+/** Source of units that do not come from an object. */
+const source = { origin: { kind: 'Fleet', namespace: '', name: 'default' }, inputs: '' };
+
+/** Key: the port that clients connect to. */
+export const fleetListenerCell: CellKind<Output> = {
+  name: 'fleet-listener',
+  level: levels.routes,
+  same: sameOutput,
+  compute(key, read) {
+    const fleet = read.get(fleetInput, '');
+    const port = fleetPort(read, key);
+    if (fleet === null || port === undefined) return { units: [], diagnostics: [] };
+    const settings = portSettingsOf({ ...port, http3: false, refused: false });
+    const named = port.https ? defaultCertificate(read, fleet) : null;
+    const content = listenerContent(port.bindPort, settings, named);
+    return { units: [emit('listener', listenerOf(port.port, port.address), content, [source])], diagnostics: [] };
+  },
+};
+
+const selfMadeName = 'certificate/Fleet/default/self-made';
+
+function defaultCertificate(read: Reader, { defaultCertificate: secret, selfMade }: Fleet): string | null {
+  if (secret !== null) {
+    read.hold(certificateCell, secret);
+    read.hold(absentCell, secret);
+    return `certificate/${secret}/tls`;
+  }
+  if (!selfMade) return null;
+  read.hold(selfMadeCell, '');
+  return selfMadeName;
+}
+
+/** An empty unit if the Secret is missing or invalid, so that proxies keep the previous certificate. Key: the Secret. */
+const absentCell: CellKind<Output> = {
+  name: 'absent-default-certificate',
+  level: levels.servers,
+  same: sameOutput,
+  compute(secret, read) {
+    if (!('code' in secretPair(read, secret))) return { units: [], diagnostics: [] };
+    return { units: [emit('certificate', `certificate/${secret}/tls`, noCertificate, [source])], diagnostics: [] };
+  },
+};
+
+/** The unit is the same for all ports. Key: ''. */
+const selfMadeCell: CellKind<Output> = {
+  name: 'self-made-certificate',
+  level: levels.servers,
+  same: sameOutput,
+  compute(_, read) {
+    const reading = secretPair(read, `${selfMadeSecret.namespace}/${selfMadeSecret.name}`);
+    if ('code' in reading) return { units: [], diagnostics: [] };
+    const { certificate, key, notBefore, notAfter } = reading.pair;
+    const content = { certificate, key, names: [], notBefore, notAfter };
+    return { units: [emit('certificate', selfMadeName, content, [source])], diagnostics: [] };
+  },
+};

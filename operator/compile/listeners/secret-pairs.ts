@@ -1,0 +1,68 @@
+// Reads the certificate and key of a Secret. dialects/ingress/compile/tls.ts and certificates.ts check who may refer to the Secret, and
+// decide for which hosts the certificate is served.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { CertificateContent } from '#proxy/common/contract/units/units.ts';
+import { validateKeyPair } from '#operator/resources/http-server/read-certificates.ts';
+import type { SecretSpec } from '#operator/resources/builtin/secret.ts';
+import { sameOutput, emit, type Output } from '../engine/emit.ts';
+import { type Reader, levels, type CellKind } from '../engine/graph.ts';
+import { certificateHosts } from '../hooks.ts';
+import { find, type Parsed, type Place } from '../engine/inputs.ts';
+
+export interface SecretPair extends Pick<CertificateContent, 'certificate' | 'key' | 'notBefore' | 'notAfter'> {
+  readonly names: readonly string[];
+}
+
+type SecretReading =
+  | { readonly secret: Parsed<'Secret'>; readonly pair: SecretPair }
+  | { readonly code: 'SecretNotFound' | 'SecretInvalid'; readonly message: string };
+
+/** Key: `namespace/name`. */
+export function secretPair(read: Reader, key: string): SecretReading {
+  const slash = key.indexOf('/');
+  const secret = find(read, 'Secret', key.slice(0, slash), key.slice(slash + 1));
+  if (secret === null) {
+    const message = `Secret ${key} does not exist, so clients get the previous or the default certificate; create it or correct the name`;
+    return { code: 'SecretNotFound', message };
+  }
+  const pair = secret.object === null ? { fault: 'cannot be read' } : pairOf(secret.object.spec);
+  if (!('fault' in pair)) return { secret, pair };
+  const message = `Secret ${key} ${pair.fault}; until this is corrected, clients get the previous or the default certificate`;
+  return { code: 'SecretInvalid', message };
+}
+
+/** The finding for a Secret without a valid certificate and key. */
+export function secretFault(reading: SecretReading, { object, path }: Place): Diagnostic[] {
+  return 'code' in reading ? [diagnostic(reading.code, object, path, reading.message)] : [];
+}
+
+/** Like other controllers, this accepts Secrets of type Opaque that have both entries. */
+export function pairOf({ type, data, stringData }: SecretSpec): SecretPair | { readonly fault: string } {
+  const textOf = (name: string): string =>
+    stringData[name] ?? Buffer.from(data[name] ?? '', 'base64').toString('latin1');
+  if (type !== 'kubernetes.io/tls' && type !== 'Opaque') return { fault: `is of type ${type}, not kubernetes.io/tls` };
+  const certificate = textOf('tls.crt');
+  const key = textOf('tls.key');
+  if (certificate === '' || key === '') return { fault: `has no \`${certificate === '' ? 'tls.crt' : 'tls.key'}\`` };
+  const read = validateKeyPair(certificate, key);
+  if ('part' in read)
+    return { fault: `cannot be used: \`${read.part === 'key' ? 'tls.key' : 'tls.crt'}\` ${read.message}` };
+  return { ...read, key };
+}
+
+/** The certificate unit of a Secret. Key: `namespace/name`. */
+export const certificateCell: CellKind<Output> = {
+  name: 'secret-certificate',
+  level: levels.servers,
+  same: sameOutput,
+  compute(key, read) {
+    const reading = secretPair(read, key);
+    if ('code' in reading) return { units: [], diagnostics: [] };
+    const { secret, pair } = reading;
+    const names = read.provided(certificateHosts).flatMap((hostsOf) => hostsOf(read, key));
+    const { certificate, key: privateKey, notBefore, notAfter } = pair;
+    const content: CertificateContent = { certificate, key: privateKey, names, notBefore, notAfter };
+    return { units: [emit('certificate', `certificate/${key}/tls`, content, [secret.source])], diagnostics: [] };
+  },
+};

@@ -1,0 +1,108 @@
+// Follows a flow without running it: which nodes a request can reach, and what has happened to it by then. It knows
+// filters only by what their schemas declare. A filter that declares nothing may do anything.
+
+import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { type FlowContent, nameOf } from './flow.ts';
+
+export interface KnownFilter {
+  readonly schema: FilterSchema;
+  readonly spec: Readonly<Record<string, unknown>>;
+}
+
+/**
+ * Bit flags for what holds for every request at a node. Where two paths merge, only the bits that are set on both
+ * remain.
+ */
+export const facts = {
+  /** No filter has changed the method or the path. */
+  samePath: 1,
+  /** A server was called, perhaps only to look something up. */
+  called: 2,
+  /** A server has received the request itself, or the response was built from servers' responses. */
+  served: 4,
+  /** A server has received the MQTT packet itself. */
+  delivered: 8,
+} as const;
+
+export interface Visit {
+  readonly name: string;
+  /** Undefined if the filter has errors or is missing. */
+  readonly filter: KnownFilter | undefined;
+  readonly namespace: string;
+  readonly facts: number;
+  /** A filter that may call a server can follow. */
+  readonly serverFollows: boolean;
+}
+
+type Filters = ReadonlyMap<string, KnownFilter>;
+type Node = FlowContent[number];
+
+/** The filter nodes that requests can reach. `flow` must be valid, so that all jumps go forward. */
+export function walkFlow(flow: FlowContent, filters: Filters, start: number, serverFollows = false): Visit[] {
+  const next = flow.map((_, index) => successors(flow, index, filters));
+  const calls = flow.map((node) => namesIn([node]).some((name) => mayCall(filters.get(name))));
+  const leadsToServer = flow.map(() => serverFollows);
+  for (let index = flow.length - 1; index >= 0; index--) {
+    leadsToServer[index] ||= next[index]?.some((to) => calls[to] === true || leadsToServer[to] === true) === true;
+  }
+  const arriving = new Map([[0, start]]);
+  const visits: Visit[] = [];
+  for (const [index, node] of flow.entries()) {
+    const before = arriving.get(index);
+    if (before === undefined || node.filter === 'END') continue;
+    const own = visitsOf(node, filters, { facts: before, serverFollows: leadsToServer[index] === true });
+    visits.push(...own);
+    const after = own.reduce(factsAfter, before);
+    for (const to of next[index] ?? []) arriving.set(to, after & (arriving.get(to) ?? after));
+  }
+  return visits;
+}
+
+/** The filters that the nodes name, including those in branches. */
+export function namesIn(flow: FlowContent): string[] {
+  return flow
+    .flatMap((node) => node.parallel?.branches.flat() ?? [node])
+    .map(({ filter }) => filter)
+    .filter((name) => name !== 'END');
+}
+
+function successors(flow: FlowContent, index: number, filters: Filters): number[] {
+  const node = flow[index];
+  if (node === undefined || node.filter === 'END') return [];
+  const filter = filters.get(node.filter);
+  const passes = filter?.schema.neverPasses?.(filter.spec) !== true;
+  const jumps = Object.entries(node.jumpIf)
+    .filter(([result, target]) => target !== 'END' && (passes || result !== ''))
+    .map(([, target]) => flow.findIndex((later, at) => at > index && nameOf(later) === target));
+  return passes && !Object.hasOwn(node.jumpIf, '') ? [index + 1, ...jumps] : jumps;
+}
+
+function mayCall(filter: KnownFilter | undefined): boolean {
+  return (filter?.schema.role ?? 'forwarder') === 'forwarder';
+}
+
+function visitsOf(node: Node, filters: Filters, at: Pick<Visit, 'facts' | 'serverFollows'>): Visit[] {
+  const { filter: name, namespace, parallel } = node;
+  if (parallel === undefined) return [{ name, filter: filters.get(name), namespace, ...at }];
+  const forwarding = parallel.branches.map((branch) =>
+    namesIn(branch).some((each) => filters.get(each)?.schema.role === 'forwarder'),
+  );
+  // A branch cannot stop what another branch sends concurrently.
+  return parallel.branches.flatMap((branch, index) => {
+    const isRaced = forwarding.some((forwards, other) => forwards && other !== index);
+    return walkFlow(branch, filters, isRaced ? at.facts | facts.served : at.facts, at.serverFollows);
+  });
+}
+
+function factsAfter(before: number, { filter, namespace }: Visit): number {
+  const kept = keepsPath(filter) ? before : before & ~facts.samePath;
+  const isMain = namespace === 'DEFAULT';
+  if (filter?.schema.role === 'forwarder') {
+    return kept | facts.called | (isMain ? facts.served : 0) | (filter.schema.forPackets ? facts.delivered : 0);
+  }
+  return filter?.schema.role === 'responder' && isMain && (before & facts.called) !== 0 ? kept | facts.served : kept;
+}
+
+export function keepsPath(filter: KnownFilter | undefined): boolean {
+  return filter?.schema.role !== undefined && filter.schema.changesPath?.(filter.spec) !== true;
+}

@@ -1,0 +1,63 @@
+// Warns about filters of a Pipeline or GlobalFilter that never run, that can only refuse a request after a server has
+// received it, or that read a namespace that no node uses. The pipeline is served anyway.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { facts, type KnownFilter, namesIn, type Visit, walkFlow } from './flow-walk.ts';
+import type { FlowContent } from './flow.ts';
+import type { Place } from '../engine/inputs.ts';
+
+/** `after`: the `afterPipeline` of a GlobalFilter, which runs when the route has been served. */
+export type Stage = 'before' | 'main' | 'after';
+
+interface Pipeline {
+  readonly flow: FlowContent;
+  /** The names in `filters`, in order. */
+  readonly names: readonly string[];
+  readonly filters: ReadonlyMap<string, KnownFilter>;
+  readonly stage: Stage;
+}
+
+export function flowWarnings({ flow, names, filters, stage }: Pipeline, { object, path }: Place): Diagnostic[] {
+  const all = walkFlow(flow, filters, stage === 'after' ? facts.served : 0);
+  const visited = Map.groupBy(all, ({ name }) => name);
+  const namespaces = new Set(['DEFAULT', ...all.map(({ namespace }) => namespace)]);
+  return names.flatMap((name, index) => {
+    const at = `${path}.filters[${index}]`;
+    const visits = visited.get(name);
+    if (visits === undefined) {
+      const message = namesIn(flow).includes(name)
+        ? `filter ${name} never runs, because every request ends or jumps before it; move it up, or lead a \`jumpIf\` to it`
+        : `filter ${name} never runs, because \`flow\` does not name it; add \`{filter: ${name}}\` to \`flow\``;
+      return [diagnostic('FilterNeverRuns', object, at, message)];
+    }
+    // An `afterPipeline` also sees the namespaces of the routes' pipelines.
+    const unknown = stage === 'after' ? [] : unknownNamespaces(filters.get(name), namespaces, { object, path: at });
+    if (!visits.every(isLateGuard)) return unknown;
+    const remedy = stage === 'after' ? 'move it to `beforePipeline`' : 'run it before the filter that calls the server';
+    const message = `${visits[0]?.filter?.schema.kind ?? 'filter'} ${name} can only refuse a request after a server has had it; ${remedy}`;
+    return [...unknown, diagnostic('FilterRefusesTooLate', object, at, message)];
+  });
+}
+
+function unknownNamespaces(
+  filter: KnownFilter | undefined,
+  known: ReadonlySet<string>,
+  { object, path }: Place,
+): Diagnostic[] {
+  const unknown = (filter?.schema.namespacesRead?.(filter.spec) ?? []).filter(([, namespace]) => !known.has(namespace));
+  return unknown.slice(0, maxUnknown).map(([field, namespace]) => {
+    const near = nearest(namespace, known);
+    const remedy = near === null ? 'set it as `namespace` of a node in `flow`' : `did you mean ${near}?`;
+    const message = `no node of this pipeline runs in the namespace ${namespace.slice(0, 80)}, so it is empty unless an earlier pipeline fills it; ${remedy}`;
+    return diagnostic('SuspiciousValue', object, `${path}.${field}`, message);
+  });
+}
+
+const maxUnknown = 4;
+
+/** A guard between two servers protects the second. A guard of packets also protects the broker, which acts last. */
+function isLateGuard({ filter, facts: known, serverFollows }: Visit): boolean {
+  if (filter?.schema.role !== 'guard' || serverFollows) return false;
+  return (known & (filter.schema.forPackets ? facts.delivered : facts.served)) !== 0;
+}

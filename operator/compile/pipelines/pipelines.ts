@@ -1,0 +1,407 @@
+// Pipeline units and the upstream units of their filters. They come from Pipelines, from both sides of a GlobalFilter,
+// and from `backendPool` in a path of an HTTPServer. A pipeline with an error has no units, because without one of its
+// filters it could allow more than intended. Paths that use it respond with 503.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { PoolUse } from '#proxy/common/contract/filter-schema.ts';
+import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
+import { backendPoolFilter, filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
+import { addAll } from '#proxy/common/primitives/add-all.ts';
+import { isObjectName } from '#proxy/common/primitives/text/names.ts';
+import type { FilterEntry, PipelineSpec } from '#operator/resources/pipeline/pipeline.ts';
+import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
+import type { KnownFilter } from './flow-walk.ts';
+import { flowWarnings, type Stage } from './flow-warnings.ts';
+import { compileFlow } from './flow.ts';
+import { type CellKind, type Reader, levels } from '../engine/graph.ts';
+import { functionNamed } from '../hooks.ts';
+import { objects, type Parsed, type Place } from '../engine/inputs.ts';
+import { forwarderRetry } from '../upstreams/policies.ts';
+import { policyWarnings } from '../upstreams/policy-warnings.ts';
+import { filterNamed, type ServiceReference } from '../tenancy/references.ts';
+import type { CompiledUnit } from '../result.ts';
+import { insideOf } from '../tenancy/servers.ts';
+import { isTooLarge, sizeFinding } from '../engine/unit-size.ts';
+import { takePools } from '../upstreams/upstreams.ts';
+import { rejectedByProxies, takeValues, valuesIn } from './values.ts';
+
+/** State of a pipeline for objects that refer to it. It does not change with the content of the pipeline. */
+export type PipelineState = 'missing' | 'refused' | 'sound';
+
+interface PipelineOutput extends Output {
+  readonly sound: boolean;
+}
+
+const nothing: PipelineOutput = { units: [], diagnostics: [], sound: false };
+
+/** Key: the Pipeline's object key. */
+export const pipelineCell: CellKind<PipelineOutput> = {
+  name: 'pipeline',
+  level: levels.pipelines,
+  same: (before, after) => before.sound === after.sound && sameOutput(before, after),
+  compute(key, read) {
+    const parsed = read.get(objects, key) as Parsed<'Pipeline'> | null;
+    if (parsed === null) return nothing;
+    const { source, object, imported, diagnostics } = parsed;
+    if (object === null) return { ...nothing, diagnostics };
+    const { namespace, name } = source.origin;
+    if (name.startsWith(generatedPrefix)) {
+      const message = `names that start with ${generatedPrefix} are reserved for pipelines generated from \`backendPool\`; choose another name`;
+      return { ...nothing, diagnostics: [...diagnostics, diagnostic('InvalidName', source.origin, '', message)] };
+    }
+    const compiled = compilePipeline(read, {
+      spec: object.spec,
+      key: `${namespace}/${name}`,
+      title: titleOf(namespace, name),
+      source,
+      imported,
+      path: 'spec',
+      stage: 'main',
+    });
+    return { ...compiled, diagnostics: [...diagnostics, ...compiled.diagnostics] };
+  },
+};
+
+export const pipelineStateCell: CellKind<PipelineState> = {
+  name: 'pipeline-state',
+  level: levels.holders,
+  same: (before, after) => before === after,
+  compute(key, read) {
+    if (read.get(objects, key) === null) return 'missing';
+    return read.get(pipelineCell, key).sound ? 'sound' : 'refused';
+  },
+};
+
+/** Key: the GlobalFilter's object key. */
+export const globalFilterCell: CellKind<PipelineOutput> = {
+  name: 'global-filter',
+  level: levels.pipelines,
+  same: (before, after) => before.sound === after.sound && sameOutput(before, after),
+  compute(key, read) {
+    const parsed = read.get(objects, key) as Parsed<'GlobalFilter'> | null;
+    if (parsed === null) return nothing;
+    const { source, object, imported, diagnostics } = parsed;
+    if (object === null) return { ...nothing, diagnostics };
+    const { namespace, name } = source.origin;
+    const sides = (['before', 'after'] as const).flatMap((side) => {
+      const spec = object.spec[`${side}Pipeline`];
+      if (spec === null) return [];
+      const title = `${titleOf(namespace, name)}#${side}`;
+      const path = `spec.${side}Pipeline`;
+      const input = { spec, key: `${namespace}/${name}/${side}`, title, source, imported, path, stage: side };
+      return [compilePipeline(read, input)];
+    });
+    const sound = sides.every((side) => side.sound);
+    return {
+      units: sound ? sides.flatMap(({ units }) => units) : [],
+      diagnostics: [...diagnostics, ...sides.flatMap((side) => side.diagnostics)],
+      sound,
+    };
+  },
+};
+
+/** The parts of a GlobalFilter that HTTPServers use. */
+export interface GlobalFilterState {
+  readonly state: PipelineState;
+  readonly before: string | null;
+  readonly after: string | null;
+  readonly fallthrough: { readonly beforePipeline: boolean; readonly pipeline: boolean };
+}
+
+export const globalFilterStateCell: CellKind<GlobalFilterState> = {
+  name: 'global-filter-state',
+  level: levels.holders,
+  same: (a, b) =>
+    a.state === b.state &&
+    a.before === b.before &&
+    a.after === b.after &&
+    a.fallthrough.beforePipeline === b.fallthrough.beforePipeline &&
+    a.fallthrough.pipeline === b.fallthrough.pipeline,
+  compute(key, read) {
+    const parsed = read.get(objects, key) as Parsed<'GlobalFilter'> | null;
+    const none = { before: null, after: null, fallthrough: { beforePipeline: false, pipeline: false } };
+    if (parsed === null) return { ...none, state: 'missing' };
+    if (parsed.object === null || !read.get(globalFilterCell, key).sound) return { ...none, state: 'refused' };
+    const { spec } = parsed.object;
+    const { namespace, name } = parsed.source.origin;
+    return {
+      state: 'sound',
+      before: spec.beforePipeline === null ? null : `pipeline/${namespace}/${name}/before`,
+      after: spec.afterPipeline === null ? null : `pipeline/${namespace}/${name}/after`,
+      fallthrough: spec.fallthrough,
+    };
+  },
+};
+
+// A `backendPool` is defined as a pipeline with one filter of this kind.
+const poolFilter = { name: 'proxy', kind: backendPoolFilter.kind } as const;
+const generatedPrefix = 'GENERATED-';
+
+/** The pipeline of the `backendPool` at `path`. `place`: `<ruleIndex>-<pathIndex>`. */
+export function poolPipeline(
+  read: Reader,
+  pool: Pool,
+  from: { readonly source: Source; readonly imported: boolean; readonly place: string; readonly path: string },
+): PipelineOutput & { readonly name: string } {
+  const { namespace, name: server } = from.source.origin;
+  const name = `${generatedPrefix}${server}-${from.place}`;
+  const entry: FilterEntry = {
+    name: poolFilter.name,
+    kind: poolFilter.kind,
+    filterRef: null,
+    spec: backendPoolFilter.spec.parse({ pools: [pool] }),
+  };
+  const compiled = compilePipeline(read, {
+    spec: pipelineOf(entry),
+    key: `${namespace}/${name}`,
+    title: titleOf(namespace, name),
+    source: from.source,
+    imported: from.imported,
+    path: from.path,
+  });
+  // Findings refer to the pool of the generated filter; convert their paths to `backendPool`.
+  const inside = `${from.path}.filters[0].pools[0]`;
+  const diagnostics = compiled.diagnostics.map((found) =>
+    found.path.startsWith(inside) ? { ...found, path: `${from.path}${found.path.slice(inside.length)}` } : found,
+  );
+  return { ...compiled, diagnostics, name: `pipeline/${namespace}/${name}` };
+}
+
+function pipelineOf(entry: FilterEntry): PipelineSpec {
+  return { flow: [], filters: [entry], resilience: [], data: {}, refused: false };
+}
+
+/** Specs of generated pipelines, keyed by their fields. Thousands of Ingresses share a few specs. */
+const poolSpecs = new Map<string, NonNullable<FilterEntry['spec']>>();
+const maxPoolSpecs = 1000;
+
+function poolSpecOf(fields: Readonly<Record<string, unknown>>): NonNullable<FilterEntry['spec']> {
+  const id = JSON.stringify(fields);
+  const known = poolSpecs.get(id);
+  if (known !== undefined) return known;
+  const spec = backendPoolFilter.spec.parse({ pools: [fields] });
+  const [oldest] = poolSpecs.keys();
+  if (poolSpecs.size >= maxPoolSpecs && oldest !== undefined) poolSpecs.delete(oldest);
+  poolSpecs.set(id, spec);
+  return spec;
+}
+
+/**
+ * The pipeline for the Ingress backend at `path`. It has one Proxy filter, whose pool has these fields and the endpoints of
+ * the Service.
+ */
+export function servicePipeline(
+  read: Reader,
+  { fields, service }: { readonly fields: Readonly<Record<string, unknown>>; readonly service?: ServiceReference },
+  from: { readonly source: Source; readonly key: string; readonly title: string; readonly path: string },
+): PipelineOutput & { readonly name: string } {
+  const spec = poolSpecOf(service === undefined ? fields : { ...fields, service: anyService });
+  const entry: FilterEntry = { name: poolFilter.name, kind: poolFilter.kind, filterRef: null, spec };
+  const { key, title, source, path } = from;
+  // As in Easegress, certificates of Services are not verified, because an Ingress has no field for a CA.
+  const whole = {
+    spec: pipelineOf(entry),
+    imported: true,
+    services: { [poolFilter.name]: service },
+  };
+  return { ...compilePipeline(read, { ...whole, key, title, source, path }), name: `pipeline/${key}` };
+}
+
+/** A placeholder, so that thousands of Services can share a spec. The real Service is passed separately. */
+export const anyService = { name: 'any', port: 1 };
+
+/** Name in logs and metrics. As in Easegress, names in namespace `default` have no prefix. */
+function titleOf(namespace: string, name: string): string {
+  return namespace === 'default' ? name : `${namespace}/${name}`;
+}
+
+interface PipelineInput {
+  readonly spec: PipelineSpec;
+  /** `namespace/name`, with the side for a GlobalFilter. */
+  readonly key: string;
+  readonly title: string;
+  readonly source: Source;
+  readonly imported: boolean;
+  /** Another object that the pipeline is made from. */
+  readonly coSource?: Source;
+  /** The Services that `anyService` stands for, by name of the filter. */
+  readonly services?: Readonly<Record<string, ServiceReference | undefined>>;
+  /** Set for flows that users have written, which get warnings about filters without effect. */
+  readonly stage?: Stage;
+  /** Path of the pipeline in its object. */
+  readonly path: string;
+}
+
+export function compilePipeline(read: Reader, input: PipelineInput): PipelineOutput {
+  const { spec, source, path } = input;
+  const object = source.origin;
+  const filters: PipelineContent['filters'] = [];
+  const units: CompiledUnit[] = [];
+  const diagnostics: Diagnostic[] = [];
+  const results = new Map<string, readonly string[] | null>();
+  const sources: [Source, ...Source[]] = input.coSource === undefined ? [source] : [source, input.coSource];
+  const pools = spec.filters.map((): readonly PoolUse[] | null => null);
+  const known = new Map<string, KnownFilter>();
+  let incomplete = false;
+  spec.filters.forEach((entry, index) => {
+    const place = { object, path: `${path}.filters[${index}]` };
+    // Part of the names of units, so it must not contain their separator.
+    if (!isObjectName(entry.name)) {
+      const message = `${JSON.stringify(entry.name)} is not a valid filter name; use only letters, digits, \`-\`, \`_\`, \`.\` and \`~\``;
+      diagnostics.push(diagnostic('InvalidName', object, `${place.path}.name`, message));
+      results.set(entry.name, null);
+      return;
+    }
+    if (entry.name === 'END' || results.has(entry.name)) {
+      diagnostics.push(diagnostic('DuplicateFilter', object, `${place.path}.name`, nameProblem(entry.name)));
+      return;
+    }
+    if (entry.spec === null) {
+      results.set(entry.name, filterSchemas.get(entry.kind)?.results ?? null);
+      return;
+    }
+    const filter = resolve(read, { ...entry, spec: entry.spec }, input, place);
+    if ('missing' in filter) {
+      diagnostics.push(filter.missing);
+      results.set(entry.name, null);
+      return;
+    }
+    known.set(entry.name, filter);
+    pools[index] = filter.schema.pools?.(filter.spec) ?? [];
+    if (filter.from !== null) sources.push(filter.from);
+    results.set(entry.name, filter.schema.runsModule === true ? null : filter.schema.results);
+    const compiled = compileFilter(read, filter, input, { name: entry.name, place });
+    diagnostics.push(...compiled.diagnostics);
+    incomplete ||= compiled.incomplete;
+    units.push(...compiled.units);
+    filters.push(compiled.content);
+  });
+  const flow = compileFlow(spec.flow, results, { object, path: `${path}.flow` });
+  diagnostics.push(...flow.diagnostics);
+  if (input.stage !== undefined && flow.diagnostics.length === 0 && results.size === spec.filters.length) {
+    const written = { flow: flow.flow, names: [...results.keys()], filters: known, stage: input.stage };
+    diagnostics.push(...flowWarnings(written, { object, path }));
+  }
+  addAll(diagnostics, policyWarnings(spec.resilience, pools, { object, path }));
+  if (
+    spec.refused ||
+    incomplete ||
+    diagnostics.some(
+      ({ severity, code }) => severity === 'error' && !emptiesPool.has(code) && !rejectedByProxies.has(code),
+    )
+  ) {
+    return { ...nothing, diagnostics };
+  }
+  const content: PipelineContent = { title: input.title, flow: flow.flow, filters, data: spec.data };
+  const made = [emit('pipeline', `pipeline/${input.key}`, content, sources), ...units];
+  const tooLarge = made.find(isTooLarge);
+  if (tooLarge === undefined) return { units: made, diagnostics, sound: true };
+  return { ...nothing, diagnostics: [...diagnostics, pipelineSizeFinding(tooLarge, content.filters, input)] };
+}
+
+interface CompiledFilter {
+  readonly content: PipelineContent['filters'][number];
+  /** The units of its pools. */
+  readonly units: readonly CompiledUnit[];
+  readonly diagnostics: readonly Diagnostic[];
+  /** Something that it refers to is missing or not allowed, so the pipeline must not run. */
+  readonly incomplete: boolean;
+}
+
+function compileFilter(
+  read: Reader,
+  filter: Exclude<ResolvedFilter, { readonly missing: Diagnostic }>,
+  input: PipelineInput,
+  { name, place }: { readonly name: string; readonly place: Place },
+): CompiledFilter {
+  const { source } = input;
+  const policies = input.spec.resilience;
+  const resolved = takeValues(read, { ...filter, source: filter.from ?? source, place });
+  const { values, missing, findings = [] } = resolved;
+  const taken = takePools(read, {
+    name,
+    schema: filter.schema,
+    spec: resolved.spec ?? filter.spec,
+    values,
+    pipeline: input.key,
+    policies,
+    sources: filter.from === null ? [source] : [source, filter.from],
+    imported: filter.imported,
+    place,
+    service: input.services?.[name],
+  });
+  const asked = insideOf(read, filter, (filter.from ?? source).origin, place);
+  const retry = forwarderRetry(filter, policies, place);
+  const diagnostics = [...taken.diagnostics, ...missing, ...findings, ...asked.refused, ...asked.warnings];
+  if (retry.warning !== undefined) diagnostics.push(retry.warning);
+  const { spec, upstreams, units } = taken;
+  const kept = valuesIn(read, filter.schema, spec, values);
+  return {
+    content: { name, kind: filter.kind, spec, upstreams, ...kept, ...asked.content, ...retry.content },
+    units,
+    diagnostics,
+    incomplete: missing.length + asked.refused.length > 0,
+  };
+}
+
+function pipelineSizeFinding(
+  made: CompiledUnit,
+  filters: PipelineContent['filters'],
+  { source, path }: PipelineInput,
+): Diagnostic {
+  const pooled = filters.findIndex(({ upstreams }) => Object.values(upstreams).includes(made.unit.name));
+  const sizes = filters.map((filter) => JSON.stringify(filter).length);
+  const index = pooled === -1 ? sizes.indexOf(Math.max(...sizes)) : pooled;
+  const what = pooled === -1 ? 'the pipeline, with this filter as its largest,' : 'a pool of this filter';
+  const stated = { what, remedy: 'shorten it, or split the pipeline into several' };
+  return sizeFinding(made, { object: source.origin, path: `${path}.filters[${index}]` }, stated);
+}
+
+/**
+ * Errors that only leave a pool without endpoints. The pool then responds with 503, but the rest of the pipeline works.
+ */
+const emptiesPool: ReadonlySet<string> = new Set(['ServiceNotFound', 'ServicePortNotFound', 'CrossNamespaceReference']);
+
+function nameProblem(name: string): string {
+  return name === 'END'
+    ? 'END is reserved for the end of the flow; choose another name'
+    : `another filter in this pipeline is also called ${name}; rename one of them`;
+}
+
+type ResolvedFilter =
+  | {
+      readonly kind: string;
+      readonly spec: Readonly<Record<string, unknown>>;
+      readonly schema: NonNullable<ReturnType<typeof filterSchemas.get>>;
+      readonly imported: boolean;
+      /** The Filter or FunctionSpec, if the entry refers to one. */
+      readonly from: Source | null;
+    }
+  | { readonly missing: Diagnostic };
+
+function resolve(
+  read: Reader,
+  entry: FilterEntry & { readonly spec: object },
+  input: PipelineInput,
+  place: Place,
+): ResolvedFilter {
+  let { kind, spec } = entry;
+  let { imported } = input;
+  let from: Source | null = null;
+  if (entry.filterRef !== null) {
+    const named = filterNamed(read, entry.filterRef.name, { ...place, path: `${place.path}.filterRef.name` });
+    if ('missing' in named) return named;
+    // filterNamed() only returns valid objects.
+    ({ kind, spec } = named.found.object?.spec ?? { kind, spec });
+    ({ imported, source: from } = named.found);
+  }
+  const schema = filterSchemas.get(kind);
+  // Parsing refuses unknown kinds, so a missing schema is a bug.
+  if (schema === undefined) throw new Error(`no schema for filter kind ${kind}`);
+  if (schema.expandsTo === undefined) return { kind, spec, schema, imported, from };
+  const target = functionNamed(read, String(spec['function']), { ...place, path: `${place.path}.function` });
+  if ('missing' in target) return target;
+  // The pipeline behind the route of a function already has it as its source.
+  if (input.source.origin.kind !== target.source.origin.kind) from ??= target.source;
+  return { kind, spec: target.spec, schema: schema.expandsTo, imported: false, from };
+}

@@ -1,0 +1,216 @@
+// Values of filters from Secrets, ConfigMaps and files. The schema of a filter marks the fields (`sourced`). The unit has
+// the values next to the spec, so that a change only rebuilds the filters that use it. If a value is missing, the pipeline
+// is refused, because the value may protect it.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
+import {
+  isElsewhere,
+  pathId,
+  sourceId,
+  type SourcedText,
+  sourcesIn,
+  type ValueSource,
+} from '#proxy/common/primitives/schema/sourced-text.ts';
+import { formatPath } from '#operator/resources/validation/finding.ts';
+import { namedFileKey } from '#operator/resources/named-file.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import type { Source } from '../engine/emit.ts';
+import { compiledPolicy, moduleRefusal } from './filter-code.ts';
+import { refusal } from '../tenancy/grants.ts';
+import type { Reader } from '../engine/graph.ts';
+import { find, namedFiles, type Place } from '../engine/inputs.ts';
+import { valueCell, valueIn } from './value-units.ts';
+
+interface FoundValue {
+  readonly base64: string;
+  /** The cell key of its unit, if it gets one. */
+  readonly cell: string;
+  /** For a file, its absolute path. */
+  readonly file?: string;
+}
+
+/** By `sourceId`. */
+export type FilterValues = Readonly<Record<string, FoundValue>>;
+
+interface TakenValues {
+  /** Absent if the filter refers to none. */
+  readonly values?: FilterValues;
+  /** Any of these findings causes the pipeline to be refused. */
+  readonly missing: readonly Diagnostic[];
+  /** These findings do not cause the pipeline to be refused. */
+  readonly findings?: readonly Diagnostic[];
+  /** Replaces the spec of the filter. */
+  readonly spec?: Readonly<Record<string, unknown>>;
+}
+
+interface ValueFilter {
+  readonly schema: FilterSchema;
+  readonly spec: Readonly<Record<string, unknown>>;
+  /** The object that contains the filter. */
+  readonly source: Source;
+  /** Path of the fields of the filter. */
+  readonly place: Place;
+}
+
+/** With these errors the unit is still sent. Proxies reject it and keep their previous version. */
+export const rejectedByProxies: ReadonlySet<Diagnostic['code']> = new Set(['PolicyNotCompiled', 'ValueInvalid']);
+
+export function takeValues(read: Reader, filter: ValueFilter): TakenValues {
+  const taken = takeReferences(read, filter);
+  const { regoField } = filter.schema;
+  return regoField === undefined ? taken : withCompiledPolicy(read, filter, regoField, taken);
+}
+
+/** Without a compiled policy the source stays in the unit. Proxies reject that and keep their previous version. */
+function withCompiledPolicy(
+  read: Reader,
+  { spec, place }: ValueFilter,
+  field: string,
+  taken: TakenValues,
+): TakenValues {
+  const policy = spec[field];
+  const valueFrom: ValueSource = isElsewhere(policy) ? policy.valueFrom : { file: `${field}.rego` };
+  const id = sourceId(valueFrom);
+  const base64 = typeof policy === 'string' ? Buffer.from(policy).toString('base64') : taken.values?.[id]?.base64;
+  if (base64 === undefined) return taken;
+  const secret = valueFrom.secretKeyRef !== undefined;
+  const found = compiledPolicy(read, { base64, secret }, { ...place, path: `${place.path}.${field}` });
+  if (found === null) return taken;
+  if (!('cell' in found)) return { ...taken, findings: [...(taken.findings ?? []), found] };
+  return { ...taken, spec: { ...spec, [field]: { valueFrom } }, values: { ...taken.values, [id]: found } };
+}
+
+function takeReferences(read: Reader, filter: ValueFilter): TakenValues {
+  const uses = sourcesIn(filter.schema.spec, filter.spec);
+  if (uses.length === 0) return nothing;
+  const values: Record<string, FoundValue> = {};
+  const missing: Diagnostic[] = [];
+  const findings: Diagnostic[] = [];
+  const user: ValueUser = {
+    origin: filter.source.origin,
+    withoutFiles: filter.schema.runsModule === true ? withoutModules : withoutFiles,
+  };
+  for (const { path, source, byText } of uses) {
+    const { object } = filter.place;
+    const field = `${filter.place.path}.${formatPath(path)}`;
+    const place = { object, path: `${field}.valueFrom` };
+    const refused =
+      filter.schema.runsModule === true ? moduleRefusal(read, source, user.origin.namespace, place) : null;
+    const found = refused ?? valueOf(read, source, user, place);
+    if (!('cell' in found)) {
+      missing.push(byText === true ? { ...found, path: field } : found);
+      continue;
+    }
+    values[sourceId(source)] = found;
+    for (const [message, code] of filter.schema.checkValue?.(filter.spec, formatPath(path), found.base64) ?? []) {
+      findings.push(diagnostic(code ?? 'ValueInvalid', object, field, `${titleOf(source, user.origin)} ${message}`));
+    }
+  }
+  return { values, missing, findings };
+}
+
+function titleOf({ secretKeyRef, configMapKeyRef, file }: ValueSource, origin: Origin): string {
+  const reference = secretKeyRef ?? configMapKeyRef;
+  if (reference === undefined) return JSON.stringify(file);
+  const { key, name, namespace = '' } = reference;
+  const kind = secretKeyRef === undefined ? 'ConfigMap' : 'Secret';
+  return `key ${JSON.stringify(key)} of ${kind} ${namespace === '' ? origin.namespace : namespace}/${name}`;
+}
+
+const nothing: TakenValues = { missing: [] };
+
+/** Base64 characters for 64 KiB. Longer values have their own unit, which is sent once for all filters. */
+const maxLength = (64 * 1024 * 4) / 3;
+
+/** The values that a part of the spec refers to, in the form of the unit. */
+export function valuesIn(
+  read: Reader,
+  { spec: schema, runsModule }: Pick<FilterSchema, 'spec' | 'runsModule'>,
+  part: Readonly<Record<string, unknown>>,
+  found: FilterValues | undefined,
+): Pick<PipelineContent['filters'][number], 'values' | 'sharedValues'> {
+  if (found === undefined) return {};
+  const values: Record<string, string> = {};
+  const sharedValues: Record<string, string> = {};
+  for (const { source } of sourcesIn(schema, part)) {
+    const id = sourceId(source);
+    const value = found[id];
+    if (value === undefined) continue;
+    if (runsModule === true && value.file !== undefined)
+      values[pathId(source)] = Buffer.from(value.file).toString('base64');
+    const [long] = value.base64.length > maxLength ? read.get(valueCell, value.cell).units : [];
+    if (long === undefined) values[id] = value.base64;
+    else sharedValues[id] = long.unit.name;
+  }
+  return {
+    ...(Object.keys(values).length === 0 ? {} : { values }),
+    ...(Object.keys(sharedValues).length === 0 ? {} : { sharedValues }),
+  };
+}
+
+/** For a field outside of pipelines, without which requests are still served. `missing` says why, with a remedy. */
+export function optionalText(read: Reader, field: SourcedText, origin: Origin): string | { readonly missing: string } {
+  if (typeof field === 'string') return field;
+  const found = valueOf(read, field.valueFrom, { origin, withoutFiles }, { object: origin, path: '' });
+  if ('cell' in found) return Buffer.from(found.base64, 'base64').toString();
+  return { missing: found.message.replace(closes, '') };
+}
+
+interface ValueUser {
+  /** The object that contains the filter. */
+  readonly origin: Origin;
+  /** Message for a file that is named in a cluster. */
+  readonly withoutFiles: string;
+}
+
+function valueOf(read: Reader, source: ValueSource, user: ValueUser, place: Place): FoundValue | Diagnostic {
+  const { origin } = user;
+  const { secretKeyRef, configMapKeyRef, file = '' } = source;
+  if (secretKeyRef !== undefined) return entryNamed(read, 'Secret', secretKeyRef, { origin, place });
+  if (configMapKeyRef !== undefined) return entryNamed(read, 'ConfigMap', configMapKeyRef, { origin, place });
+  return fileNamed(read, file, user, place);
+}
+
+function entryNamed(
+  read: Reader,
+  kind: 'Secret' | 'ConfigMap',
+  { name, key, namespace = '' }: NonNullable<ValueSource['secretKeyRef']>,
+  { origin, place }: { readonly origin: Origin; readonly place: Place },
+): FoundValue | Diagnostic {
+  const target = { kind, namespace: namespace === '' ? origin.namespace : namespace, name };
+  const title = `${kind} ${target.namespace}/${name}`;
+  const at = `${place.path}.${kind === 'Secret' ? 'secretKeyRef' : 'configMapKeyRef'}`;
+  const missing = (field: string, message: string): Diagnostic =>
+    diagnostic('ValueNotFound', place.object, `${at}.${field}`, `${title} ${message}`);
+  const refused = refusal(read, origin, target, { object: place.object, path: `${at}.namespace` });
+  if (refused !== null) return refused;
+  const found = find(read, kind, target.namespace, name);
+  if (found === null) return missing('name', `does not exist${closes}; ${missingRemedies[kind]}`);
+  if (found.object === null) return missing('name', `cannot be read${closes}; correct it`);
+  const base64 = valueIn(found.object, key);
+  // Does not list the Secret's keys, because not everyone who can read pipelines is allowed to see them.
+  if (base64 === null) return missing('key', `has no key ${JSON.stringify(key)}${closes}; add it or correct the name`);
+  return { base64, cell: `${keyOf(target)}/${key}` };
+}
+
+export const missingRemedies = {
+  Secret: 'create it or correct the name',
+  ConfigMap: 'create it or correct the name, or set `references.configMaps: true` in the values of the chart',
+};
+
+/** Files only exist for folders of manifests. In a cluster, a path is an error. */
+function fileNamed(read: Reader, file: string, user: ValueUser, { object, path }: Place): FoundValue | Diagnostic {
+  const cell = keyOf(namedFileKey(keyOf(user.origin), file));
+  const { data, path: absolute, fault, remedy } = read.get(namedFiles, cell) ?? {};
+  if (typeof data === 'string')
+    return { base64: data, cell, ...(typeof absolute === 'string' ? { file: absolute } : {}) };
+  const message =
+    typeof fault === 'string' ? `${JSON.stringify(file)} ${fault}${closes}; ${String(remedy)}` : user.withoutFiles;
+  return diagnostic('ValueNotFound', object, `${path}.file`, message);
+}
+
+const closes = ', so the pipeline answers 503';
+const withoutFiles = `files can only be named in a folder of manifests${closes}; use a Secret or a ConfigMap`;
+const withoutModules = `files can only be named in a folder of manifests${closes}; use \`valueFrom\` with a ConfigMap in the operator's namespace`;

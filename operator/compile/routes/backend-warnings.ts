@@ -1,0 +1,186 @@
+// Warns about pipelines that do not fit the routes that use them as their backend: nothing in them responds, or a limit
+// matches none of their requests. The findings belong to the route's object, because the same pipeline may be right
+// elsewhere: as a filter of a route, before a function or for MQTT packets.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { RequestSelector } from '#proxy/common/contract/filter-schema.ts';
+import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { getOrInsert } from '#proxy/common/primitives/get-or-insert.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { HttpServerSpec, PathSpec } from '#operator/resources/http-server/http-server.ts';
+import { facts, keepsPath, type KnownFilter, walkFlow } from '../pipelines/flow-walk.ts';
+import { type CellKind, type Reader, levels } from '../engine/graph.ts';
+import type { Place } from '../engine/inputs.ts';
+import { mayOverlap, type PathText, plainText, regexpText, textsOf } from './path-texts.ts';
+import { globalFilterCell, pipelineCell } from '../pipelines/pipelines.ts';
+
+interface Selector {
+  readonly methods: readonly string[];
+  readonly text: PathText;
+}
+
+/** What routes need to know about a pipeline. Most edits leave it unchanged, so the servers are not recompiled. */
+interface Traits {
+  readonly responds: boolean;
+  readonly keepsPath: boolean;
+  /** Filters that only act on some requests, and see them as the route passes them on. */
+  readonly limits: readonly { readonly title: string; readonly selectors: readonly Selector[] }[];
+}
+
+/**
+ * Key: the object key of a Pipeline or GlobalFilter. One entry for each of its pipelines; none if it is missing or
+ * refused.
+ */
+const traitsCell: CellKind<readonly Traits[]> = {
+  name: 'pipeline-traits',
+  level: levels.holders,
+  same: sameValue,
+  compute: (key, read) =>
+    read
+      .get(key.startsWith('Pipeline/') ? pipelineCell : globalFilterCell, key)
+      .units.flatMap(({ unit }) => (unit.kind === 'pipeline' ? [traitsOf(unit.content)] : [])),
+};
+
+function traitsOf(content: PipelineContent): Traits {
+  const filters = new Map<string, KnownFilter>();
+  for (const { name, kind, spec } of content.filters) {
+    const schema = filterSchemas.get(kind);
+    if (schema !== undefined) filters.set(name, { schema, spec });
+  }
+  const visits = walkFlow(content.flow, filters, facts.samePath);
+  const limits = [...filters].flatMap(([name, { schema, spec }]) => {
+    if (schema.selectors === undefined) return [];
+    const own = visits.filter((visit) => visit.name === name);
+    const seesRoute = own.every((visit) => visit.namespace === 'DEFAULT' && (visit.facts & facts.samePath) !== 0);
+    if (own.length === 0 || !seesRoute) return [];
+    return [{ title: `${schema.kind} ${name}`, selectors: schema.selectors(spec).flatMap(selectorsOf) }];
+  });
+  return {
+    responds: visits.some(({ filter }) => filter?.schema.role !== 'guard' && filter?.schema.role !== 'adaptor'),
+    keepsPath: visits.every(({ filter }) => keepsPath(filter)),
+    limits,
+  };
+}
+
+function selectorsOf({ methods, url: { exact = '', prefix = '', regex = '' } }: RequestSelector): Selector[] {
+  const texts = [
+    ...(exact === '' ? [] : [plainText('exact', exact)]),
+    ...(prefix === '' ? [] : [plainText('prefix', prefix)]),
+    ...(regex === '' ? [] : [regexpText(regex)]),
+  ];
+  return (texts.length === 0 ? [plainText('exact', '')] : texts).map((text) => ({ methods, text }));
+}
+
+/** For a route of any kind whose backend is the Pipeline `name`. */
+export function withoutResponse(read: Reader, name: string, { object, path }: Place): Diagnostic[] {
+  const [traits] = read.get(traitsCell, `Pipeline/${object.namespace}/${name}`);
+  if (traits?.responds !== false) return [];
+  const message = `no filter in the flow of Pipeline ${object.namespace}/${name} responds, so the requests that it accepts get 503; add one that does, such as a \`Proxy\``;
+  return [diagnostic('PipelineNeverResponds', object, path, message)];
+}
+
+/** More findings appear once these are fixed. */
+const maxFindings = 32;
+
+/** The maximum number of comparisons of paths with selectors per object. Remaining limits are not checked. */
+const maxComparisons = 2_000_000;
+
+export function backendWarnings(read: Reader, spec: HttpServerSpec, object: Origin): Diagnostic[] {
+  const { namespace } = object;
+  const global = spec.globalFilter === '' ? [] : read.get(traitsCell, `GlobalFilter/${namespace}/${spec.globalFilter}`);
+  const found: Diagnostic[] = [];
+  const uses = usesOf(spec);
+  for (const [name, { at }] of global.some(({ responds }) => responds) ? [] : uses) {
+    if (found.length >= maxFindings) break;
+    found.push(...withoutResponse(read, name, { object, path: at }));
+  }
+  if (!global.every((side) => side.keepsPath)) return found;
+  const route = { object, isRadix: spec.routerKind === 'RadixTree', rewrite: 'rewriteTarget' };
+  return [...found, ...idleLimits(read, uses, route)].slice(0, maxFindings);
+}
+
+/** `uses` is keyed by pipeline name. `rewrite` is this kind's term for a path rewrite. */
+export function idleLimits(
+  read: Reader,
+  uses: ReadonlyMap<string, Use>,
+  { object, isRadix, rewrite }: { readonly object: Origin; readonly isRadix: boolean; readonly rewrite: string },
+): Diagnostic[] {
+  const { namespace } = object;
+  const found: Diagnostic[] = [];
+  let left = maxComparisons;
+  for (const [name, { at, paths }] of uses) {
+    if (found.length >= maxFindings) break;
+    for (const { title, selectors } of read.get(traitsCell, `Pipeline/${namespace}/${name}`)[0]?.limits ?? []) {
+      if (paths.some((path) => (left -= selectors.length) < 0 || mayApply(selectors, path, isRadix))) continue;
+      const rewritten = paths.some(({ rewriteTarget }) => rewriteTarget !== '') ? ` after \`${rewrite}\`` : '';
+      const example = JSON.stringify(selectors[0]?.text.start.slice(0, 80));
+      const message = `${title} of Pipeline ${namespace}/${name} limits nothing here, because its \`urls\`, such as ${example}, do not match the paths and methods of its routes${rewritten}; correct \`urls\``;
+      found.push(diagnostic('LimitNeverApplies', object, at, message));
+    }
+  }
+  return found;
+}
+
+export function pipelineKeepsPath(read: Reader, namespace: string, name: string): boolean {
+  return read.get(traitsCell, `Pipeline/${namespace}/${name}`)[0]?.keepsPath === true;
+}
+
+/** Requests that a route passes to a pipeline. */
+export type Passed = Pick<PathSpec, 'path' | 'pathPrefix' | 'pathRegexp' | 'rewriteTarget' | 'methods'>;
+
+export interface Use {
+  /** The first field that names the pipeline. */
+  readonly at: string;
+  readonly paths: Passed[];
+}
+
+const usesBySpec = new WeakMap<HttpServerSpec, ReadonlyMap<string, Use>>();
+
+/** Keyed by pipeline name. */
+function usesOf(spec: HttpServerSpec): ReadonlyMap<string, Use> {
+  return getOrInsert(usesBySpec, spec, () => {
+    const uses = new Map<string, Use>();
+    for (const rule of spec.rules) {
+      for (const path of rule.paths) {
+        if (path.refused || path.backend === '') continue;
+        const known = uses.get(path.backend);
+        if (known !== undefined) known.paths.push(path);
+        else uses.set(path.backend, { at: `spec.rules[${rule.index}].paths[${path.index}].backend`, paths: [path] });
+      }
+    }
+    return uses;
+  });
+}
+
+function mayApply(selectors: readonly Selector[], path: Passed, isRadix: boolean): boolean {
+  const texts = passedOn(path, isRadix);
+  return selectors.some(
+    ({ methods, text }) =>
+      (methods.length === 0 || path.methods.length === 0 || path.methods.some((each) => methods.includes(each))) &&
+      texts.some((passed) => mayOverlap(passed, text)) &&
+      !namesReplacedPrefix(text, path),
+  );
+}
+
+/** The paths that the pipeline can get from this route. */
+function passedOn(path: Passed, isRadix: boolean): PathText[] {
+  const { rewriteTarget, pathRegexp, methods } = path;
+  if (rewriteTarget === '') {
+    // Only CONNECT and `OPTIONS *` have no leading slash.
+    const isAny = ({ start }: PathText): boolean => start === '' && !methods.includes('CONNECT');
+    return textsOf(path, isRadix).map((text) => (isAny(text) ? plainText('prefix', '/') : text));
+  }
+  if (isRadix) return [plainText('prefix', rewriteTarget.replace(/\{.*/s, ''))];
+  if (pathRegexp === '') return textsOf(path, false).map((text) => ({ ...text, start: rewriteTarget }));
+  // The text before the expression's match is preserved.
+  const isAnchored = regexpText(pathRegexp).start !== '' && pathRegexp.startsWith('^');
+  return [plainText('prefix', isAnchored ? rewriteTarget.replace(/\$.*/s, '') : '')];
+}
+
+/** If the route turns `/api/` into `/`, a limit on `/api/login` is meant for the client's path, not `/api/api/login`. */
+function namesReplacedPrefix({ start }: PathText, { pathPrefix, rewriteTarget }: Passed): boolean {
+  const replaced = pathPrefix.replace(/\/?$/, '/');
+  const isBelow = (text: string): boolean => `${text}/`.startsWith(replaced);
+  return rewriteTarget !== '' && replaced !== '/' && isBelow(start) && !isBelow(rewriteTarget);
+}

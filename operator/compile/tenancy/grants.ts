@@ -1,0 +1,80 @@
+// References between namespaces, which need a ReferenceGrant in the target's namespace. If a grant is deleted, everything
+// that depended on it is removed from the units at once; it is not kept like an object that is only missing.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { Origin } from '#proxy/common/contract/units/units.ts';
+import type { ReferenceGrantSpec } from '#operator/resources/builtin/reference-grant.ts';
+import { type CellKind, type InputKind, type Reader, levels } from '../engine/graph.ts';
+import type { Group } from '../engine/group.ts';
+import { watchedNamespaces, apiNamesOf } from '../engine/inputs.ts';
+
+/** Grants of a namespace. Key: the namespace. */
+export const referenceGrants: InputKind<Group<ReferenceGrantSpec> | null> = {
+  name: 'reference-grants',
+  level: 0,
+  absent: null,
+};
+
+/** Key: kind and namespace of the referring object, then kind, namespace and name of the target. */
+const grantedCell: CellKind<boolean> = {
+  name: 'granted',
+  level: levels.lookups,
+  same: (before, after) => before === after,
+  compute(key, read) {
+    const [fromKind = '', fromNamespace = '', kind = '', namespace = '', name = ''] = key.split(' ');
+    return grantsAllow(read, { kind: fromKind, namespace: fromNamespace }, { kind, namespace, name });
+  },
+};
+
+/** Like isGranted(), for cells of the lowest level. They run again whenever a grant in the target's namespace changes. */
+export function grantsAllow(read: Reader, referrer: Omit<Origin, 'name'>, { kind, namespace, name }: Origin): boolean {
+  const [source, target] = [apiNamesOf(read, referrer.kind), apiNamesOf(read, kind)];
+  for (const [, { from, to }] of read.get(referenceGrants, namespace)?.entries() ?? []) {
+    const given = from.some(
+      (each) => each.group === source.group && each.kind === source.kind && each.namespace === referrer.namespace,
+    );
+    if (!given) continue;
+    if (to.some((each) => each.group === target.group && each.kind === target.kind && isNamed(each.name, name)))
+      return true;
+  }
+  return false;
+}
+
+function isNamed(granted: string | null | undefined, name: string): boolean {
+  return granted === undefined || granted === null || granted === '' || granted === name;
+}
+
+/** Whether the target's namespace lets `from` refer to it. Objects in the same namespace need no grant. */
+export function isGranted(read: Reader, from: Origin, target: Origin): boolean {
+  return read.get(grantedCell, `${from.kind} ${from.namespace} ${target.kind} ${target.namespace} ${target.name}`);
+}
+
+/** Null if `from` may refer to the target. Otherwise the finding, for the object and path in `told`. */
+export function refusal(
+  read: Reader,
+  from: Origin,
+  target: Origin,
+  told: { readonly object: Origin; readonly path: string },
+): Diagnostic | null {
+  if (from.namespace === target.namespace || isGranted(read, from, target)) return null;
+  return notGranted(read, from, target, told);
+}
+
+/** The finding for a reference that lacks a grant. */
+export function notGranted(
+  read: Reader,
+  from: Origin,
+  target: Origin,
+  told: { readonly object: Origin; readonly path: string },
+): Diagnostic {
+  const title = `${target.kind} ${target.namespace}/${target.name}`;
+  const namespaces = read.get(watchedNamespaces, '');
+  if (namespaces.length > 0 && !namespaces.includes(target.namespace)) {
+    const message = `${title} is in a namespace that the operator does not watch; add it to \`watchNamespaces\` in the values of the chart (\`--namespace\`), or use a ${target.kind} in ${from.namespace}`;
+    return diagnostic('CrossNamespaceReference', told.object, told.path, message);
+  }
+  const message =
+    `${title} is in another namespace, which does not allow this; create a ReferenceGrant there ` +
+    `from ${apiNamesOf(read, from.kind).kind} in ${from.namespace} to ${target.kind}, or use one in ${from.namespace}`;
+  return diagnostic('CrossNamespaceReference', told.object, told.path, message);
+}

@@ -1,0 +1,138 @@
+// Resolves references between objects, or returns a finding. References to other namespaces need a ReferenceGrant
+// (grants.ts).
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { EndpointsContent } from '#proxy/common/contract/units/units.ts';
+import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
+import { refusal } from './grants.ts';
+import type { Reader } from '../engine/graph.ts';
+import { find, type Parsed, type Place } from '../engine/inputs.ts';
+
+export interface ServiceReference {
+  readonly name: string;
+  readonly port: number | string;
+  readonly namespace?: string | undefined;
+}
+
+type ServicePort = ServiceSpec['ports'][number];
+
+export interface NamedService {
+  readonly namespace: string;
+  readonly name: string;
+  readonly port: ServicePort;
+  /** The port as written in the reference. */
+  readonly calledPort: string;
+  /** Key of the endpoints unit. */
+  readonly endpoints: string;
+}
+
+type Resolved<T> = { readonly found: T } | { readonly missing: Diagnostic };
+
+/** Completes a sentence about a referenced object with its first error, so that the reader need not look it up. */
+export function hasErrors(diagnostics: readonly Diagnostic[], effect = ''): string {
+  const first = diagnostics.find(({ severity }) => severity === 'error');
+  if (first === undefined) return `has errors${effect}; correct them`;
+  return `has errors${effect}: ${first.path === '' ? '' : `${first.path}: `}${first.message}`;
+}
+
+/** The Filter object that `filterRef` names. */
+export function filterNamed(read: Reader, name: string, place: Place): Resolved<Parsed<'Filter'>> {
+  const { object, path } = place;
+  const filter = find(read, 'Filter', object.namespace, name);
+  if (filter === null) {
+    const message = `Filter ${object.namespace}/${name} does not exist; create it or correct the name`;
+    return { missing: diagnostic('FilterRefNotFound', object, path, message) };
+  }
+  if (filter.object === null) {
+    const message = `Filter ${object.namespace}/${name} ${hasErrors(filter.diagnostics)}`;
+    return { missing: diagnostic('FilterRefNotFound', object, path, message) };
+  }
+  return { found: filter };
+}
+
+/** The Service port that a pool refers to, and the name of its endpoints unit. */
+export function serviceNamed(
+  read: Reader,
+  reference: ServiceReference,
+  { object, path, from }: Place,
+): Resolved<NamedService> {
+  const namespace =
+    reference.namespace === undefined || reference.namespace === '' ? object.namespace : reference.namespace;
+  const title = `Service ${namespace}/${reference.name}`;
+  const target = { kind: 'Service', namespace, name: reference.name };
+  const refused = refusal(read, from ?? object, target, { object, path: `${path}.namespace` });
+  if (refused !== null) return { missing: refused };
+  const service = find(read, 'Service', namespace, reference.name);
+  const spec = service?.object?.spec;
+  if (spec === undefined) {
+    const message = `${title} does not exist; create it or correct the name`;
+    return { missing: diagnostic('ServiceNotFound', object, `${path}.name`, message) };
+  }
+  if (spec.type === 'ExternalName') {
+    const inner = serviceInCluster(spec.externalName);
+    const remedy =
+      inner === null
+        ? 'use the name in the `url` of a server'
+        : `use \`service: {name: ${inner.name}, namespace: ${inner.namespace}}\``;
+    const message = `${title} is of type ExternalName, which has no endpoints; ${remedy}`;
+    return { missing: diagnostic('ServiceNotFound', object, `${path}.name`, message) };
+  }
+  const port = portNamed(spec, reference.port);
+  if (port === undefined) {
+    const known = tcpPorts(spec).map((each) => (each.name === '' ? `${each.port}` : `${each.port} (${each.name})`));
+    const message = `${title} has no port ${reference.port}; it has ${known.length === 0 ? 'none' : known.join(', ')}`;
+    return { missing: diagnostic('ServicePortNotFound', object, `${path}.port`, message) };
+  }
+  const { name } = reference;
+  const calledPort = String(reference.port);
+  // Any name matches a Service's only port. Escape slashes, or the result could be the name of another unit.
+  const endpoints = `${namespace}/${name}/${calledPort.replaceAll('/', '%2F')}`;
+  return { found: { namespace, name, port, calledPort, endpoints } };
+}
+
+/** The Service for a DNS name of the cluster, such as `shop.team-a.svc.cluster.local`. */
+export function serviceInCluster(name: string): { readonly name: string; readonly namespace: string } | null {
+  const found = /^([a-z0-9-]{1,63})\.([a-z0-9-]{1,63})\.svc(\.cluster\.local)?\.?$/i.exec(name);
+  return found === null ? null : { name: found[1] ?? '', namespace: found[2] ?? '' };
+}
+
+/**
+ * Finds a TCP port by name, number or, like other controllers, by target port. If the Service has only one port, an unknown
+ * name also matches, because the port was probably renamed.
+ */
+export function portNamed(service: ServiceSpec, port: number | string): ServicePort | undefined {
+  const text = String(port);
+  const tcp = tcpPorts(service);
+  return (
+    tcp.find(({ name }) => name === text) ??
+    tcp.find((each) => String(each.port) === text) ??
+    tcp.find((each) => typeof each.targetPort === 'number' && String(each.targetPort) === text) ??
+    (service.ports.length === 1 && !isNumber(text) ? tcp[0] : undefined)
+  );
+}
+
+function isNumber(text: string): boolean {
+  return /^\d+$/.test(text);
+}
+
+/** Whether portNamed() found a port whose name differs from the reference. */
+export function isRenamed({ name }: ServicePort, called: string): boolean {
+  return name !== called && !isNumber(called);
+}
+
+/** Protocol of a port. */
+export function spokenOf({ appProtocol }: ServicePort): Pick<EndpointsContent, 'scheme' | 'protocol'> {
+  return appProtocols[appProtocol] ?? { scheme: 'http' };
+}
+
+/** Names defined by Kubernetes (KEP-3726) and IANA. Other values are ignored. */
+const appProtocols: Readonly<Record<string, Pick<EndpointsContent, 'scheme' | 'protocol'>>> = {
+  https: { scheme: 'https' },
+  'kubernetes.io/wss': { scheme: 'https' },
+  'kubernetes.io/h2c': { scheme: 'http', protocol: 'http2' },
+  grpc: { scheme: 'http', protocol: 'http2' },
+};
+
+function tcpPorts(service: ServiceSpec): readonly ServicePort[] {
+  return service.ports.filter(({ protocol }) => protocol === 'TCP');
+}

@@ -1,0 +1,124 @@
+// Endpoints units: the addresses of one port of a Service, from its EndpointSlices (never the cluster IP). They are live
+// units, which change without a new version. Only ports that an upstream uses have one.
+
+import type { EndpointsContent } from '#proxy/common/contract/units/units.ts';
+import type { EndpointSliceSpec } from '#operator/resources/builtin/endpoint-slice.ts';
+import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
+import { digest, emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
+import { type CellKind, type Reader, levels } from '../engine/graph.ts';
+import { find, serviceSlices } from '../engine/inputs.ts';
+import { portNamed, spokenOf } from '../tenancy/references.ts';
+import { writtenBy } from '../tenancy/addresses.ts';
+
+type ServicePort = ServiceSpec['ports'][number];
+type SlicePort = EndpointSliceSpec['ports'][number];
+type Address = EndpointsContent['addresses'][number];
+
+/** `outside`: its addresses must not be inside the cluster. */
+type Slice = EndpointSliceSpec & { readonly outside?: true };
+
+/** A port of a Service, and all ports of that Service. */
+interface WantedPort {
+  readonly port: ServicePort;
+  readonly ports: readonly ServicePort[];
+}
+
+/** Key: `namespace/service/port`, with the port as written in the pool. */
+export const endpointsCell: CellKind<Output> = {
+  name: 'endpoints',
+  level: levels.lookups,
+  same: sameOutput,
+  compute(key, read) {
+    const found = serviceEndpoints(read, key);
+    const units = found === null ? [] : [emit('endpoints', `endpoints/${key}`, found.content, [found.source])];
+    return { units, diagnostics: [] };
+  },
+};
+
+/** Null if the Service or its port does not exist. */
+export function serviceEndpoints(read: Reader, key: string): { content: EndpointsContent; source: Source } | null {
+  const [namespace = '', name = '', wanted = ''] = key.split('/');
+  const service = find(read, 'Service', namespace, name);
+  const spec = service?.object?.spec;
+  const isWritten = writtenBy(read, `${namespace}/${name}`, spec);
+  const slices = Array.from(read.get(serviceSlices, `${namespace}/${name}`)?.entries() ?? [], ([slice, content]) =>
+    isWritten(slice) ? { ...content, outside: true as const } : content,
+  );
+  const port = spec === undefined ? undefined : portNamed(spec, wanted);
+  if (service === null || port === undefined) return null;
+  const wantedPort = { port, ports: tcpPorts(spec?.ports ?? []) };
+  const content: EndpointsContent = {
+    ...spokenOf(port),
+    ...(spec?.sessionAffinity === 'ClientIP' ? { affinity: 'client' } : {}),
+    addresses: addressesOf(slices, wantedPort, spec?.ipFamilies[0] ?? ''),
+  };
+  const source = { origin: service.source.origin, inputs: digest([service.source.inputs, slices]) };
+  return { content, source };
+}
+
+/**
+ * Merges the slices of a Service. A dual-stack Service lists every Pod in the slices of both families. Only the preferred
+ * family is used, or the other one while the first has no endpoints, so that no Pod counts twice.
+ */
+export function addressesOf(slices: readonly Slice[], port: WantedPort, family: string): Address[] {
+  const preferred = joined(slices, port, family === 'IPv6' ? 'IPv6' : 'IPv4');
+  const usable = preferred.some(({ ready, terminating }) => ready || terminating);
+  if (usable) return preferred;
+  const others = joined(slices, port, family === 'IPv6' ? 'IPv4' : 'IPv6');
+  return others.length > 0 ? others : preferred;
+}
+
+/**
+ * Slices refer to ports by the name in the Service, '' for an unnamed port. An endpoint may be in two slices for a moment;
+ * it is ready if either says so. As in kube-proxy, only the first address is used, and terminating endpoints that still
+ * serve are a last resort.
+ */
+function joined(slices: readonly Slice[], wanted: WantedPort, family: string): Address[] {
+  const byPlace = new Map<string, Address>();
+  for (const slice of slices) {
+    if (slice.addressType !== family) continue;
+    const port = portIn(slice, wanted);
+    if (port === undefined) continue;
+    for (const { addresses, conditions } of slice.endpoints) {
+      const [ip] = addresses;
+      if (ip === undefined) continue;
+      const place = `${ip} ${port}`;
+      const { ready } = conditions;
+      const terminating = conditions.terminating && (conditions.serving ?? ready);
+      const before = byPlace.get(place);
+      const outside = slice.outside === true && (before === undefined || before.outside === true);
+      byPlace.set(place, {
+        ip,
+        port,
+        ready: before?.ready === true || ready,
+        terminating: before?.terminating !== false && terminating,
+        ...(outside ? { outside } : {}),
+      });
+    }
+  }
+  return [...byPlace.entries()].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, address]) => address);
+}
+
+/** If a slice has no ports, the number is the target port of the Service. */
+export function portIn({ ports }: EndpointSliceSpec, wanted: WantedPort): number | undefined {
+  const { name, targetPort, port } = wanted.port;
+  const tcp = tcpPorts(ports);
+  const found = tcp.find((each) => each.name === name) ?? renamed(tcp, wanted);
+  if (found !== undefined) return found.port;
+  if (ports.length > 0) return undefined;
+  return typeof targetPort === 'number' ? targetPort : targetPort === undefined ? port : undefined;
+}
+
+/**
+ * After a Service port is renamed, its slices briefly keep the old name. If the Service and the slice each have a
+ * single port, those match. Otherwise the match is the slice port with the target port's number and a name that no
+ * Service port has.
+ */
+function renamed(tcp: readonly SlicePort[], { port, ports }: WantedPort): SlicePort | undefined {
+  if (tcp.length === 1 && ports.length === 1) return tcp[0];
+  return tcp.find((each) => each.port === port.targetPort && ports.every(({ name }) => name !== each.name));
+}
+
+export function tcpPorts<P extends { readonly protocol: string }>(ports: readonly P[]): readonly P[] {
+  return ports.filter(({ protocol }) => protocol === 'TCP');
+}

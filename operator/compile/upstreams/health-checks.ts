@@ -1,0 +1,116 @@
+// Turns the health check of a pool into the probes of its upstream unit. A check that could never pass would take all servers
+// out of the pool, so it is left out with a warning.
+
+import {
+  type HealthContent,
+  type ProbeContent,
+  shortestCheckIntervalMs,
+} from '#proxy/common/contract/units/balancing.ts';
+import type { Pool } from '#proxy/filters/schemas.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { compile, RegexpError } from '#proxy/common/primitives/text/regexp.ts';
+import { token, type Warn } from './balancing.ts';
+
+type Check = NonNullable<Pool['healthCheck']>;
+type Request = Partial<NonNullable<Check['http']>>;
+
+export function healthOf(pool: Pool, warn: Warn): { readonly health?: HealthContent } {
+  const check = pool.healthCheck ?? pool.loadBalance.healthCheck;
+  if (check === undefined) return {};
+  const at = pool.healthCheck === undefined ? 'loadBalance.healthCheck' : 'healthCheck';
+  const { http, ws, grpc } = pool.healthCheck ?? {};
+  const probes = new Map<string, ProbeContent>();
+  if (http !== undefined) probes.set(`${at}.http`, probeOf('http', http));
+  if (ws !== undefined) probes.set(`${at}.ws`, probeOf('websocket', ws));
+  if (grpc !== undefined) probes.set(at, { ...probeOf('grpc', check), method: 'POST', target: grpc.service ?? '' });
+  if (probes.size === 0) probes.set(at, probeOf('http', check));
+  for (const [path, probe] of probes) {
+    const [fault] = faultsOf(probe);
+    if (fault === undefined) continue;
+    warn(`${path}.${fault.field}`, `${fault.problem}, so servers are not checked; ${fault.remedy}`);
+    return {};
+  }
+  // As in Easegress, 0 means the default.
+  const interval = durationMs(check.interval) || 60_000;
+  if (interval < shortestCheckIntervalMs) {
+    warn(
+      `${at}.interval`,
+      `\`${check.interval}\` is too short, so ${shortestCheckIntervalMs}ms is used; set a longer one`,
+    );
+  }
+  return {
+    health: {
+      interval: Math.max(interval, shortestCheckIntervalMs),
+      timeout: durationMs(check.timeout) || 3000,
+      fails: check.fails,
+      passes: check.pass ?? check.passes,
+      probes: [...probes.values()],
+    },
+  };
+}
+
+function probeOf(kind: ProbeContent['kind'], request: Request): ProbeContent {
+  const { port, uri = '', path = '', method = '', username = '', password = '', match } = request;
+  const { statusCodes = [], headers = [], body } = match ?? {};
+  const login = username === '' ? {} : { Authorization: `Basic ${btoa(utf8(`${username}:${password}`))}` };
+  const sent = Object.entries(request.headers ?? {}).map(([name, value]) => [name, utf8(value.trim())] as const);
+  return {
+    kind,
+    ...(port === undefined ? {} : { port }),
+    target: targetOf(uri || path),
+    method: method.toUpperCase() || 'GET',
+    headers: { ...Object.fromEntries(sent), ...login },
+    body: request.body ?? '',
+    statuses: statusCodes.length > 0 ? statusCodes : [kind === 'websocket' ? [101, 101] : [200, 399]],
+    matchHeaders: headers.map(({ name, value, type }) => ({ name, value, regexp: type === 'regexp' })),
+    ...(body === undefined ? {} : { matchBody: { value: body.value, regexp: body.type === 'regexp' } }),
+  };
+}
+
+/**
+ * Adds the leading slash and escapes what a request line cannot contain. For a full URL, only the path and query are
+ * used.
+ */
+function targetOf(uri: string): string {
+  if (uri === '') return '';
+  const path = uri.trim().replace(/^(?:https?|wss?):\/\/[^/?]*/, '');
+  return (path.startsWith('/') ? path : `/${path}`).toWellFormed().replace(/[^!-~]+/g, encodeURIComponent);
+}
+
+/** One character per byte, which is how header values are stored. */
+function utf8(text: string): string {
+  return String.fromCharCode(...new TextEncoder().encode(text));
+}
+
+function* faultsOf(probe: ProbeContent): Generator<{ field: string; problem: string; remedy: string }> {
+  if (!token.test(probe.method) || probe.method === 'CONNECT') {
+    yield { field: 'method', problem: `${JSON.stringify(probe.method)} cannot be sent`, remedy: 'use `GET`' };
+  }
+  for (const [name, value] of Object.entries(probe.headers)) {
+    if (token.test(name) && /^[\t -~\u0080-\u00ff]*$/.test(value)) continue;
+    const remedy = 'use a name without spaces or colons, and a value of one line';
+    yield { field: 'headers', problem: `header ${JSON.stringify(name)} cannot be sent`, remedy };
+  }
+  for (const [first = 0, last = 0] of probe.statuses) {
+    if (first <= last) continue;
+    yield { field: 'match.statusCodes', problem: `[${first}, ${last}] is empty`, remedy: `use [${last}, ${first}]` };
+  }
+  if (probe.matchBody !== undefined && (probe.method === 'HEAD' || probe.kind === 'websocket')) {
+    yield {
+      field: 'match.body',
+      problem: 'the response has no body',
+      remedy: 'remove it, or check with a plain `GET`',
+    };
+  }
+  const matches = probe.matchHeaders.map((match, index) => [`headers[${index}]`, match] as const);
+  for (const [field, match] of [...matches, ['body', probe.matchBody] as const]) {
+    if (match?.regexp !== true) continue;
+    try {
+      compile(match.value);
+    } catch (error) {
+      if (!(error instanceof RegexpError)) throw error;
+      const problem = `${JSON.stringify(match.value.slice(0, 80))} is not a regular expression (${error.message})`;
+      yield { field: `match.${field}.value`, problem, remedy: 'use RE2 syntax' };
+    }
+  }
+}

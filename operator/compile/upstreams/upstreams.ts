@@ -1,0 +1,301 @@
+// Upstream units: the pools of a filter, which are removed from its spec so that a change of servers does not rebuild the
+// filter. The schema of the filter says which fields are pools. `takenFromFilter` lists fields that apply to all of them.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { FilterSchema, PoolUse } from '#proxy/common/contract/filter-schema.ts';
+import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import { asHttp, cacheWarnings, type Pool } from '#proxy/filters/schemas.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { sourceId, type SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { policyFields, type ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
+import { balancingOf, type Warn } from './balancing.ts';
+import { emit, type Source } from '../engine/emit.ts';
+import { endpointsCell } from './endpoints.ts';
+import type { Reader } from '../engine/graph.ts';
+import { healthOf } from './health-checks.ts';
+import { discovery } from '../hooks.ts';
+import type { Place } from '../engine/inputs.ts';
+import { policiesOf } from './policies.ts';
+import { type ServiceReference, serviceNamed, spokenOf } from '../tenancy/references.ts';
+import type { CompiledUnit } from '../result.ts';
+import { serviceFindings } from './service-findings.ts';
+import { shortNameWarning } from './short-names.ts';
+import { reachOf } from '../tenancy/servers.ts';
+import type { FilterValues } from '../pipelines/values.ts';
+
+/** Fields that move from the pool and from its filter to the upstream unit. */
+const takenFromPool = [
+  'servers',
+  'service',
+  'serviceRegistry',
+  'serviceName',
+  'registries',
+  'protocol',
+  'loadBalance',
+  'healthCheck',
+  'outlierDetection',
+  'maxConcurrentRequests',
+  'connectTimeout',
+  'idleTimeout',
+  'serviceScheme',
+  'tlsVerify',
+  'timeout',
+  'proxyProtocol',
+  'setUpstreamHost',
+  'serverMaxBodySize',
+  'retryPolicy',
+  'circuitBreakerPolicy',
+  'timeLimiterPolicy',
+  'rateLimiterPolicy',
+];
+const takenFromFilter = ['mtls', 'maxIdleConns', 'maxIdleConnsPerHost', 'serverMaxBodySize', 'serverMaxHeaderFields'];
+
+type Server = UpstreamContent['servers'][number];
+
+interface Connections {
+  readonly mtls?: {
+    readonly certBase64?: SourcedText;
+    readonly keyBase64?: SourcedText;
+    readonly rootCertBase64?: SourcedText;
+    readonly serverName?: string;
+    readonly subjectAltNames?: string[];
+    readonly insecureSkipVerify: boolean;
+  };
+  readonly maxIdleConns?: number;
+  readonly maxIdleConnsPerHost?: number;
+  readonly serverMaxBodySize?: number;
+  readonly serverMaxHeaderFields?: number;
+}
+
+/** A filter with pools. */
+export interface PooledFilter {
+  readonly name: string;
+  readonly schema: FilterSchema;
+  readonly spec: Readonly<Record<string, unknown>>;
+  /** Values from Secrets, ConfigMaps and files. */
+  readonly values?: FilterValues | undefined;
+  /** Overrides the Service of the pools, so that filters that differ in nothing else can share a spec. */
+  readonly service?: ServiceReference | undefined;
+  /** `namespace/pipeline`, the prefix of the unit names. */
+  readonly pipeline: string;
+  readonly policies: readonly ResiliencePolicy[];
+  readonly sources: readonly [Source, ...Source[]];
+  /** Written in Easegress's own format, which only verifies certificates with `mtls`. */
+  readonly imported: boolean;
+  /** Path of the fields of the filter. */
+  readonly place: Place;
+}
+
+export interface TakenPools {
+  readonly spec: Readonly<Record<string, unknown>>;
+  /** Path of a pool → its upstream unit. */
+  readonly upstreams: Readonly<Record<string, string>>;
+  readonly units: readonly CompiledUnit[];
+  readonly diagnostics: readonly Diagnostic[];
+}
+
+export function takePools(read: Reader, filter: PooledFilter): TakenPools {
+  const { schema, spec } = filter;
+  if (schema.pools === undefined) return { spec, upstreams: {}, units: [], diagnostics: [] };
+  const upstreams: Record<string, string> = {};
+  const units: CompiledUnit[] = [];
+  const diagnostics: Diagnostic[] = [];
+  const uses = schema.pools(spec);
+  for (const use of uses) {
+    const name = `upstream/${filter.pipeline}/${filter.name}/${use.id ?? use.path}`;
+    const { content, found } = upstreamOf(read, filter, use);
+    diagnostics.push(...policyFindings(filter, use), ...found);
+    units.push(emit('upstream', name, content, filter.sources));
+    upstreams[use.path] = name;
+  }
+  diagnostics.push(...insecureFinding(filter));
+  return { spec: restOf(spec, uses), upstreams, units, diagnostics };
+}
+
+const rests = new WeakMap<object, Readonly<Record<string, unknown>>>();
+
+/** The rest of the spec, for the pipeline unit. Returns the same object for the same spec. */
+function restOf(spec: PooledFilter['spec'], uses: readonly PoolUse[]): Readonly<Record<string, unknown>> {
+  const known = rests.get(spec);
+  if (known !== undefined) return known;
+  const rest = structuredClone(without(spec, takenFromFilter));
+  for (const use of uses) if (use.fromUrl !== true) replaceAt(rest, use.path, (pool) => without(pool, takenFromPool));
+  rests.set(spec, rest);
+  return rest;
+}
+
+function upstreamOf(
+  read: Reader,
+  filter: PooledFilter,
+  use: PoolUse,
+): { readonly content: UpstreamContent; readonly found: readonly Diagnostic[] } {
+  // Type-safe because the schema of the filter has checked both.
+  const pool = use.pool as Pool;
+  const around = filter.spec as Connections;
+  const found: Diagnostic[] = [];
+  const place = { object: filter.place.object, path: `${filter.place.path}.${use.path}` };
+  let ofService: string | null = null;
+  let overTls = pool.servers.some(({ url }) => url.startsWith('https:'));
+  // If the entry refers to a Filter object, that is the last source.
+  const from = filter.sources.at(-1)?.origin ?? place.object;
+  const servers = pool.servers.flatMap((server, index): Server[] => {
+    const address = addressOf(server.url);
+    const path = use.fromUrl === true ? place.path : `${place.path}.servers[${index}].url`;
+    const reach = reachOf(read, address.host, from, { ...place, path });
+    found.push(...shortNameWarning(read, address.host, from, { ...place, path }));
+    if ('refused' in reach) {
+      found.push(reach.refused);
+      return [];
+    }
+    return [{ ...address, ...reach, weight: server.weight ?? -1, keepHost: server.keepHost, tags: server.tags }];
+  });
+  const wanted = pool.service === undefined ? undefined : (filter.service ?? pool.service);
+  if (wanted !== undefined) {
+    const service = serviceNamed(read, wanted, { object: place.object, path: `${place.path}.service`, from });
+    if ('missing' in service) found.push(service.missing);
+    else {
+      ofService = service.found.endpoints;
+      overTls ||= (pool.serviceScheme ?? spokenOf(service.found.port).scheme) === 'https';
+      const findings = serviceFindings(read, service.found, { object: place.object, path: `${place.path}.service` });
+      found.push(
+        ...findings.filter(({ code }) => code !== 'BackendProtocolUnclear' || pool.serviceScheme === undefined),
+      );
+    }
+  }
+  const discovered = read.provided(discovery)[0]?.(read, pool, ofService, { ...place, from });
+  found.push(...(discovered?.found ?? []));
+  let endpoints = discovered?.endpoints ?? null;
+  if (endpoints === null && ofService !== null) {
+    read.hold(endpointsCell, ofService);
+    endpoints = `endpoints/${ofService}`;
+  }
+  const { verifies = !filter.imported } = use;
+  const verify = pool.tlsVerify ?? (around.mtls === undefined ? verifies : !around.mtls.insecureSkipVerify);
+  if (overTls && pool.tlsVerify === false) {
+    const message =
+      'certificates of these servers are not verified; set `tlsVerify: true`, and `mtls.rootCertBase64` if you use your own CA';
+    found.push(diagnostic('TlsNotVerified', place.object, `${place.path}.tlsVerify`, message));
+  } else if (overTls && !verify && around.mtls === undefined) {
+    const message =
+      'certificates of these servers are not verified, as in Easegress without `mtls`; set `mtls: {}`, with `rootCertBase64` if you use your own CA';
+    found.push(diagnostic('TlsNotVerified', place.object, place.path, message));
+  }
+  const warn: Warn = (path, message) => {
+    found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.${path}`, message));
+  };
+  if (pool.memoryCache !== undefined) for (const warning of cacheWarnings(pool.memoryCache)) warn(...warning);
+  const content: UpstreamContent = {
+    title: `${filter.name}#${use.role}`,
+    servers,
+    ...(pool.protocol === undefined ? {} : { protocol: pool.protocol }),
+    endpoints,
+    ...balancingOf(pool, warn),
+    ...healthOf(pool, warn),
+    ...connectionSettings(pool),
+    timeout: pool.timeout === undefined ? 0 : durationMs(pool.timeout),
+    setUpstreamHost: pool.setUpstreamHost,
+    serverMaxBodySize: stated(pool.serverMaxBodySize) ?? around.serverMaxBodySize ?? 0,
+    ...(around.serverMaxHeaderFields === undefined ? {} : { serverMaxHeaderFields: around.serverMaxHeaderFields }),
+    maxIdleConns: around.maxIdleConns ?? 10_240,
+    maxIdleConnsPerHost: around.maxIdleConnsPerHost ?? 1024,
+    ...(pool.proxyProtocol === undefined ? {} : { proxyProtocol: pool.proxyProtocol }),
+    ...policiesOf(pool, filter.policies),
+    ...(use.redirects ? { redirects: use.redirects } : {}),
+    tls: around.mtls === undefined ? (verify ? verified : unverified) : tlsOf(around.mtls, verify, filter.values),
+  };
+  return { content, found };
+}
+
+/** Shared by all upstreams without `mtls`. */
+const verified = { verify: true, ca: '', certificate: '', key: '' };
+const unverified = { ...verified, verify: false };
+
+function tlsOf(
+  mtls: NonNullable<Connections['mtls']>,
+  verify: boolean,
+  values: FilterValues | undefined,
+): UpstreamContent['tls'] {
+  return {
+    verify,
+    ca: pem(mtls.rootCertBase64, values),
+    certificate: pem(mtls.certBase64, values),
+    key: pem(mtls.keyBase64, values),
+    ...(mtls.serverName === undefined ? {} : { serverName: mtls.serverName }),
+    ...(mtls.subjectAltNames === undefined ? {} : { subjectAltNames: mtls.subjectAltNames }),
+  };
+}
+
+function connectionSettings(
+  pool: Pool,
+): Pick<UpstreamContent, 'maxConcurrent' | 'connectTimeout' | 'idleTimeout' | 'endpointScheme'> {
+  const { maxConcurrentRequests: maxConcurrent, idleTimeout, serviceScheme: endpointScheme } = pool;
+  const connectTimeout = pool.connectTimeout === undefined ? 0 : durationMs(pool.connectTimeout);
+  return {
+    ...(maxConcurrent === undefined ? {} : { maxConcurrent }),
+    ...(connectTimeout === 0 ? {} : { connectTimeout }),
+    ...(idleTimeout === undefined ? {} : { idleTimeout: durationMs(idleTimeout) }),
+    ...(endpointScheme === undefined ? {} : { endpointScheme }),
+  };
+}
+
+function insecureFinding({ spec, place }: PooledFilter): Diagnostic[] {
+  if ((spec as Connections).mtls?.insecureSkipVerify !== true) return [];
+  const message =
+    'certificates of https servers are not verified; remove `insecureSkipVerify`, and set `rootCertBase64` if you use your own CA';
+  return [diagnostic('TlsNotVerified', place.object, `${place.path}.mtls.insecureSkipVerify`, message)];
+}
+
+function policyFindings({ policies, place }: PooledFilter, use: PoolUse): Diagnostic[] {
+  const pool = use.pool as Pool;
+  return Object.entries(policyFields).flatMap(([kind, field]) => {
+    const name = pool[field] ?? '';
+    if (name === '' || policies.some((policy) => policy.name === name && policy.kind === kind)) return [];
+    const other = policies.find((policy) => policy.name === name);
+    const why = other === undefined ? 'is not a policy of this pipeline' : `is a ${other.kind}, not a ${kind}`;
+    const path = `${place.path}.${use.path}.${field}`;
+    return [
+      diagnostic('UnknownPolicy', place.object, path, `${name} ${why}; add it to \`resilience\` or correct the name`),
+    ];
+  });
+}
+
+/** Splits the URL of a server. Its path is a prefix for request paths, so `/` alone is the same as none. */
+function addressOf(url: string): Pick<Server, 'scheme' | 'protocol' | 'host' | 'port' | 'path'> {
+  const parsed = new URL(asHttp(url));
+  const scheme = parsed.protocol === 'https:' ? 'https' : 'http';
+  const host = parsed.hostname.replace(/^\[(.*)\]$/, '$1');
+  const port = parsed.port === '' ? (scheme === 'https' ? 443 : 80) : Number(parsed.port);
+  const protocol = url.startsWith('h2c:') ? { protocol: 'http2' as const } : {};
+  return { scheme, ...protocol, host, port, path: parsed.pathname === '/' ? '' : parsed.pathname };
+}
+
+/** 0 means not set. */
+function stated(size: number | undefined): number | undefined {
+  return size === 0 ? undefined : size;
+}
+
+/** Values from Secrets and files are PEM, not base64. A missing value has already refused the pipeline. */
+function pem(field: SourcedText | undefined, values: FilterValues = {}): string {
+  if (field === undefined) return '';
+  return atob(
+    typeof field === 'string' ? field.replace(/\s+/g, '') : (values[sourceId(field.valueFrom)]?.base64 ?? ''),
+  );
+}
+
+function without(value: Readonly<Record<string, unknown>>, names: readonly string[]): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(value).filter(([name]) => !names.includes(name)));
+}
+
+/** Replaces the object at a path such as `pools[0]` or `http.pool`. */
+function replaceAt(
+  root: Record<string, unknown>,
+  path: string,
+  change: (value: Record<string, unknown>) => Record<string, unknown>,
+): void {
+  const steps = path.split(/[.[\]]+/).filter((step) => step !== '');
+  const last = steps.pop();
+  // Paths from a schema always point to an object in its spec; anything else is a bug in the schema.
+  let parent = root;
+  for (const step of steps) parent = parent[step] as Record<string, unknown>;
+  if (last !== undefined) parent[last] = change(parent[last] as Record<string, unknown>);
+}

@@ -1,0 +1,187 @@
+// Validates an object at admission, reporting the findings that its conditions would show once stored. The work is
+// bounded, so a review costs the same among ten thousand objects as among ten.
+//
+// - Our kinds: errors deny, and so do unknown fields, which on an object that is stored are a warning only.
+// - An update is denied by errors that the object did not have before: one that became wrong by an upgrade of ours can
+//   still be edited, scaled, labelled and mended step by step.
+// - What depends on other objects never denies, because they may be created or corrected later. It is a warning.
+// - Kinds that many controllers share, such as Ingress, are never denied: what is wrong with one of ours is a warning.
+
+import type { Diagnostic, DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
+import { visible } from '#proxy/common/primitives/text/control-characters.ts';
+import { isMapping, type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { Compiler } from '#operator/compile/compile.ts';
+import { objects as objectInput } from '#operator/compile/engine/inputs.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
+import { isOurs } from '#operator/resources/class-name.ts';
+import { readDocument } from '#operator/resources/documents.ts';
+import { ownGroup } from '#operator/resources/index.ts';
+import { isIgnoredField } from '#operator/resources/validation/inspect.ts';
+import type { ResourceKind, Kinds } from '#operator/resources/kind.ts';
+import { newFindings } from '#operator/resources/validation/new-findings.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+import { missingReferences } from './missing-references.ts';
+import { type SortedFindings, sortFindings } from './own-findings.ts';
+import { admitted, type AdmissionRequest, type Cause, type Verdict } from './review.ts';
+import { sizeFault } from './size.ts';
+import { warningOf } from './warning-text.ts';
+import { texts } from '#operator/resources/documents.ts';
+
+export interface ValidationDeps {
+  /** Looks up an object by its key. */
+  readonly find: (key: string) => RawObject | undefined;
+  readonly compiler: CompilerOptions;
+  /** The compiler that holds the stored objects. */
+  readonly compiled: Pick<Compiler, 'lostHosts' | 'preview'>;
+  /** Whether to report unresolved references. An untrusted caller could use them to learn which objects exist. */
+  readonly tellsNames: boolean;
+}
+
+export function validateAdmission(request: AdmissionRequest, deps: ValidationDeps): Verdict {
+  const { operation, subResource, object, oldObject } = request;
+  if (subResource !== '' || (operation !== 'CREATE' && operation !== 'UPDATE')) return admitted;
+  const kind = kindOf(request, deps.compiler.kinds);
+  if (kind === null || object === null || object === undefined) return admitted;
+  // Other gateways may have many objects, so read no further.
+  if (!isReviewed(kind, object, deps)) return admitted;
+  const before = operation === 'UPDATE' ? (oldObject ?? null) : null;
+  const fault = sizeFault(validatedPart(object));
+  const known = before === null ? null : sizeFault(validatedPart(before));
+  if (fault !== null) return tooMuch(request, fault, kind.shared !== undefined || known !== null);
+  // An object that could not be validated before may be fixed step by step, since its earlier errors are unknown.
+  if (before !== null && known !== null) return admitted;
+  if (before !== null && sameMeaning(kind, object, before)) return admitted;
+  const read = readObject(request, object, deps.compiler.kinds);
+  const found = findingsOf(read, deps);
+  const { shared } = kind;
+  if (shared !== undefined) {
+    const adapted = (text: string): string =>
+      read.object === null ? text : shared.warning(text, read.object, deps.compiler);
+    return { errors: [], warnings: warningsOf(read.object, found, deps).map(adapted) };
+  }
+  const denying = found.own.filter(denies);
+  const earlier =
+    before === null || denying.length === 0
+      ? []
+      : findingsOf(readObject(request, before, deps.compiler.kinds), deps).own;
+  // Errors that an update may keep are still reported, as warnings.
+  const errors = newFindings(denying, earlier.filter(denies));
+  return { errors: errors.map(causeOf), warnings: warningsOf(read.object, { ...found, errors }, deps) };
+}
+
+/** The part of the object that is validated: everything except status and the API server's own metadata. */
+function validatedPart({ metadata, status: _status, ...rest }: Mapping): Mapping {
+  return { ...rest, annotations: isMapping(metadata) ? metadata['annotations'] : metadata };
+}
+
+/** The object's condition reports the same for the part that is served. */
+function tooMuch({ kind, namespace, name }: AdmissionRequest, fault: string, mayCome: boolean): Verdict {
+  const message = visible(`${kind.kind} ${namespace}/${name}: the object ${fault}`);
+  return mayCome
+    ? { errors: [], warnings: [message] }
+    : { errors: [{ field: '', message, reason: 'InvalidField' }], warnings: [] };
+}
+
+/** Null if the webhook does not cover this kind or does not know its version. */
+function kindOf({ kind: { group, version, kind: name } }: AdmissionRequest, kinds: Kinds): ResourceKind | null {
+  const kind = kinds.get(name);
+  if (kind?.group !== group || kind.version !== version) return null;
+  return kind.group === ownGroup || kind.shared !== undefined ? kind : null;
+}
+
+/** Labels, owners and status cannot make an object invalid. The annotations of a shared kind affect what is served. */
+function sameMeaning(kind: ResourceKind, after: Mapping, before: Mapping): boolean {
+  return sameValue(meaning(kind, after), meaning(kind, before));
+}
+
+function meaning(kind: ResourceKind, object: Mapping): Mapping {
+  const { metadata, status: _status, ...rest } = object;
+  return kind.shared !== undefined && isMapping(metadata) ? { ...rest, annotations: metadata['annotations'] } : rest;
+}
+
+interface Reading {
+  readonly object: RawObject | null;
+  /** Findings about stray keys next to the object's own fields. */
+  readonly strays: readonly Diagnostic[];
+}
+
+function readObject({ name, namespace }: AdmissionRequest, object: Mapping, kinds: Kinds): Reading {
+  const meta = isMapping(object['metadata']) ? object['metadata'] : {};
+  // With generateName, the object may not have a name yet.
+  const stated = [meta['name'], name, meta['generateName']].filter((text) => typeof text === 'string');
+  const known = stated.find((text) => text !== '') ?? 'unnamed';
+  const named = { ...object, metadata: { ...meta, name: known, namespace } };
+  const { objects, findings } = readDocument(named, '', kinds);
+  const [raw = null] = objects;
+  const strays = findings.map((found): Diagnostic => {
+    const { code, kind, message } = found;
+    const severity = isIgnoredField(code) ? 'warning' : 'error';
+    return { severity, code, object: { kind, namespace, name: known }, path: '', message };
+  });
+  return { object: raw, strays };
+}
+
+interface Findings extends SortedFindings {
+  /** These findings are also in `own`. */
+  readonly strays: readonly Diagnostic[];
+  /** The findings that deny the object. */
+  readonly errors?: readonly Diagnostic[];
+}
+
+/** Compiled only once it is known to be ours. */
+function findingsOf({ object, strays }: Reading, { find, compiler }: ValidationDeps): Findings {
+  if (object === null) return { own: strays, dependent: new Map(), strays };
+  const context = compiler.kinds.get(object.kind)?.shared?.context(object, find) ?? [];
+  const { own, dependent } = sortFindings(object, compiler, context);
+  return { own: [...strays, ...own], dependent, strays };
+}
+
+function isReviewed({ kind, shared }: ResourceKind, object: Mapping, { find, compiler }: ValidationDeps): boolean {
+  const stated = { spec: mappingOf(object['spec']), annotations: texts(mappingOf(object['metadata'])['annotations']) };
+  return shared?.isOurs(stated, find, compiler) ?? isOurs({ kind, ...stated }, compiler);
+}
+
+/** Findings about the gateway's settings, which an administrator can change in the chart later. */
+const notYet: ReadonlySet<DiagnosticCode> = new Set([
+  'PortNotExposed',
+  'UnsupportedRuntime',
+  'ModuleNotAllowed',
+  'HostNotGranted',
+]);
+
+/**
+ * An unknown field is a warning on a stored object, so that a rollback breaks nothing. At admission it is denied,
+ * because the author can still fix it.
+ */
+function denies({ severity, code }: Diagnostic): boolean {
+  return (severity === 'error' && !notYet.has(code)) || isIgnoredField(code);
+}
+
+/**
+ * Enough for about 150 Pipelines. An object that needs more only gets its own findings, its lost hosts and its missing
+ * references.
+ */
+const maxPreviewSteps = 500;
+
+function warningsOf(
+  object: RawObject | null,
+  found: Findings,
+  { find, compiler, compiled, tellsNames }: ValidationDeps,
+): string[] {
+  const { own, dependent, strays, errors = [] } = found;
+  const texts = (all: readonly Diagnostic[]): string[] =>
+    newFindings(all, errors).flatMap((one) => (one.severity === 'info' ? [] : [warningOf(one)]));
+  if (object === null || !tellsNames) return texts(own);
+  // The operator only knows the Secrets and ConfigMaps that are in use. Other missing objects get a milder message.
+  const isKnown = ({ message }: Diagnostic): boolean => !/^(?:Secret|ConfigMap) \S+ does not exist/.test(message);
+  const stored = compiled.preview(object, maxPreviewSteps)?.filter(isKnown) ?? null;
+  const absent = [...dependent].flatMap(([one, input]) => (input === objectInput.name ? [one] : []));
+  const all = stored === null ? [...own, ...compiled.lostHosts(object)] : [...strays, ...newFindings(stored, absent)];
+  return [...new Set(texts(all)), ...missingReferences(object, find, compiler.kinds).map(visible)];
+}
+
+function causeOf({ code, object, path, message }: Diagnostic): Cause {
+  const { kind, namespace, name } = object;
+  return { field: path, message: visible(`${kind} ${namespace}/${name}: ${message}`), reason: code };
+}

@@ -1,0 +1,24 @@
+// Formats findings as lines for `kubectl` to print. The API server truncates warnings after 256 characters, which would
+// cut off the remedy at the end.
+
+import { visible } from '#proxy/common/primitives/text/control-characters.ts';
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+
+const maxWarningLength = 256;
+const maxRemedyLength = 200;
+
+export function warningOf({ code, path, message }: Diagnostic): string {
+  // No path is needed if the message starts with the annotation's name.
+  const [, annotation] = /^metadata\.annotations\["(.+)"\]$/.exec(path) ?? [];
+  const told = path === '' || (annotation !== undefined && message.startsWith(annotation));
+  return visible(`${told ? '' : `${path}: `}${message} [${code}]`);
+}
+
+/** Shortens a long text before its remedy, never in the middle of a character. */
+export function fitted(text: string): string {
+  if (text.length <= maxWarningLength) return text;
+  const at = text.lastIndexOf('; ');
+  const remedy = at < 0 || text.length - at > maxRemedyLength ? '' : text.slice(at);
+  const rest = text.slice(0, maxWarningLength - 1 - remedy.length);
+  return `${rest.replace(/[\uD800-\uDBFF]$/, '')}…${remedy}`;
+}

@@ -1,0 +1,157 @@
+// The control plane without a network: source, store, compile, publish and status. The operator puts its push server in
+// front of it; `easegress run` hands its sessions to a proxy in the same process.
+
+import { build } from '#proxy/common/process/build.ts';
+import { systemClock } from '#proxy/common/process/clock.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { trimAfter } from '#proxy/common/process/trim.ts';
+import { createCompiler, type Compiler } from '#operator/compile/compile.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
+import type { CompileDelta } from '#operator/compile/result.ts';
+import { startLoop, type Loop } from '#operator/control/loop/loop.ts';
+import { FleetQuestions, type AskFleet } from '#operator/fleet/publish/ask-fleet.ts';
+import { Sessions } from '#operator/fleet/publish/sessions/sessions.ts';
+import type { ObjectSource } from '#operator/control/sources/object-event.ts';
+import { startReporter } from '#operator/control/status/reporter.ts';
+import { createStatusTable, type StatusTable, type KindStatus } from '#operator/control/status/status.ts';
+import type { CreateWriter } from '#operator/control/status/writing/kind-writer.ts';
+import type { StatusWriting } from '#operator/control/status/writing/open-writing.ts';
+import type { StatusWriter } from '#operator/control/status/writing/status-writer.ts';
+import { createStore, type Store } from './store.ts';
+import { RecentChanges } from './recent-changes.ts';
+
+export interface Control extends AsyncDisposable {
+  readonly sessions: Sessions;
+  /** Asks all proxies, including those of other replicas. */
+  readonly askFleet: AskFleet;
+  readonly questions: FleetQuestions;
+  readonly store: Store;
+  readonly compiler: Compiler;
+  readonly compiling: CompilerOptions;
+  readonly statuses: StatusTable;
+  readonly changes: RecentChanges;
+  readonly loop: Loop;
+  /** Null = nothing is written. */
+  readonly writer: StatusWriter | null;
+}
+
+/** The parts that exist before the initial compile. */
+export interface ControlCore extends Pick<Control, 'store' | 'sessions' | 'compiler' | 'compiling'> {
+  /** Has the status of these objects computed again. */
+  readonly refresh: (keys: readonly string[]) => void;
+  readonly log: Log;
+  /** Disposed after the loop has stopped. */
+  readonly run: AsyncDisposableStack;
+}
+
+/** What an extension adds to the loop. */
+export interface ControlPart {
+  readonly status?: KindStatus;
+  /** Only used in a cluster. */
+  readonly writer?: CreateWriter;
+  /** Called with the result of each compile, before it is published. */
+  compiled?(delta: CompileDelta): void;
+  /** Called with the same result once the sessions have it. */
+  published?(delta: CompileDelta): void;
+}
+
+export interface ControlOptions {
+  /** The control plane takes ownership and disposes of it. */
+  readonly source: ObjectSource;
+  readonly log: Log;
+  readonly compiling: CompilerOptions;
+  readonly extend: (core: ControlCore) => Promise<readonly ControlPart[]>;
+  /** Absent = no status is written. */
+  readonly writing?: StatusWriting;
+  /** Called with the host claims that a compile has changed. */
+  readonly onHostClaims?: (claims: NonNullable<CompileDelta['hostClaims']>) => void;
+  /** Aborts a start that is waiting for its source. */
+  readonly signal?: AbortSignal;
+  /** Called with a line for each object whose conditions changed. */
+  readonly print: (line: string) => void;
+}
+
+/** Resolves when the initial compile has been published. */
+export async function startControl(options: ControlOptions): Promise<Control> {
+  const { source, compiling, log, print, signal, writing, onHostClaims } = options;
+  const { kinds } = compiling;
+  await using run = new AsyncDisposableStack();
+  const store = createStore();
+  const compiler = createCompiler(compiling);
+  const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
+  const refresh = (stale: readonly string[]): void => reporter.update({ stale });
+  const extended = run.use(new AsyncDisposableStack());
+  const added = await options.extend({ store, sessions, compiler, compiling, refresh, log, run: extended });
+  const statuses = createStatusTable({
+    kinds,
+    statuses: added.flatMap(({ status }) => status ?? []),
+    now: () => writing?.wallClock() ?? Date.now(),
+    stored: (key) => writer?.stored(key) ?? [],
+  });
+  const writers = added.flatMap((part) => part.writer ?? []);
+  const writer: StatusWriter | null = run.use(writing?.start(store, { statuses, kinds, writers }) ?? null);
+  const timer = (ms: number, fn: () => void): (() => void) => systemClock.timer(ms, fn);
+  const reporter = run.use(
+    startReporter({
+      statuses,
+      store,
+      print,
+      timer,
+      changed: (...told) => writer?.take(...told),
+      whole: () => writing?.leads() ?? true,
+    }),
+  );
+  // A second time, so that extensions end before the reporter that they call.
+  run.use(extended);
+  const questions = new FleetQuestions(sessions, systemClock);
+  const recent = new RecentChanges(() => systemClock.now());
+  run.use(source);
+  const loop = run.use(
+    startLoop({
+      source,
+      store,
+      compile(changes) {
+        const delta = compiler.update(changes);
+        if (delta.hostClaims !== undefined) onHostClaims?.(delta.hostClaims);
+        for (const part of added) part.compiled?.(delta);
+        return delta;
+      },
+      isLive: (kind) => compiler.isLive(kind),
+      slices: compiler,
+      publish(delta) {
+        sessions.publish(delta);
+        for (const part of added) part.published?.(delta);
+        recent.published(delta);
+        trimAfter(delta.upserts.length);
+      },
+      status: (change) => reporter.update(change),
+      clock: systemClock,
+      log,
+    }),
+  );
+  await unlessAborted(loop.started, signal);
+  recent.start();
+  const parts = run.move();
+  return {
+    sessions,
+    askFleet: questions.askFleet,
+    questions,
+    store,
+    compiler,
+    compiling,
+    statuses,
+    changes: recent,
+    loop,
+    writer,
+    [Symbol.asyncDispose]: () => parts.disposeAsync(),
+  };
+}
+
+function unlessAborted(work: Promise<void>, signal?: AbortSignal): Promise<void> {
+  if (signal === undefined) return work;
+  const { promise, reject } = Promise.withResolvers<never>();
+  const abort = (): void => reject(signal.reason);
+  signal.addEventListener('abort', abort, { once: true });
+  if (signal.aborted) abort();
+  return Promise.race([work, promise]).finally(() => signal.removeEventListener('abort', abort));
+}

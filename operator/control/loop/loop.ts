@@ -1,0 +1,223 @@
+// The operator's single loop: dirty → hold off → compile → publish → status. It is level-triggered: events only mark
+// what is dirty, and everything dirty is compiled together.
+//
+//   quiet ──change──▶ compile at once ──change──▶ hold off: 20 ms of quiet, 200 ms at most ──▶ compile ──▶ quiet
+//   EndpointSlice ──▶ compile that alone at once: live units have no hold-off
+//
+// Nothing is compiled before the initial sync completes, so that no proxy gets half a folder. This file only schedules
+// the stages.
+
+import type { Log } from '#proxy/common/process/log.ts';
+import type { CompileChange } from '#operator/compile/compile.ts';
+import type { CompileDelta } from '#operator/compile/result.ts';
+import { FirstTurn, type Slices } from './first-turn.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import type { ObjectSource } from '#operator/control/sources/object-event.ts';
+import type { AckState } from '#operator/fleet/publish/acks.ts';
+import type { StatusChange } from '#operator/control/status/status.ts';
+import type { ObjectChange, Store } from '#operator/control/store.ts';
+
+export interface LoopParts {
+  readonly source: ObjectSource;
+  readonly store: Store;
+  readonly compile: (changes: readonly CompileChange[]) => CompileDelta;
+  /** Changes of these kinds skip the hold-off. */
+  readonly isLive: (kind: string) => boolean;
+  /** Runs the initial full compile in time slices. Absent = in one go. */
+  readonly slices?: Slices;
+  readonly publish: (delta: CompileDelta) => void;
+  readonly status: (change: StatusChange) => void;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly holdOff?: HoldOff;
+}
+
+/** Milliseconds. */
+export interface HoldOff {
+  readonly quiet: number;
+  readonly maxDelayMs: number;
+}
+
+const productHoldOff: HoldOff = { quiet: 20, maxDelayMs: 200 };
+
+export interface Loop extends Disposable {
+  /** Resolves once the initial compile is published. */
+  readonly started: Promise<void>;
+  /** The store's sequence up to which everything was compiled and published. */
+  readonly sequence: number;
+  /** Nothing in the store is waiting to be compiled. */
+  readonly quiet: boolean;
+  /** Resolves when `sequence` has caught up with the store and status has received all acks. */
+  settled(): Promise<void>;
+  /** Queues the fleet's acks. Status receives them with other changes in the next turn of the loop. */
+  acked(acks: AckState, units: readonly string[] | 'all'): void;
+}
+
+export function startLoop(parts: LoopParts): Loop {
+  return new ReconcileLoop(parts);
+}
+
+class ReconcileLoop implements Loop {
+  readonly started: Promise<void>;
+  sequence = 0;
+  private readonly parts: LoopParts;
+  private readonly holdOff: HoldOff;
+  private readonly pending = new Map<string, ObjectChange>();
+  private cancel: (() => void) | null = null;
+  private firstPending = 0;
+  private lastChange = Number.NEGATIVE_INFINITY;
+  private taken = 0;
+  private acks: AckState | null = null;
+  private ackedUnits: Set<string> | 'all' = new Set();
+  private cancelAcks: (() => void) | null = null;
+  private waiters: (() => void)[] = [];
+  private ended = false;
+  /** Null once the initial compile has finished. */
+  private firstTurn: FirstTurn | null = null;
+  private readonly begun: number;
+  private synced = 0;
+
+  constructor(parts: LoopParts) {
+    this.parts = parts;
+    this.holdOff = parts.holdOff ?? productHoldOff;
+    const { slices, store, clock } = parts;
+    this.begun = clock.now();
+    if (slices !== undefined) {
+      const synced = (): boolean => store.synced;
+      this.firstTurn = new FirstTurn({ slices, clock, synced, done: () => this.begin() });
+    }
+    const stop = parts.store.onChange(() => this.changed());
+    this.started = parts.source
+      .start((events) => void parts.store.apply(events))
+      .then(() => this.settled())
+      .catch((error: unknown) => {
+        stop();
+        throw error;
+      });
+  }
+
+  get quiet(): boolean {
+    return this.parts.store.synced && this.pending.size === 0;
+  }
+
+  async settled(): Promise<void> {
+    const { store } = this.parts;
+    while (!this.ended && (!store.synced || this.sequence < store.sequence || this.cancelAcks !== null)) {
+      await new Promise<void>((resolve) => this.waiters.push(resolve));
+    }
+  }
+
+  acked(acks: AckState, units: readonly string[] | 'all'): void {
+    if (this.ended) return;
+    this.acks = acks;
+    if (units === 'all') this.ackedUnits = 'all';
+    else if (this.ackedUnits !== 'all') for (const unit of units) this.ackedUnits.add(unit);
+    // A connecting fleet sends a burst of acks, so batch them into one status update.
+    this.cancelAcks ??= this.parts.clock.timer(this.holdOff.quiet, () => this.tellAcks());
+  }
+
+  [Symbol.dispose](): void {
+    this.ended = true;
+    this.cancel?.();
+    this.cancelAcks?.();
+    this.firstTurn?.[Symbol.dispose]();
+    this.wake();
+  }
+
+  private changed(): void {
+    const { store } = this.parts;
+    if (this.ended) return;
+    if (store.synced && this.synced === 0) this.synced = this.parts.clock.now();
+    if (this.firstTurn !== null) return this.gather(this.firstTurn);
+    if (!store.synced) return;
+    this.taken = store.sequence;
+    const live: ObjectChange[] = [];
+    let held = false;
+    for (const change of store.takeChanges()) {
+      const key = keyIn(change);
+      const kind = key.slice(0, key.indexOf('/'));
+      if (this.parts.isLive(kind)) {
+        live.push(change);
+      } else {
+        held = true;
+        this.pending.set(key, change);
+      }
+    }
+    if (this.pending.size === 0) return this.turn(live);
+    if (live.length > 0) this.compile(live);
+    if (held) this.hold();
+  }
+
+  private gather(turn: FirstTurn): void {
+    const { store } = this.parts;
+    this.taken = store.sequence;
+    const changes = store.takeChanges();
+    for (const change of changes) this.pending.set(keyIn(change), change);
+    turn.take(changes);
+  }
+
+  private begin(): void {
+    const { clock, log } = this.parts;
+    this.firstTurn = null;
+    const objects = this.pending.size;
+    this.flush();
+    const [listedMs, compiledMs] = [this.synced - this.begun, clock.now() - this.synced].map(Math.round);
+    log.info({ objects, listedMs, compiledMs }, 'initial compile finished');
+  }
+
+  private hold(): void {
+    const { clock } = this.parts;
+    const now = clock.now();
+    const quiet = now - this.lastChange >= this.holdOff.quiet;
+    this.lastChange = now;
+    if (this.cancel === null && quiet) return this.flush();
+    if (this.cancel === null) this.firstPending = now;
+    this.cancel?.();
+    const until = Math.min(now + this.holdOff.quiet, this.firstPending + this.holdOff.maxDelayMs);
+    this.cancel = clock.timer(Math.max(0, until - now), () => this.flush());
+  }
+
+  private flush(): void {
+    this.cancel = null;
+    const changes = [...this.pending.values()];
+    this.pending.clear();
+    this.turn(changes);
+  }
+
+  /** Runs one full turn, after which no received change is pending. */
+  private turn(changes: readonly ObjectChange[]): void {
+    this.compile(changes);
+    this.sequence = this.taken;
+    this.wake();
+  }
+
+  private compile(changes: readonly ObjectChange[]): void {
+    const { compile, publish, status, clock, log } = this.parts;
+    const begun = clock.now();
+    const delta = compile(changes);
+    publish(delta);
+    status({ objects: changes, delta });
+    if (changes.length === 0) return;
+    const fields = { objects: changes.length, units: delta.upserts.length, removed: delta.removes.length };
+    log.debug({ ...fields, durationMs: Math.round((clock.now() - begun) * 10) / 10 }, 'compiled');
+  }
+
+  private tellAcks(): void {
+    this.cancelAcks = null;
+    const { acks, ackedUnits } = this;
+    this.ackedUnits = new Set();
+    if (acks !== null) this.parts.status({ acks, acked: ackedUnits });
+    this.wake();
+  }
+
+  private wake(): void {
+    const waiting = this.waiters;
+    this.waiters = [];
+    for (const resolve of waiting) resolve();
+  }
+}
+
+function keyIn(change: ObjectChange): string {
+  return change.type === 'delete' ? change.key : keyOf(change.object);
+}

@@ -1,0 +1,317 @@
+// Tracks the objects that each file defines, and which file wins when several define the same one. Events come from the
+// changed file's diff, so their cost depends only on that file's size.
+//
+// While a file has an unreadable document, none of its previous objects are removed: a typo in `kind` must not stop
+// traffic. The same applies to an edit that makes an object invalid. A file that may be half written keeps its whole
+// previous state until the caller marks it as settled. If another file defines an object meanwhile, as after `mv`, that
+// definition applies immediately.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { addAll } from '#proxy/common/primitives/add-all.ts';
+import { sharedValue } from '#proxy/common/primitives/same-value.ts';
+import type { DocumentFinding, DocumentReading } from '#operator/resources/document-reading.ts';
+import { readDocument } from '#operator/resources/documents.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { copyPosition, locationAt, locationOf, setPosition } from './field-lines.ts';
+import { takesAway, type Statement } from './half-written.ts';
+import type { FileProblem, FileText } from './manifest-folder.ts';
+import type { ObjectEvent } from './object-event.ts';
+import { readYaml, type YamlPart } from '#operator/resources/yaml/yaml.ts';
+
+/** Returns the errors that reject an edit, in which case the previous version stays. An empty list accepts the edit. */
+export type EditValidator = (known: RawObject, edited: RawObject) => readonly Diagnostic[];
+
+interface FileState extends Statement {
+  readonly parts: ReadonlyMap<string, YamlPart>;
+  /** The first definition of each key. */
+  readonly objects: Map<string, RawObject>;
+  /** Findings that concern this file alone. */
+  readonly findings: readonly Diagnostic[];
+  /** The last reported findings, including those that involve other files. */
+  told: readonly Diagnostic[];
+}
+
+export class FileTable {
+  private readonly files = new Map<string, FileState>();
+  /** The files that define each key; the first in order wins. */
+  private readonly claims = new Map<string, Set<string>>();
+  /** The last reported object of each key. */
+  private readonly told = new Map<string, RawObject>();
+  private readonly kinds: Kinds;
+  private readonly validateEdit: EditValidator;
+
+  /** By default, every edit is accepted. */
+  constructor(kinds: Kinds, validateEdit: EditValidator = () => []) {
+    this.kinds = kinds;
+    this.validateEdit = validateEdit;
+  }
+
+  get places(): IterableIterator<string> {
+    return this.files.keys();
+  }
+
+  /** Whether the file defines any object. */
+  states(place: string): boolean {
+    return (this.files.get(place)?.objects.size ?? 0) > 0;
+  }
+
+  /** Whether the file has lost content, and its previous content still applies. */
+  waits(place: string): boolean {
+    return this.files.get(place)?.waits === true;
+  }
+
+  /**
+   * Takes a file's current contents; `null` = the file was deleted. `settled`: the file is not being written, so
+   * missing objects count as deleted.
+   */
+  update(place: string, contents: FileText | FileProblem | null, settled = true): ObjectEvent[] {
+    const before = this.files.get(place);
+    const after = contents === null ? null : stateOf(place, contents, before, this.kinds);
+    if (before !== undefined && !settled && takesAway(before, after)) return this.wait(place, before, after);
+    if (after !== null) {
+      this.refuse(place, before?.objects ?? nothing, after);
+      this.files.set(place, after);
+      return [...this.settle(place, before?.objects ?? nothing, after.objects), ...this.tellFindings(place)];
+    }
+    if (before === undefined) return [];
+    this.files.delete(place);
+    const events = this.settle(place, before.objects, nothing);
+    if (before.told.length > 0) events.push({ type: 'diagnostics', place, diagnostics: [] });
+    return events;
+  }
+
+  /** While an edit is rejected, the file's previous objects stay too, because the retained version may need them. */
+  private refuse(place: string, before: ReadonlyMap<string, RawObject>, { objects }: FileState): void {
+    let refused = false;
+    for (const [key, object] of objects) {
+      const known = before.get(key) ?? this.movedFrom(place, key);
+      if (known === undefined || known === object) continue;
+      const refusedEdit = this.validateEdit(known, object);
+      if (refusedEdit.length === 0) continue;
+      refused = true;
+      copyPosition(object, known);
+      objects.set(key, sameAs(known, { ...known, location: object.location, refusedEdit }));
+    }
+    if (refused) keepAll(before, objects);
+  }
+
+  /** The served version of an object that no other file defines any more. */
+  private movedFrom(place: string, key: string): RawObject | undefined {
+    for (const other of this.claims.get(key) ?? noPlaces) {
+      if (other !== place && this.files.get(other)?.missing.has(key) !== true) return undefined;
+    }
+    return this.told.get(key);
+  }
+
+  private wait(place: string, before: FileState, after: FileState | null): ObjectEvent[] {
+    const missing = after?.missing ?? new Set(before.objects.keys());
+    // Drop the missing objects for which another file's definition wins.
+    const objects = new Map(
+      [...before.objects].filter(([key]) => !missing.has(key) || firstOf(this.claims.get(key) ?? noPlaces) === place),
+    );
+    this.files.set(place, { ...before, parts: after?.parts ?? before.parts, objects, missing, waits: true });
+    return [...this.settle(place, before.objects, objects), ...this.tellFindings(place)];
+  }
+
+  private settle(
+    place: string,
+    before: ReadonlyMap<string, RawObject>,
+    after: ReadonlyMap<string, RawObject>,
+  ): ObjectEvent[] {
+    const events: ObjectEvent[] = [];
+    const shared = new Set<string>();
+    for (const key of new Set([...before.keys(), ...after.keys()])) {
+      const claim = this.claims.get(key) ?? new Set<string>();
+      for (const other of claim) if (other !== place) shared.add(other);
+      if (!after.has(key)) claim.delete(place);
+      else if (!claim.has(place)) this.claim(key, claim, place);
+      if (claim.size === 0) this.claims.delete(key);
+      else this.claims.set(key, claim);
+      const event = this.tellObject(key, claim);
+      if (event !== null) events.push(event);
+    }
+    for (const other of shared) addAll(events, this.tellFindings(other));
+    return events;
+  }
+
+  /** A file that now defines an object takes it over from files that only defined it earlier. */
+  private claim(key: string, claim: Set<string>, place: string): void {
+    for (const other of claim) {
+      const state = this.files.get(other);
+      if (state?.missing.has(key) !== true) continue;
+      state.objects.delete(key);
+      claim.delete(other);
+    }
+    claim.add(place);
+  }
+
+  private tellObject(key: string, claim: ReadonlySet<string>): ObjectEvent | null {
+    const told = this.told.get(key);
+    const winner = firstOf(claim);
+    const object = winner === null ? undefined : this.files.get(winner)?.objects.get(key);
+    if (object === told) return null;
+    if (object === undefined) {
+      this.told.delete(key);
+      return told === undefined
+        ? null
+        : { type: 'delete', key: { kind: told.kind, namespace: told.namespace, name: told.name } };
+    }
+    this.told.set(key, object);
+    return { type: 'upsert', object };
+  }
+
+  private tellFindings(place: string): ObjectEvent[] {
+    const state = this.files.get(place);
+    if (state === undefined) return [];
+    const diagnostics = [...state.findings, ...this.duplicates(place, state)];
+    if (JSON.stringify(diagnostics) === JSON.stringify(state.told)) return [];
+    state.told = diagnostics;
+    return [{ type: 'diagnostics', place, diagnostics }];
+  }
+
+  private duplicates(place: string, state: FileState): Diagnostic[] {
+    const found: Diagnostic[] = [];
+    for (const [key, object] of state.objects) {
+      const claim = this.claims.get(key);
+      if (claim === undefined || claim.size < 2) continue;
+      const winner = firstOf(claim);
+      const first = winner === null || winner === place ? undefined : this.files.get(winner)?.objects.get(key);
+      if (first !== undefined) found.push(duplicate(object, locationOf(object, ''), first));
+    }
+    return found;
+  }
+}
+
+function firstOf(claim: ReadonlySet<string>): string | null {
+  let first: string | null = null;
+  for (const place of claim) if (first === null || place < first) first = place;
+  return first;
+}
+
+const nothing: ReadonlyMap<string, RawObject> = new Map();
+const noPlaces: ReadonlySet<string> = new Set();
+
+function stateOf(
+  place: string,
+  contents: FileText | FileProblem,
+  before: FileState | undefined,
+  kinds: Kinds,
+): FileState {
+  const state =
+    'text' in contents ? readState(place, contents.text, before, kinds) : brokenState(place, contents, before);
+  return state.objects.size === 0 && npmFile.test(place) ? { ...state, findings: [] } : state;
+}
+
+/** Folders with custom filters contain these, and they are not meant as manifests. */
+const npmFile = /(?:^|[\\/])(?:node_modules[\\/]|(?:package|package-lock|[jt]sconfig)\.json$|pnpm-lock\.yaml$)/;
+
+function readState(place: string, text: string, before: FileState | undefined, kinds: Kinds): FileState {
+  const yaml = readYaml(text, before?.parts);
+  const findings = [...yaml.problems, ...yaml.doubts].map((problem) => aboutFile(place, problem));
+  const objects = new Map<string, RawObject>();
+  let last: string | null = null;
+  for (const { line, value, source } of yaml.documents) {
+    const location = `${place}:${line}`;
+    const read = readOnce(value, location, kinds);
+    const whole = { file: place, source, item: [] };
+    for (const finding of read.findings) {
+      findings.push(
+        aboutDocument(place, finding.path.length === 0 ? location : locationAt(whole, finding.path), finding),
+      );
+    }
+    for (const [index, object] of read.objects.entries()) {
+      const key = keyOf(object);
+      const first = objects.get(key);
+      last = key;
+      const position = { ...whole, item: read.items?.[index] ?? [] };
+      if (first !== undefined) {
+        findings.push(duplicate(object, locationAt(position, []), first));
+        continue;
+      }
+      const kept = sameAs(before?.objects.get(key), object);
+      setPosition(kept, position);
+      objects.set(key, kept);
+    }
+  }
+  const missing = new Set([...(before?.objects.keys() ?? [])].filter((key) => !objects.has(key)));
+  const incomplete = findings.some(({ severity, code }) => severity === 'error' && code !== 'DuplicateObject');
+  if (incomplete) addAll(findings, keptFindings(place, before?.objects ?? nothing, missing));
+  if (incomplete) keepAll(before?.objects ?? nothing, objects);
+  const ended = text.endsWith('\n');
+  return { parts: yaml.parts, objects, missing, last, ended, waits: false, findings, told: before?.told ?? [] };
+}
+
+/** Longer lists of names do not help the reader. */
+const maxNamesShown = 4;
+
+/** Findings for objects that are served in their previous version while their file is unreadable. */
+function keptFindings(
+  place: string,
+  before: ReadonlyMap<string, RawObject>,
+  missing: ReadonlySet<string>,
+): Diagnostic[] {
+  const names = [...before].flatMap(([key, { kind, namespace, name }]) =>
+    missing.has(key) ? [`${kind} ${namespace}/${name}`] : [],
+  );
+  if (names.length === 0) return [];
+  const more = names.length > maxNamesShown ? ` and ${names.length - maxNamesShown} more` : '';
+  const message = `the previous version of these objects is served until the next restart: ${names.slice(0, maxNamesShown).join(', ')}${more}`;
+  return [diagnostic('EarlierVersionServed', { kind: 'File', namespace: '', name: place }, '', `${place}: ${message}`)];
+}
+
+function keepAll(before: ReadonlyMap<string, RawObject>, objects: Map<string, RawObject>): void {
+  for (const [key, object] of before) if (!objects.has(key)) objects.set(key, object);
+}
+
+const readings = new WeakMap<object, { readonly location: string; readonly reading: DocumentReading }>();
+
+/** Unchanged documents keep their parsed values, so the cost of a large file depends only on what changed. */
+function readOnce(value: unknown, location: string, kinds: Kinds): DocumentReading {
+  if (typeof value !== 'object' || value === null) return readDocument(value, location, kinds);
+  const known = readings.get(value);
+  if (known?.location === location) return known.reading;
+  const reading = readDocument(value, location, kinds);
+  readings.set(value, { location, reading });
+  return reading;
+}
+
+/** Returns the known object if nothing changed, which suppresses the event. Otherwise reuses its unchanged parts. */
+function sameAs(known: RawObject | undefined, object: RawObject): RawObject {
+  return known === undefined ? object : sharedValue(known, object);
+}
+
+function brokenState(place: string, problem: FileProblem, before: FileState | undefined): FileState {
+  const known = before ?? unread;
+  const findings = [aboutFile(place, problem), ...keptFindings(place, known.objects, new Set(known.objects.keys()))];
+  return { ...known, objects: new Map(known.objects), waits: false, findings };
+}
+
+const unread: FileState = {
+  parts: new Map(),
+  objects: new Map(),
+  missing: new Set(),
+  last: null,
+  ended: false,
+  waits: false,
+  findings: [],
+  told: [],
+};
+
+/** The message begins with the file or, where it is known, the line. */
+export function aboutFile(place: string, { code, line, message }: FileProblem): Diagnostic {
+  const location = line === undefined ? place : `${place}:${line}`;
+  return diagnostic(code, { kind: 'File', namespace: '', name: place }, '', `${location}: ${message}`);
+}
+
+function aboutDocument(place: string, location: string, finding: DocumentFinding): Diagnostic {
+  const { code, kind, namespace, name, message } = finding;
+  const object = name === '' ? { kind: 'File', namespace: '', name: place } : { kind, namespace, name };
+  return diagnostic(code, object, '', `${location}: ${message}`);
+}
+
+function duplicate(object: RawObject, location: string, first: RawObject): Diagnostic {
+  const { kind, namespace, name } = object;
+  const message = `${location}: the object also exists at ${locationOf(first, '')}, which is used; rename one of them`;
+  return diagnostic('DuplicateObject', { kind, namespace, name }, '', message);
+}

@@ -1,0 +1,75 @@
+// Covers what the real API server cannot be made to do. The rest of this source is tested against a real one
+// (test/kubernetes/apiserver).
+
+import { describe, expect, it } from 'vitest';
+import { namespaceKind } from '#operator/resources/builtin/namespace.ts';
+import { backendTlsPolicyKind } from '#operator/dialects/gateway-api/resources/backend-tls-policy.ts';
+import { httpServerKind } from '#operator/resources/http-server/http-server.ts';
+import type { ResourceKind } from '#operator/resources/kind.ts';
+import { referenceGrantKind } from '#operator/resources/builtin/reference-grant.ts';
+import { openSourceOf } from '#test/support/kubernetes/cluster-source.ts';
+import { ObjectWitness } from '#test/support/suites/object-source-contract.ts';
+import { apiObject, listOf, refuses, ScriptedApi, type ScriptStep } from '#test/support/kubernetes/scripted-api.ts';
+
+const listed = listOf('7', [apiObject('a', '1', { spec: {} })]);
+
+/** `answers` has the successive lists for each kind. Watches stay open. */
+async function firstSeen(
+  ...answers: readonly (readonly [ResourceKind, ...ScriptStep[]])[]
+): Promise<readonly string[]> {
+  const lists = new Map(answers.map(([{ plural }, ...steps]) => [plural, steps]));
+  const step: ScriptStep = (response, request) => {
+    const { pathname, searchParams } = new URL(request.url ?? '', 'http://api.test');
+    const plural = pathname.slice(pathname.lastIndexOf('/') + 1);
+    if (!searchParams.has('watch')) lists.get(plural)?.shift()?.(response, request);
+  };
+  await using api = await ScriptedApi.start(...Array.from({ length: 20 }, () => step));
+  await using opened = await openSourceOf(api.cluster, { namespaces: [], kinds: answers.map(([kind]) => kind) });
+  const witness = new ObjectWitness();
+  await opened.source.start(witness.listen);
+  return witness.names();
+}
+
+describe('the initial objects', () => {
+  it('wait for all kinds while everything is forbidden, as on an API server that has just started', async () => {
+    const servers = [httpServerKind, refuses(403), refuses(403), listed] as const;
+    const grants = [referenceGrantKind, refuses(403), listed] as const;
+    expect(await firstSeen(servers, grants)).toEqual(['HTTPServer/a', 'ReferenceGrant/a']);
+  });
+
+  it.each([
+    ['the cluster lacks in all of its versions', [refuses(404), refuses(404)]],
+    ['the operator may not read', [refuses(403), refuses(403)]],
+  ])('do not wait for an optional kind that %s', async (_, refusals) => {
+    expect(await firstSeen([httpServerKind, listed], [referenceGrantKind, ...refusals])).toEqual(['HTTPServer/a']);
+  });
+});
+
+describe('with the Gateway API', () => {
+  it('a kind is listed and watched in the version that older CRDs serve', async () => {
+    const policy = apiObject('a', '1', { apiVersion: 'gateway.networking.k8s.io/v1alpha3', spec: {} });
+    await using api = await ScriptedApi.start(refuses(404), listOf('7', [policy]));
+    const kinds = [backendTlsPolicyKind];
+    await using opened = await openSourceOf(api.cluster, { namespaces: [], kinds, gatewayApi: true });
+    await opened.source.start(() => undefined);
+    const watch = await api.request(3);
+    expect([watch.pathname, watch.searchParams.has('watch')]).toEqual([
+      '/apis/gateway.networking.k8s.io/v1alpha3/backendtlspolicies',
+      true,
+    ]);
+    expect(opened.source.observed('BackendTLSPolicy/default/a')?.servedVersion).toBe('v1alpha3');
+  });
+
+  it.each([true, false])('the labels of namespaces are kept: %s', async (keeps) => {
+    const labels = { team: 'shop' };
+    await using api = await ScriptedApi.start(listOf('7', [{ metadata: { name: 'a', resourceVersion: '1', labels } }]));
+    await using opened = await openSourceOf(api.cluster, {
+      kinds: [{ ...namespaceKind, needs: keeps ? ['Namespace'] : [] }],
+    });
+    const kept: unknown[] = [];
+    await opened.source.start((events) => {
+      for (const event of events) if (event.type === 'upsert') kept.push(event.object.labels);
+    });
+    expect(kept).toEqual(keeps ? [labels] : []);
+  });
+});

@@ -1,0 +1,428 @@
+// Reads objects from the API server, with one list-watch per kind, cluster-wide or per configured namespace. Secrets
+// and ConfigMaps are read only if referenced. `synced` is emitted once every kind has been listed and every referenced
+// object requested; an earlier compile would see half a cluster.
+//
+// A forbidden or missing kind blocks the initial sync unless it is optional, and one log line names it and the remedy.
+// Afterwards, a read failure never causes an object to be reported as deleted.
+
+import type { Clock } from '#proxy/common/process/clock.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
+import { collectionPath, objectPath, otherCollectionPaths } from '#operator/kubernetes/client/collection.ts';
+import {
+  ListWatch,
+  type Change,
+  type ListWatchCounts,
+  type ListWatchOptions,
+} from '#operator/kubernetes/watch/list-watch.ts';
+import { readKept, type KeptObject, type Observed } from '#operator/kubernetes/watch/read-object.ts';
+import { ReferencedObjects } from '#operator/kubernetes/watch/referenced-objects.ts';
+import { troubleOf, type Trouble } from '#operator/kubernetes/watch/trouble.ts';
+import { readApiObject, type ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
+import { isNeeded, namespacesOf } from '#operator/resources/enabled-kinds.ts';
+import type { ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
+import { isTerminating, namespaceKind } from '#operator/resources/builtin/namespace.ts';
+import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
+import { referencesOf } from '#operator/resources/references.ts';
+import type { ObjectEvent, ObjectSource } from './object-event.ts';
+
+export interface KubernetesOptions {
+  readonly client: ApiClient;
+  /** Decides which kinds, namespaces and referenced objects are read. */
+  readonly reading: ReadOptions;
+  /** `namespace/name` of Secrets that are read whether or not an object names them. */
+  readonly secrets?: readonly string[];
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly log: Log;
+}
+
+export interface KubernetesSource extends ObjectSource {
+  /** Why the initial sync is blocked, in one line; null if no cause is known. */
+  readonly blocked: string | null;
+  /** Kinds whose watches have been silent for 90 s although the API server responds. */
+  stalled(): readonly string[];
+  /** Uid, version and status of an object that we write status to. */
+  observed(key: string): Observed | undefined;
+  /** Calls `listener` with the key of each object that has a new version. Returns an unsubscribe function. */
+  onObserved(listener: (key: string) => void): () => void;
+  /** Each kind's watch position and last reported change; null while an object is held back. */
+  versions(): ObjectVersions | null;
+  /** By kind, over all namespaces. */
+  counts(): ReadonlyMap<string, ListWatchCounts>;
+  /** The number of cached Secrets. */
+  readonly secrets: number;
+}
+
+/** resourceVersions by kind, or by `kind/namespace` where namespaces are watched one by one. */
+export interface ObjectVersions {
+  readonly seen: Readonly<Record<string, string>>;
+  readonly told: Readonly<Record<string, string>>;
+}
+
+export function kubernetesSource(options: KubernetesOptions): KubernetesSource {
+  return new ClusterSource(options);
+}
+
+interface Watched {
+  readonly kind: ResourceKind;
+  /** `` = all. */
+  readonly namespace: string;
+  readonly listWatch: Pick<
+    ListWatch<unknown>,
+    'run' | 'retry' | 'trouble' | 'stalled' | 'version' | 'told' | 'counts'
+  > &
+    Disposable;
+}
+
+interface KeptNamespace {
+  readonly terminating: boolean;
+  /** Null if its labels are not needed. */
+  readonly raw: RawObject | null;
+}
+
+class ClusterSource implements KubernetesSource {
+  private readonly options: KubernetesOptions;
+  private readonly keepsNamespaces: boolean;
+  private readonly watched: Watched[] = [];
+  private readonly unlisted = new Set<Watched>();
+  /** Optional kinds that were forbidden and are being retried once. */
+  private readonly askedAgain = new Set<Watched>();
+  private readonly observations = new Map<string, Observed>();
+  private readonly observers = new Set<(key: string) => void>();
+  /** Objects that are waiting for the first fetch of something they refer to. */
+  private readonly held = new Map<string, RawObject>();
+  private readonly referenced: ReferencedObjects<RawObject>;
+  private readonly running: Promise<void>[] = [];
+  private readonly ended = new AbortController();
+  private readonly first = Promise.withResolvers<void>();
+  private outbox: ObjectEvent[] = [];
+  private listener: ((events: readonly ObjectEvent[]) => void) | null = null;
+  private synced = false;
+  /** Kinds whose objects are read only if referenced, by kind name. */
+  private readonly referable = new Map<string, ResourceKind>();
+
+  constructor(options: KubernetesOptions) {
+    this.options = options;
+    this.keepsNamespaces = isNeeded('Namespace', options.reading);
+    const { clock, random } = options;
+    this.referenced = new ReferencedObjects({
+      fetch: (key, signal) => this.fetch(key, signal),
+      tell: (key, value) =>
+        this.outbox.push(value === null ? { type: 'delete', key: keyIn(key) } : { type: 'upsert', object: value }),
+      settled: (key) => this.released(key),
+      failed: (key, error) => this.unreadable(key, error),
+      clock,
+      random,
+      reach: options.client.reach,
+    });
+    // Avoids an unhandled rejection if the source is disposed before it starts.
+    this.first.promise.catch(() => undefined);
+  }
+
+  start(listener: (events: readonly ObjectEvent[]) => void): Promise<void> {
+    if (this.ended.signal.aborted) return this.first.promise;
+    this.listener = listener;
+    const { reading } = this.options;
+    for (const kind of reading.kinds.all) {
+      const namespaces = namespacesOf(kind, reading);
+      if (kind.fetch === 'referenced' && namespaces.length > 0) this.referable.set(kind.kind, kind);
+      for (const namespace of namespaces) this.watch(kind, namespace);
+    }
+    if (this.options.secrets !== undefined) this.referenced.refer('', of('Secret', this.options.secrets));
+    for (const { listWatch } of this.watched) this.running.push(listWatch.run());
+    return this.first.promise;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.listener = null;
+    this.ended.abort();
+    this.referenced[Symbol.dispose]();
+    for (const { listWatch } of this.watched) listWatch[Symbol.dispose]();
+    this.first.reject(new Error('the source has ended'));
+    await Promise.all(this.running);
+  }
+
+  get blocked(): string | null {
+    if (this.synced) return null;
+    const [one] = [...this.unlisted].filter(({ listWatch }) => listWatch.trouble !== null);
+    if (one === undefined) return this.unlisted.size > 0 ? 'objects are being listed' : null;
+    return lineOf(one, one.listWatch.trouble);
+  }
+
+  stalled(): readonly string[] {
+    return this.watched.filter(({ listWatch }) => listWatch.stalled).map(({ kind }) => kind.kind);
+  }
+
+  observed(key: string): Observed | undefined {
+    return this.observations.get(key);
+  }
+
+  onObserved(listener: (key: string) => void): () => void {
+    this.observers.add(listener);
+    return () => this.observers.delete(listener);
+  }
+
+  versions(): ObjectVersions | null {
+    const listing = this.watched.some(({ listWatch }) => listWatch.version === '' && listWatch.told !== '');
+    if (this.held.size > 0 || listing) return null;
+    const of = (pick: (one: Watched) => string): Record<string, string> =>
+      Object.fromEntries(
+        this.watched.map((one): [string, string] => [placeOf(one), pick(one)]).filter(([, version]) => version !== ''),
+      );
+    return { seen: of(({ listWatch }) => listWatch.version), told: of(({ listWatch }) => listWatch.told) };
+  }
+
+  counts(): ReadonlyMap<string, ListWatchCounts> {
+    const sums = new Map<string, ListWatchCounts>();
+    for (const { kind, listWatch } of this.watched) {
+      const sum = sums.get(kind.kind);
+      sums.set(kind.kind, sum === undefined ? listWatch.counts : added(sum, listWatch.counts));
+    }
+    return sums;
+  }
+
+  get secrets(): number {
+    return [...this.referenced.keys].filter((key) => key.startsWith('Secret/')).length;
+  }
+
+  private watch(kind: ResourceKind, namespace: string): void {
+    const { client, clock, random } = this.options;
+    const path = collectionPath(kind, namespace);
+    const metadataOnly = kind.fetch !== undefined;
+    const restored = (): void =>
+      this.options.log.warn(
+        { kind: kind.kind },
+        'the API server has an older state than before; reading all objects again',
+      );
+    const shared = {
+      client,
+      path,
+      otherPaths: otherCollectionPaths(kind, namespace),
+      metadataOnly,
+      ...(kind.label === undefined ? {} : { labels: kind.label }),
+      clock,
+      random,
+      restored,
+      listed: () => this.listed(one),
+      troubled: (trouble: Trouble | null) => this.troubled(one, trouble),
+      refused: (trouble: Trouble) => this.refused(one, trouble),
+    };
+    const one: Watched = { kind, namespace, listWatch: this.listWatchOf(kind, shared) };
+    this.watched.push(one);
+    this.unlisted.add(one);
+  }
+
+  private listWatchOf(
+    kind: ResourceKind,
+    shared: Omit<ListWatchOptions<never>, 'keep' | 'tell'>,
+  ): Watched['listWatch'] {
+    if (kind.kind === namespaceKind.kind) {
+      const keep = (object: ApiObject): KeptNamespace => ({
+        terminating: isTerminating(object.metadata),
+        raw: this.keepsNamespaces ? readKept(kind, object).raw : null,
+      });
+      return new ListWatch({ ...shared, keep, tell: (changes) => this.namespacesChanged(changes) });
+    }
+    if (kind.fetch === 'referenced') {
+      return new ListWatch({ ...shared, keep: () => null, tell: (changes) => this.referableChanged(kind, changes) });
+    }
+    const keep = (object: ApiObject): KeptObject => readKept(kind, object);
+    return new ListWatch({ ...shared, keep, tell: (changes) => this.objectsChanged(kind, changes) });
+  }
+
+  /**
+   * A deleted namespace stays marked as terminating. Watches of other kinds may lag, and their objects must not briefly
+   * reappear.
+   */
+  private namespacesChanged(changes: readonly Change<KeptNamespace>[]): void {
+    for (const change of changes) {
+      const key = keyOfPath('Namespace', change.key);
+      if (change.type === 'delete') {
+        if (this.keepsNamespaces) this.outbox.push({ type: 'delete', key });
+        continue;
+      }
+      const { terminating, raw } = change.value;
+      this.outbox.push({ type: 'namespace', name: key.name, terminating });
+      if (raw !== null) this.outbox.push({ type: 'upsert', object: raw });
+    }
+    this.flush();
+  }
+
+  private objectsChanged({ kind }: ResourceKind, changes: readonly Change<KeptObject>[]): void {
+    for (const change of changes) {
+      if (change.type === 'delete') this.removed(keyOfPath(kind, change.key));
+      else this.put(change.value);
+    }
+    this.flush();
+  }
+
+  private put({ raw, observed }: KeptObject): void {
+    const key = keyOf(raw);
+    if (observed !== null) {
+      this.observations.set(key, observed);
+      for (const listener of this.observers) listener(key);
+    }
+    this.referenced.refer(key, referencesOf(raw, this.options.reading));
+    if (this.synced && !this.referenced.isSettled(key)) {
+      this.held.set(key, raw);
+      return;
+    }
+    this.held.delete(key);
+    this.outbox.push({ type: 'upsert', object: raw });
+  }
+
+  private removed(object: ObjectKey): void {
+    const key = keyOf(object);
+    this.observations.delete(key);
+    this.held.delete(key);
+    this.referenced.refer(key, []);
+    this.outbox.push({ type: 'delete', key: object });
+  }
+
+  private referableChanged({ kind }: ResourceKind, changes: readonly Change<null>[]): void {
+    for (const change of changes) {
+      this.referenced.changed(`${kind}/${change.key}`, change.type === 'delete' ? null : change.version);
+    }
+    this.flush();
+  }
+
+  private async fetch(key: string, signal: AbortSignal): Promise<{ version: string; value: RawObject }> {
+    const { client } = this.options;
+    const { kind: named, namespace, name } = keyIn(key);
+    const kind = this.referable.get(named);
+    // In namespaced mode an object may refer to a namespace that we may not read.
+    if (kind === undefined || !this.mayRead(namespace)) throw new ApiError(404, {});
+    const answer = await client.request({ path: objectPath(kind, namespace, name), signal, silenceMs: fetchMs });
+    const object = readApiObject(answer);
+    return { version: object.metadata.resourceVersion, value: readKept(kind, object).raw };
+  }
+
+  private mayRead(namespace: string): boolean {
+    const { namespaces = [] } = this.options.reading;
+    return namespaces.length === 0 || namespaces.includes(namespace);
+  }
+
+  /** A referenced object arrived or is unavailable. Releases the objects that waited only for it. */
+  private released(key: string): void {
+    for (const owner of this.referenced.owners(key)) {
+      const object = this.held.get(owner);
+      if (object === undefined || !this.referenced.isSettled(owner)) continue;
+      this.held.delete(owner);
+      this.outbox.push({ type: 'upsert', object });
+    }
+    this.flush();
+    this.check();
+  }
+
+  private unreadable(key: string, error: unknown): void {
+    const { kind, message } = troubleOf(error);
+    // An API server outage is logged once, not for each object.
+    const { state } = this.options.client.reach;
+    if (state === 'away' || (kind === 'unreachable' && state === 'doubted')) return;
+    const { kind: named, namespace, name } = keyIn(key);
+    const object = `${named} ${namespace}/${name}`;
+    this.options.log.warn({ object, reason: message }, `cannot read a ${named} that objects refer to`);
+  }
+
+  private listed(one: Watched): void {
+    this.unlisted.delete(one);
+    this.askForForbidden();
+    this.check();
+  }
+
+  /** Nothing waits for an optional kind that is missing or forbidden. */
+  private refused(one: Watched, { kind }: Trouble): void {
+    if (one.kind.optional === undefined || !this.unlisted.has(one)) return;
+    if (kind === 'absent' || this.askedAgain.has(one)) this.listed(one);
+    else this.askForForbidden();
+  }
+
+  /**
+   * An API server that has just started forbids everything, so a kind counts as forbidden only once all required kinds
+   * have been listed.
+   */
+  private askForForbidden(): void {
+    const unlisted = [...this.unlisted];
+    if (unlisted.some(({ kind }) => kind.optional === undefined)) return;
+    for (const one of unlisted) {
+      if (one.listWatch.trouble?.kind !== 'forbidden' || this.askedAgain.has(one)) continue;
+      this.askedAgain.add(one);
+      one.listWatch.retry();
+    }
+  }
+
+  private check(): void {
+    if (this.synced || this.unlisted.size > 0 || !this.referenced.allSettled) return;
+    this.synced = true;
+    this.outbox.push({ type: 'synced' });
+    this.flush();
+    this.first.resolve();
+  }
+
+  private flush(): void {
+    if (this.outbox.length === 0) return;
+    const events = this.outbox;
+    this.outbox = [];
+    this.listener?.(events);
+  }
+
+  private troubled(one: Watched, trouble: Trouble | null): void {
+    const { log } = this.options;
+    const fields = { kind: one.kind.kind, ...(one.namespace === '' ? {} : { namespace: one.namespace }) };
+    if (trouble === null) return log.info(fields, 'a kind is synchronised with the API server again');
+    const { optional } = one.kind;
+    if (optional !== undefined && trouble.kind === 'absent') {
+      return log.info(
+        fields,
+        `the cluster does not have this optional kind, so ${optional}; it is watched once installed`,
+      );
+    }
+    const refused = trouble.kind !== 'failed' && trouble.kind !== 'unreachable';
+    const needed = this.unlisted.has(one) && optional === undefined && refused;
+    (needed ? log.error : log.warn)({ ...fields, reason: trouble.message }, lineOf(one, trouble));
+  }
+}
+
+const fetchMs = 5_000;
+
+function placeOf({ kind, namespace }: Watched): string {
+  return namespace === '' ? kind.kind : `${kind.kind}/${namespace}`;
+}
+
+function added(a: ListWatchCounts, b: ListWatchCounts): ListWatchCounts {
+  const names = Object.keys(a) as (keyof ListWatchCounts)[];
+  return Object.fromEntries(names.map((name) => [name, a[name] + b[name]])) as unknown as ListWatchCounts;
+}
+
+function lineOf({ kind, namespace }: Watched, trouble: Trouble | null): string {
+  const where = namespace === '' ? '' : ` in namespace ${namespace}`;
+  const group = kind.group === '' ? '' : `.${kind.group}`;
+  const without = kind.optional === undefined ? '' : `; until then ${kind.optional}`;
+  const verbs = kind.fetch === 'referenced' ? 'get, list and watch' : 'list and watch';
+  const what = `${kind.plural}${group}${where}`;
+  const remedies: Readonly<Record<Trouble['kind'], string>> = {
+    forbidden: `grant \`${verbs}\` on ${what} to the operator's ServiceAccount${without}`,
+    absent: `install the CRD ${kind.plural}${group}`,
+    unauthorized: 'check the token or the kubeconfig',
+    failed: 'retrying',
+    unreachable: 'retrying',
+  };
+  if (trouble === null) return `${what} are being listed`;
+  return `${what} cannot be read: ${trouble.message}; ${remedies[trouble.kind]}`;
+}
+
+function of(kind: string, paths: readonly string[]): readonly string[] {
+  return paths.map((path) => `${kind}/${path}`);
+}
+
+/** Parses `Secret/namespace/name`. */
+function keyIn(key: string): ObjectKey {
+  const slash = key.indexOf('/');
+  return keyOfPath(key.slice(0, slash), key.slice(slash + 1));
+}
+
+function keyOfPath(kind: string, path: string): ObjectKey {
+  const slash = path.indexOf('/');
+  return { kind, namespace: path.slice(0, slash), name: path.slice(slash + 1) };
+}

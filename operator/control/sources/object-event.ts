@@ -1,0 +1,21 @@
+// The events from a source to the store. They are level-triggered: an event only describes an object's current state.
+
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { ObjectKey, RawObject } from '#operator/resources/object.ts';
+
+export type ObjectEvent =
+  | { type: 'upsert'; object: RawObject }
+  | { type: 'delete'; key: ObjectKey }
+  /** While a namespace is being deleted, its objects count as deleted. */
+  | { type: 'namespace'; name: string; terminating: boolean }
+  /** The initial sync is complete. Sent exactly once. */
+  | { type: 'synced' }
+  /**
+   * Findings about input that could not be read as an object. Replaces all earlier findings for that place (a file).
+   */
+  | { type: 'diagnostics'; place: string; diagnostics: readonly Diagnostic[] };
+
+export interface ObjectSource extends AsyncDisposable {
+  /** Starts emitting events, one call per batch. Resolves after `synced` was emitted. */
+  start(listener: (events: readonly ObjectEvent[]) => void): Promise<void>;
+}

@@ -1,0 +1,39 @@
+// The operator's metrics about the API server.
+
+import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
+import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import type { KubernetesSource } from './kubernetes.ts';
+
+export function registerWatchMetrics(
+  metrics: Metrics,
+  source: KubernetesSource,
+  { reach, serverClock }: Pick<ApiClient, 'reach' | 'serverClock'>,
+): void {
+  metrics.gauge(
+    {
+      name: 'easegress_operator_clock_offset_seconds',
+      help: 'How far the clock of the API server is ahead of ours; 0 if the difference is negligible.',
+    },
+    () => serverClock.offsetMs / 1000,
+  );
+  metrics.counter({ name: 'easegress_operator_watch_total', help: 'Events of list-watches, by kind and type.' }, () =>
+    [...source.counts()].flatMap(([kind, counts]) =>
+      Object.entries(counts).map(([what, value]): Sample => [{ kind, what }, value]),
+    ),
+  );
+  metrics.gauge(
+    {
+      name: 'easegress_operator_watches_stalled',
+      help: 'Kinds whose watch is stalled although the API server responds.',
+    },
+    () => source.stalled().length,
+  );
+  metrics.gauge({ name: 'easegress_operator_api_reached', help: '1 while the API server is reachable.' }, () =>
+    reach.state === 'away' ? 0 : 1,
+  );
+  metrics.counter(
+    { name: 'easegress_operator_api_outages_total', help: 'Outages of the API server.' },
+    () => reach.outages,
+  );
+  metrics.gauge({ name: 'easegress_operator_secrets', help: 'Secrets that objects refer to.' }, () => source.secrets);
+}

@@ -1,0 +1,103 @@
+import { describe, expect, it } from 'vitest';
+import type { Unit } from '#proxy/common/contract/units/units.ts';
+import type { CompiledUnit } from '#operator/compile/result.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+import { type StatusTable } from './status.ts';
+import { createStatusTable } from '#test/support/extensions.ts';
+
+const day = 86_400_000;
+const end = Date.parse('2027-01-31T12:00:00Z');
+
+function certificate(label: string, notAfter: number, notBefore = 0): CompiledUnit {
+  const unit: Unit<'certificate'> = {
+    kind: 'certificate',
+    name: `certificate/default/web/${label}`,
+    hash: `${label} ${notAfter}`,
+    origins: [{ kind: 'HTTPServer', namespace: 'default', name: 'web' }],
+    content: { certificate: 'PEM', key: '', names: ['a.test'], notBefore, notAfter },
+  };
+  return { unit, inputs: '', bytes: 0 };
+}
+
+const web: RawObject = {
+  kind: 'HTTPServer',
+  namespace: 'default',
+  name: 'web',
+  createdAt: '',
+  generation: 1,
+  labels: {},
+  annotations: {},
+  spec: {},
+  location: '',
+  imported: false,
+};
+
+/** A status table whose clock the test controls. */
+function startTable(now: number, ...units: CompiledUnit[]) {
+  const clock = { now };
+  const table = createStatusTable(() => clock.now);
+  table.update({
+    objects: [{ type: 'upsert', object: web }],
+    delta: { upserts: units, removes: [], diagnostics: new Map() },
+  });
+  return { clock, table };
+}
+
+function found(table: StatusTable): string[] {
+  const diagnostics = table.all.get('HTTPServer/default/web')?.diagnostics ?? [];
+  return diagnostics.map(({ severity, code, path, message }) => `${severity} ${code} ${path} ${message}`);
+}
+
+const soon = 'warning CertificateExpiring spec.certBase64 the certificate of a.test expires on 2027-01-31; renew it';
+
+describe('the expiry of a certificate', () => {
+  it('is reported 21 days ahead and again on expiry, as time passes', () => {
+    const { clock, table } = startTable(end - 21 * day, certificate('certBase64', end));
+    expect(found(table)).toEqual([]);
+    expect(table.update({ clock: true }).size).toBe(0);
+    clock.now = end - 21 * day + 1;
+    expect([...table.update({ clock: true }).keys()]).toEqual(['HTTPServer/default/web']);
+    expect(found(table)).toEqual([soon]);
+    clock.now = end - day;
+    // There is nothing to write, because the finding states the date.
+    expect(table.update({ clock: true }).size).toBe(0);
+    clock.now = end;
+    table.update({ clock: true });
+    expect(found(table)).toEqual([
+      'warning CertificateExpired spec.certBase64 the certificate of a.test expired on 2027-01-31; renew it',
+    ]);
+  });
+
+  it('is reported for each certificate at its field, and not after a renewal', () => {
+    const { table } = startTable(end - day, certificate('certs/a b', end), certificate('certs/x/y', end + 365 * day));
+    expect(found(table)).toEqual([soon.replace('spec.certBase64', 'spec.certs["a b"]')]);
+    const renewed = [certificate('certs/a b', end + 90 * day)];
+    table.update({ delta: { upserts: renewed, removes: [], diagnostics: new Map() } });
+    expect(found(table)).toEqual([]);
+  });
+
+  it('is no longer reported once the certificate is removed', () => {
+    const { table } = startTable(end - day, certificate('certBase64', end));
+    expect(found(table)).toEqual([soon]);
+    table.update({ delta: { upserts: [], removes: ['certificate/default/web/certBase64'], diagnostics: new Map() } });
+    expect(found(table)).toEqual([]);
+  });
+
+  it('is reported alongside the findings of compile, without hiding them', () => {
+    const { clock, table } = startTable(end - 30 * day, certificate('certBase64', end));
+    const object = { kind: 'HTTPServer', namespace: 'default', name: 'web' };
+    const other = { severity: 'error', code: 'InvalidField', object, path: 'spec.port', message: 'x' } as const;
+    table.update({ delta: { upserts: [], removes: [], diagnostics: new Map([['HTTPServer/default/web', [other]]]) } });
+    clock.now = end - day;
+    table.update({ clock: true });
+    expect(found(table)).toEqual(['error InvalidField spec.port x', soon]);
+  });
+
+  it('is checked along with its start, so a certificate that is not yet valid is reported', () => {
+    const { clock, table } = startTable(end - 60 * day, certificate('certBase64', end, end - 50 * day));
+    expect(found(table)[0]).toContain('is not valid before 2026-12-12');
+    clock.now = end - 49 * day;
+    table.update({ clock: true });
+    expect(found(table)).toEqual([]);
+  });
+});

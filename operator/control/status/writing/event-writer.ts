@@ -1,0 +1,200 @@
+// Writes Events about objects that get no conditions, objects that proxies reject, and unresponsive proxies
+// (proxy-events.ts). Each is created once. Events are best-effort: dropping one loses only a line of `kubectl
+// describe`, so their number is bounded (event-shares.ts).
+
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { Observed } from '#operator/kubernetes/watch/read-object.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
+import type { AckState } from '#operator/fleet/publish/acks.ts';
+import { type Condition, conditionReasons, conditionTypes } from '../conditions.ts';
+import type { ObjectStatus } from '../status.ts';
+import {
+  eventBody,
+  eventKey,
+  eventPrefix,
+  eventsPath,
+  isInvalid,
+  isNowhere,
+  isThere,
+  noteOf,
+  type Told,
+} from '#operator/kubernetes/writes/event-body.ts';
+import { EventShares } from './event-shares.ts';
+import { findingEvents, EventRateLimiter } from './finding-events.ts';
+import { ProxyEvents, type ProxyEventOptions } from './proxy-events.ts';
+import { hasAddresses } from './status-body.ts';
+import { type Attempt, nothing } from '#operator/kubernetes/writes/write-queue.ts';
+
+export interface EventOptions extends ProxyEventOptions {
+  readonly kinds: Kinds;
+  /** Findings that no condition shows. */
+  readonly unreported: (status: ObjectStatus) => readonly Diagnostic[];
+  readonly source: { observed(key: string): Observed | undefined };
+  /** Called when an Event of that namespace is dropped. */
+  readonly lost: (namespace: string) => void;
+}
+
+/** The maximum number of Events for one object at a time. */
+const maxPerObject = 10;
+const maxRemembered = 20_000;
+/**
+ * Milliseconds to wait for another gateway to give an Ingress its address. A gateway that does not read IngressClasses,
+ * such as a release with `watchNamespaces`, also serves classes that do not exist.
+ */
+const elsewhereMs = 30_000;
+/** Findings about an object that is often applied moments later, or served by a release that does not read classes. */
+const awaited: ReadonlySet<string> = new Set(['GatewayClassNotFound', 'ParentNotServed']);
+
+export class EventWriter implements Disposable {
+  private readonly options: EventOptions;
+  private readonly proxies: ProxyEvents;
+  /** Not created yet. */
+  private readonly pending: EventShares;
+  private readonly rateLimiter = new EventRateLimiter();
+  /** Keys of Events that were created or suppressed by the rate limit, oldest first. */
+  private readonly told = new Set<string>();
+  private readonly byObject = new Map<string, ReadonlySet<string>>();
+  /**
+   * Events that wait to see whether another gateway serves the Ingress, each with the function that cancels the wait.
+   */
+  private readonly doubted = new Map<string, () => void>();
+
+  constructor(options: EventOptions) {
+    this.options = options;
+    this.proxies = new ProxyEvents(options);
+    this.pending = new EventShares(options.mark, (_key, namespace) => options.lost(namespace));
+  }
+
+  /** Events dropped because the queues were full. */
+  get dropped(): number {
+    return this.pending.dropped;
+  }
+
+  /** Pending Events, excluding those about proxies. */
+  get waiting(): number {
+    return this.pending.size;
+  }
+
+  owns(key: string): boolean {
+    return key.startsWith(eventPrefix);
+  }
+
+  /** Starts a term as leader. Existing Events are unknown, so each costs one attempt to create it. */
+  begin(): void {
+    this.pending.clear();
+    this.proxies.begin();
+    this.told.clear();
+    this.byObject.clear();
+    this[Symbol.dispose]();
+  }
+
+  [Symbol.dispose](): void {
+    for (const cancel of this.doubted.values()) cancel();
+    this.doubted.clear();
+  }
+
+  look(key: string, status: ObjectStatus): void {
+    const observed = this.options.source.observed(key);
+    const kind = this.options.kinds.get(status.object.kind);
+    if (observed === undefined || kind === undefined) return;
+    const about = {
+      apiVersion: `${kind.group}/${kind.version}`,
+      uid: observed.uid,
+      ...status.object,
+      kind: kind.apiKind ?? kind.kind,
+    };
+    const events = new Map(
+      eventsOf(status, this.options.unreported(status), about).map((told) => [eventKey(told), told]),
+    );
+    const before = this.byObject.get(key);
+    if (events.size === 0 && before === undefined) return;
+    for (const gone of before ?? []) if (!events.has(gone)) this.forget(gone);
+    if (events.size === 0) this.byObject.delete(key);
+    else this.byObject.set(key, new Set(events.keys()));
+    for (const [name, told] of events) {
+      if (this.told.has(name) || this.pending.has(name)) continue;
+      if (told.reason === 'IngressClassNotFound' || awaited.has(told.reason)) this.doubt(key, name, told);
+      else if (this.rateLimiter.admits(told, this.options.clock.now())) this.pending.add(name, told);
+      else this.remember(name);
+    }
+  }
+
+  private doubt(key: string, name: string, told: Told): void {
+    if (this.doubted.has(name)) return;
+    const cancel = this.options.clock.timer(elsewhereMs, () => {
+      this.doubted.delete(name);
+      const status = this.options.source.observed(key)?.status ?? {};
+      if (!hasAddresses(status)) this.pending.add(name, told);
+    });
+    this.doubted.set(name, cancel);
+  }
+
+  /** Reports each proxy that does not acknowledge with an Event on its Pod. */
+  lookAtSessions(acks: AckState): void {
+    this.proxies.look(acks);
+  }
+
+  drop(key: string): void {
+    for (const name of this.byObject.get(key) ?? []) this.forget(name);
+    this.byObject.delete(key);
+  }
+
+  attempt(key: string): Attempt {
+    if (this.proxies.owns(key)) return this.proxies.attempt(key);
+    const told = this.pending.find(key);
+    return told === undefined ? nothing : { kind: 'write', run: () => this.create(key, told) };
+  }
+
+  private forget(key: string): void {
+    this.doubted.get(key)?.();
+    this.doubted.delete(key);
+    this.pending.remove(key);
+    this.told.delete(key);
+  }
+
+  private async create(key: string, told: Told): Promise<void> {
+    const { client, instance, wallClock } = this.options;
+    try {
+      await client.request({
+        method: 'POST',
+        path: eventsPath(told.about.namespace),
+        body: eventBody(key, told, { now: wallClock(), instance }),
+      });
+    } catch (error) {
+      // An Event that the API server will never accept must not block the others in its namespace.
+      if (isInvalid(error)) this.pending.remove(key);
+      if (!isThere(error) && !isNowhere(error)) throw error;
+    }
+    this.pending.remove(key);
+    this.remember(key);
+  }
+
+  private remember(key: string): void {
+    this.told.add(key);
+    const [oldest] = this.told;
+    if (this.told.size > maxRemembered && oldest !== undefined) this.told.delete(oldest);
+  }
+}
+
+/** Findings that no condition shows, and rejections by proxies. */
+function eventsOf({ conditions }: ObjectStatus, findings: readonly Diagnostic[], about: Told['about']): Told[] {
+  const events = findingEvents(findings, about);
+  const programmed = conditions.find(({ type }) => type === conditionTypes.programmed);
+  if (programmed !== undefined && isRejection(programmed)) {
+    // The count of rejecting proxies changes as acks arrive, and must not create another Event.
+    const note = noteOf(programmed.message.replace(/ \(\d+ of \d+ prox(y|ies)\)$/, ''));
+    events.push({ about, reason: programmed.reason, action: 'Program', note });
+  }
+  return events.slice(0, maxPerObject);
+}
+
+const noRejection: ReadonlySet<Condition['reason']> = new Set([
+  conditionReasons.noProxy,
+  conditionReasons.unused,
+  conditionReasons.refused,
+  conditionReasons.pending,
+]);
+
+function isRejection({ status, reason }: Condition): boolean {
+  return status === 'False' && !noRejection.has(reason);
+}

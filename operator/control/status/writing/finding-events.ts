@@ -1,0 +1,48 @@
+// The Events of an Ingress, which has no conditions. Almost every ingress-nginx Ingress has verdicts on its annotations
+// that need no action. These are rate-limited, so that a start with thousands of Ingresses does not flood the cluster.
+
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { noteOf, type Told } from '#operator/kubernetes/writes/event-body.ts';
+
+const normal: ReadonlySet<string> = new Set(['AnnotationsWork', 'AnnotationWithoutMeaning']);
+const rateLimited: ReadonlySet<string> = new Set([...normal, 'AnnotationDiffers']);
+
+/** Faults come first. Annotations that have no effect share one Event. */
+export function findingEvents(diagnostics: readonly Diagnostic[], about: Told['about']): Told[] {
+  const event = (reason: string, text: string): Told => ({
+    about,
+    reason,
+    action: 'Compile',
+    note: noteOf(text),
+    ...(normal.has(reason) ? { type: 'Normal' } : {}),
+  });
+  const events = diagnostics
+    .filter(({ code }) => code !== 'AnnotationWithoutMeaning' && code !== 'HostPending')
+    .toSorted((a, b) => Number(rateLimited.has(a.code)) - Number(rateLimited.has(b.code)))
+    .map(({ code, path, message }) => event(code, path === '' ? message : `${path}: ${message}`));
+  const meaningless = diagnostics.filter(({ code }) => code === 'AnnotationWithoutMeaning');
+  if (meaningless.length === 0) return events;
+  const sentences = [...Map.groupBy(meaningless, ({ message }) => message)].map(
+    ([message, same]) => `${same.map(({ path }) => path.slice(path.indexOf('/') + 1, -2)).join(', ')}: ${message}`,
+  );
+  return [...events, event('AnnotationWithoutMeaning', sentences.join('. '))];
+}
+
+export const verdictBurst = 300;
+const verdictsPerSecond = 2;
+
+/** A token bucket. Events about anything that is not served as written are never rate-limited. */
+export class EventRateLimiter {
+  private tokens = verdictBurst;
+  private refilled = -Infinity;
+
+  /** `now`: milliseconds. */
+  admits({ reason }: Told, now: number): boolean {
+    if (!rateLimited.has(reason)) return true;
+    this.tokens = Math.min(verdictBurst, this.tokens + ((now - this.refilled) / 1000) * verdictsPerSecond);
+    this.refilled = now;
+    if (this.tokens < 1) return false;
+    this.tokens--;
+    return true;
+  }
+}

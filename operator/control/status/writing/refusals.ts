@@ -1,0 +1,47 @@
+// Logs writes that the API server refuses: one line a minute per object kind and response, naming one object and
+// counting the others since the last line. Thousands of objects may be refused at once, until the cause is fixed.
+
+import { ApiError } from '#operator/kubernetes/client/client.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+
+const minuteMs = 60_000;
+/** There are few combinations of kind and response. Any above this limit share one line. */
+const maxTopics = 64;
+
+export class Refusals {
+  private readonly log: Log;
+  private readonly now: () => number;
+  private readonly topics = new Map<string, { at: number; untold: number }>();
+
+  /** `now`: monotonic milliseconds. */
+  constructor(log: Log, now: () => number) {
+    this.log = log;
+    this.now = now;
+  }
+
+  refused(key: string, error: unknown): void {
+    const status = error instanceof ApiError ? error.status : 0;
+    const kind = key.slice(0, key.indexOf('/'));
+    const told = { object: key, ...(status === 0 ? {} : { status }), err: error };
+    const missing = 'the API server has no status for this kind; install the CRDs of this version';
+    this.tell(`${kind} ${status}`, status === 404 ? missing : 'the API server rejected a status update', told);
+  }
+
+  /** Reports that an Event of that namespace was dropped because thousands are queued. */
+  lost(namespace: string): void {
+    this.tell('Event', 'too many Events to write; some are dropped', { namespace });
+  }
+
+  private tell(topic: string, message: string, fields: Readonly<Record<string, unknown>>): void {
+    const name = this.topics.has(topic) || this.topics.size < maxTopics ? topic : '';
+    const known = this.topics.get(name);
+    const now = this.now();
+    if (known !== undefined && now - known.at < minuteMs) {
+      known.untold++;
+      return;
+    }
+    this.topics.set(name, { at: now, untold: 0 });
+    const untold = known?.untold ?? 0;
+    this.log.warn({ ...fields, ...(untold === 0 ? {} : { untold }) }, message);
+  }
+}

@@ -1,0 +1,155 @@
+// Builds an object's `status` from its conditions and compares it with the stored one. Pure; the time is passed in.
+// Only our own entries are compared, since those of another class belong to another operator.
+//
+//   HTTPServer                        status: {conditions: […]}
+//   FunctionSpec                      status: {conditions: […], url, …}
+//   Pipeline, Filter, GlobalFilter    status: {classes: [{className, conditions: […]}], conditions: […]}
+//
+// `conditions` beside `classes` are for `kubectl wait` and the like. Whose they are is decided without knowing which other
+// releases still exist: every operator whose proxies have judged the object corrects them until they agree with its own.
+// An operator whose proxies have not does so only while no other class has judged the object as it is now.
+
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { ResourceKind } from '#operator/resources/kind.ts';
+import { type Condition, conditionReasons, conditionTypes, shortened } from '../conditions.ts';
+
+/** A condition as sent to the API server. */
+interface WrittenCondition extends Condition {
+  /** RFC 3339, seconds. */
+  readonly lastTransitionTime: string;
+}
+
+const typeNames: ReadonlySet<string> = new Set(Object.values(conditionTypes));
+const statuses: ReadonlySet<unknown> = new Set(['True', 'False', 'Unknown']);
+
+interface About {
+  readonly kind: ResourceKind | undefined;
+  readonly className: string;
+  readonly present: Mapping;
+  /** Milliseconds since 1970. */
+  readonly now: number;
+  /** Whether the kind's CRD has `conditions` next to `classes`. */
+  readonly summed?: boolean;
+  /** The rest of `status`, for kinds that have more than conditions. */
+  readonly fields?: Mapping | undefined;
+}
+
+/** The `status` to apply, or null if it is up to date. */
+export function conditionsBody(
+  conditions: readonly Condition[],
+  { kind, className, present, now, summed = true, fields }: About,
+): Mapping | null {
+  const before = presentConditions(kind, className, present);
+  const time = `${new Date(now).toISOString().slice(0, 19)}Z`;
+  const written = conditions.map((condition): WrittenCondition => {
+    const message = shortened(condition.message);
+    const former = before.find(({ type }) => type === condition.type);
+    const kept = former !== undefined && former.status === condition.status && former.lastTransitionTime !== '';
+    return { ...condition, message, lastTransitionTime: kept ? former.lastTransitionTime : time };
+  });
+  const same = sameConditions(before, written);
+  if (hasOneClass(kind)) {
+    const { conditions: _conditions, ...rest } = present;
+    const isThere = same && (fields === undefined || sameValue(rest, fields));
+    return isThere ? null : { ...fields, conditions: written };
+  }
+  const others = listOf(present['classes']).filter((each) => each['className'] !== className);
+  const generation = Math.max(...written.map(({ observedGeneration }) => observedGeneration));
+  const decides =
+    hasVerdict(written, generation) || !others.some((each) => hasVerdict(readConditions(each), generation));
+  if (same && (!summed || !decides || agree(readConditions(present), written))) return null;
+  return { classes: [{ className, conditions: written }], ...(summed && decides ? { conditions: written } : {}) };
+}
+
+/** Whether objects of the kind name the class that serves them. */
+export function hasOneClass(kind: ResourceKind | undefined): boolean {
+  return kind?.status === 'conditions';
+}
+
+/** Reasons that do not describe the object itself, only that no proxy runs it (yet). */
+export const aboutProxies: ReadonlySet<Condition['reason']> = new Set([
+  conditionReasons.pending,
+  conditionReasons.noProxy,
+  conditionReasons.unused,
+]);
+
+function hasVerdict(conditions: readonly Condition[], generation: number): boolean {
+  const programmed = conditions.find(({ type }) => type === conditionTypes.programmed);
+  return programmed?.observedGeneration === generation && !aboutProxies.has(programmed.reason);
+}
+
+/** The wording may differ, because two operators that agree must not overwrite each other. */
+function agree(stated: readonly Condition[], wanted: readonly Condition[]): boolean {
+  return wanted.every(({ type, status, observedGeneration }) =>
+    stated.some(
+      (each) => each.type === type && each.status === status && each.observedGeneration === observedGeneration,
+    ),
+  );
+}
+
+function sameConditions(before: readonly Condition[], wanted: readonly Condition[]): boolean {
+  return (
+    before.length === wanted.length &&
+    wanted.every((condition) => before.some((former) => sameCondition(former, condition)))
+  );
+}
+
+/** Our conditions as stored in the object. Foreign and unreadable conditions are left out. */
+export function presentConditions(
+  kind: ResourceKind | undefined,
+  className: string,
+  status: Mapping,
+): readonly WrittenCondition[] {
+  const entry = hasOneClass(kind) ? status : listOf(status['classes']).find((each) => each['className'] === className);
+  return readConditions(entry);
+}
+
+export function readConditions(entry: Mapping | undefined): readonly WrittenCondition[] {
+  return listOf(entry?.['conditions']).flatMap((each) => {
+    const { type, status: value, observedGeneration } = each;
+    if (typeof type !== 'string' || !typeNames.has(type) || !statuses.has(value)) return [];
+    const texts = { reason: textOf(each['reason']), message: textOf(each['message']) };
+    const lastTransitionTime = textOf(each['lastTransitionTime']);
+    const generation = typeof observedGeneration === 'number' ? observedGeneration : 0;
+    // Checked above. The brands only distinguish the strings.
+    return [
+      {
+        type,
+        status: value,
+        ...texts,
+        observedGeneration: generation,
+        lastTransitionTime,
+      } as unknown as WrittenCondition,
+    ];
+  });
+}
+
+export function hasAddresses(status: Mapping): boolean {
+  return presentAddresses(status).length > 0 || listOf(status['addresses']).length > 0;
+}
+
+/** The stored addresses, with their fields in our order. */
+export function presentAddresses(status: Mapping): readonly Mapping[] {
+  const { loadBalancer } = status;
+  const balancer = typeof loadBalancer === 'object' && loadBalancer !== null ? (loadBalancer as Mapping) : {};
+  return listOf(balancer['ingress']);
+}
+
+export function sameCondition(a: Condition, b: Condition): boolean {
+  return (
+    a.type === b.type &&
+    a.status === b.status &&
+    a.reason === b.reason &&
+    a.message === b.message &&
+    a.observedGeneration === b.observedGeneration
+  );
+}
+
+function listOf(value: unknown): readonly Mapping[] {
+  return Array.isArray(value) ? value.filter((each) => typeof each === 'object' && each !== null) : [];
+}
+
+function textOf(value: unknown): string {
+  return typeof value === 'string' ? value : '';
+}

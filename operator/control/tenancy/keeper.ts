@@ -1,0 +1,240 @@
+// Keeps the record of host holders in sync with the claims that compile finds valid.
+//
+//   storage ──shards──▶ compile ──valid claims──▶ keeper ──leader only──▶ storage
+//
+// Every replica reads the record and measures how long an entry has had no claim, so a change of leader does not reset
+// that time. A restart does reset it, which only keeps a host for longer. A deleted or damaged shard is rewritten as it
+// was last seen.
+
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import type { HostClaim } from '#operator/compile/result.ts';
+import { areaText } from '#operator/compile/tenancy/areas.ts';
+import { type HostEntry, type RecordShard, releaseMinutes, shardOf } from '#operator/compile/tenancy/record.ts';
+import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
+import { maxAttempts, nextRound, parseShard, planShard, reassigned, type Reassignment } from './shard.ts';
+
+export interface ShardStorage {
+  /** For messages. */
+  readonly name: string;
+  /** `` = there is none; undefined = it cannot be read. */
+  text(): string | undefined;
+  /** Returns false if another writer came first. */
+  write(text: string): Promise<boolean>;
+  onChange(listener: () => void): unknown;
+}
+
+interface KeeperDeps {
+  /** By index of the shard. */
+  readonly storage: readonly ShardStorage[];
+  readonly leadership: Leadership;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly log: Log;
+}
+
+interface Slot {
+  readonly storage: ShardStorage;
+  /** The shard as last read; null if it has never been read. */
+  shard: RecordShard | null;
+  text: string | undefined;
+  /** The storage has `shard`. */
+  isStored: boolean;
+  isDirty: boolean;
+  readonly claims: Map<string, HostClaim>;
+  /** When each entry lost its last valid claim. Keyed by order and area, so that an assignment resets the time. */
+  unclaimed: Map<string, number>;
+}
+
+const releaseMs = releaseMinutes * 60_000;
+const retryMs = 1_000;
+const maxRetryMs = 30_000;
+
+export class HostKeeper implements Disposable {
+  failedWrites = 0;
+  private readonly deps: KeeperDeps;
+  private readonly slots: readonly Slot[];
+  private tell: (index: number, shard: RecordShard) => void = () => undefined;
+  private state: 'new' | 'idle' | 'writing' | 'ended' = 'new';
+  private failures = 0;
+  private next: { readonly at: number; readonly cancel: () => void } | null = null;
+
+  constructor(deps: KeeperDeps) {
+    this.deps = deps;
+    this.slots = deps.storage.map((storage) => ({
+      storage,
+      shard: null,
+      text: undefined,
+      isStored: false,
+      isDirty: true,
+      claims: new Map(),
+      unclaimed: new Map(),
+    }));
+    for (const [index, slot] of this.slots.entries()) {
+      slot.storage.onChange(() => this.read(slot, index));
+      this.read(slot, index);
+    }
+    deps.leadership.onChange(() => this.schedule(0));
+  }
+
+  get shards(): (RecordShard | null)[] {
+    return this.slots.map(({ shard }) => shard);
+  }
+
+  /** Host counts. */
+  get counts(): Record<'held' | 'reserved' | 'unrecorded', number> {
+    const counts = { held: 0, reserved: 0, unrecorded: 0 };
+    for (const { shard, claims } of this.slots) {
+      const held = shard?.hosts.filter((entry) => isClaimed(claims, entry)).length ?? 0;
+      counts.held += held;
+      counts.reserved += (shard?.hosts.length ?? 0) - held;
+      counts.unrecorded += claims.size - (shard?.hosts.filter(({ area }) => claims.has(area)).length ?? 0);
+    }
+    return counts;
+  }
+
+  /** Calls `tell` with each shard, now and when it changes. Once started, compile must have the shard when `tell` returns. */
+  follow(tell: (index: number, shard: RecordShard) => void): void {
+    this.tell = tell;
+    for (const [index, { shard }] of this.slots.entries()) if (shard !== null) tell(index, shard);
+  }
+
+  take(claims: ReadonlyMap<string, HostClaim | null>): void {
+    for (const [area, claim] of claims) {
+      const slot = this.slots[shardOf(area)];
+      if (slot === undefined || sameValue(slot.claims.get(area) ?? null, claim)) continue;
+      if (claim === null) slot.claims.delete(area);
+      else slot.claims.set(area, claim);
+      slot.isDirty = true;
+      this.schedule(0);
+    }
+  }
+
+  /**
+   * Call after the initial compile, because until then a missing claim means nothing. Resolves after the first writes.
+   */
+  start(): Promise<void> {
+    this.state = 'idle';
+    return this.pass();
+  }
+
+  async reassign(asked: Reassignment): Promise<void> {
+    const slot = this.slots[shardOf(asked.area)];
+    for (let attempt = 0; attempt < maxAttempts && slot?.shard != null; attempt++) {
+      if (await slot.storage.write(JSON.stringify(reassigned(slot.shard, asked, nextRound(this.shards))))) return;
+    }
+    throw new Error('the record of host holders is being written; try again');
+  }
+
+  [Symbol.dispose](): void {
+    this.state = 'ended';
+    this.next?.cancel();
+  }
+
+  private read(slot: Slot, index: number): void {
+    const text = slot.storage.text();
+    if (text === slot.text || this.state === 'ended') return;
+    const shard = text === undefined ? null : parseShard(text);
+    if (shard === null && text !== undefined && (text !== '' || slot.isStored)) {
+      const fields = { shard: slot.storage.name };
+      this.deps.log.warn(
+        fields,
+        'a part of the record of host holders is missing or invalid; the leader writes it again',
+      );
+    }
+    slot.text = text;
+    slot.isStored = shard !== null;
+    slot.isDirty = true;
+    if (shard !== null) {
+      if (slot.shard !== null) this.logChanges(slot.shard, shard);
+      slot.shard = shard;
+      this.tell(index, shard);
+    }
+    this.schedule(0);
+  }
+
+  private logChanges(before: RecordShard, after: RecordShard): void {
+    const now = new Map(after.hosts.map(({ area, holder }) => [area, holder.namespace]));
+    for (const { area, holder } of before.hosts) {
+      const to = now.get(area);
+      if (to === holder.namespace) continue;
+      const message = to === undefined ? 'host was released' : 'host was assigned to another namespace';
+      this.deps.log.info({ host: areaText(area), from: holder.namespace, to }, message);
+    }
+  }
+
+  /** A pass that is running schedules the next one itself. */
+  private schedule(ms: number): void {
+    const { clock } = this.deps;
+    const at = clock.now() + ms;
+    if (this.state !== 'idle' || (this.next !== null && (this.next.at <= at || this.failures > 0))) return;
+    this.next?.cancel();
+    this.next = { at, cancel: clock.timer(ms, () => void this.pass()) };
+  }
+
+  /** Plans all shards from one state of compile, so that claims which arrive together keep their order by age. */
+  private async pass(): Promise<void> {
+    const { clock, leadership, random } = this.deps;
+    this.next = null;
+    this.state = 'writing';
+    const now = clock.now();
+    const due = this.slots.filter((slot) => slot.isDirty || releaseTime(slot) <= now);
+    for (const slot of due) noteUnclaimed(slot, now);
+    const mayWrite = leadership.mayWrite();
+    const round = mayWrite ? nextRound(this.shards) : 0;
+    const results = mayWrite ? await Promise.all(due.map((slot) => this.write(slot, round, now))) : [];
+    if (this.state !== 'writing') return;
+    this.state = 'idle';
+    this.failures = results.includes(false) ? this.failures + 1 : 0;
+    if (this.failures > 0)
+      this.schedule(Math.min(maxRetryMs, retryMs * 2 ** (this.failures - 1)) * (0.5 + random() / 2));
+    // A leader whose renewal is late may write again without a change of leadership.
+    else if (!mayWrite && leadership.leading) this.schedule(retryMs);
+    else if (mayWrite) {
+      const at = Math.min(...this.slots.map((slot) => (slot.isDirty ? now : releaseTime(slot))));
+      if (Number.isFinite(at)) this.schedule(Math.max(0, at - clock.now()));
+    }
+  }
+
+  /** Returns false if the write must be retried. */
+  private async write(slot: Slot, round: number, now: number): Promise<boolean> {
+    const { storage, shard, claims, unclaimed } = slot;
+    slot.isDirty = false;
+    if (slot.text === undefined) {
+      unclaimed.clear();
+      return true;
+    }
+    const isReleased = (entry: HostEntry): boolean => (unclaimed.get(idOf(entry)) ?? now) + releaseMs <= now;
+    const planned = planShard(shard, { claims, isReleased, round });
+    if (slot.isStored && sameValue(planned, shard)) return true;
+    try {
+      if (await storage.write(JSON.stringify(planned))) return true;
+    } catch (error) {
+      this.failedWrites++;
+      const fields = { shard: storage.name, err: error };
+      const effect = shard === null ? 'an older object can take the host of another namespace' : 'new hosts wait';
+      this.deps.log.error(fields, `cannot write the record of host holders; until it succeeds, ${effect}`);
+    }
+    slot.isDirty = true;
+    return false;
+  }
+}
+
+function idOf({ order, area }: HostEntry): string {
+  return `${order} ${area}`;
+}
+
+function isClaimed(claims: Slot['claims'], { area, holder }: HostEntry): boolean {
+  return claims.get(area)?.object.namespace === holder.namespace;
+}
+
+function noteUnclaimed(slot: Slot, now: number): void {
+  const ids = slot.shard?.hosts.filter((entry) => !isClaimed(slot.claims, entry)).map(idOf);
+  slot.unclaimed = new Map(ids?.map((id) => [id, slot.unclaimed.get(id) ?? now]));
+}
+
+/** Infinite if no entry waits for its release. */
+function releaseTime({ unclaimed }: Slot): number {
+  return [...unclaimed.values()].reduce((first, since) => Math.min(first, since), Number.POSITIVE_INFINITY) + releaseMs;
+}

@@ -1,0 +1,48 @@
+// Go cannot tell `0` and `""` from an absent field, so files for Easegress use them to mean "the default". This removes them
+// from objects in Easegress's own form, but only where the field is optional and would refuse the value.
+
+import { z } from 'zod';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
+import { absenceOf, metaOf, shapeOf, unwrap } from '#proxy/common/primitives/schema/shape.ts';
+
+export function withoutZeroValues(schema: z.ZodType, value: Mapping): Mapping {
+  const fields = fieldsOf(schema, value);
+  return Object.fromEntries(
+    Object.entries(value).flatMap(([name, member]) => {
+      const field = Object.hasOwn(fields, name) ? fields[name] : undefined;
+      if (field === undefined) return [[name, member]];
+      return meansAbsent(field, member) ? [] : [[name, cleaned(field, member)]];
+    }),
+  );
+}
+
+function fieldsOf(schema: z.ZodType | undefined, value: Mapping): Readonly<Record<string, z.ZodType>> {
+  const shape = schema === undefined ? null : shapeOf(schema);
+  if (shape?.type === 'choice') return fieldsOf(shape.options.get(textOf(value[shape.key])), value);
+  if (shape?.type !== 'object') return {};
+  const isFilter = shape.unknown === 'keep' && 'kind' in shape.fields;
+  return isFilter ? fieldsOf(filterSchemas.get(textOf(value['kind']))?.spec, value) : shape.fields;
+}
+
+function meansAbsent(field: z.ZodType, value: unknown): boolean {
+  if (value !== 0 && value !== '') return false;
+  const { protects, secret } = metaOf(field);
+  if (protects || secret || !absenceOf(field).optional) return false;
+  // A value of another type, such as `timeout: 0`, is a mistake in Go too.
+  const bare = unwrap(field);
+  const type = bare instanceof z.ZodLiteral ? typeof bare.def.values[0] : bare.type === 'enum' ? 'string' : bare.type;
+  return type === typeof value && !field.safeParse(value).success;
+}
+
+function cleaned(schema: z.ZodType, value: unknown): unknown {
+  const shape = shapeOf(schema);
+  if (shape.type === 'list' && Array.isArray(value)) return value.map((item) => cleaned(shape.item, item));
+  // Inside a restriction such as `jwt`, an empty value may be an unset template variable, so it stays an error.
+  const isPipeline = shape.type === 'object' && 'filters' in shape.fields;
+  return isMapping(value) && (isPipeline || !metaOf(schema).protects) ? withoutZeroValues(schema, value) : value;
+}
+
+function textOf(value: unknown): string {
+  return typeof value === 'string' ? value : '';
+}

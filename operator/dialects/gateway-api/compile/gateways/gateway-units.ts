@@ -1,0 +1,234 @@
+// The units and facts of a Gateway: its own ports, and for each HTTPS port its certificates and an owner without rules
+// that holds them. Routes bring their own owners.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { GatewaySpec } from '#operator/dialects/gateway-api/resources/gateway.ts';
+import { defaultFleet } from '#operator/dialects/gateway-api/resources/placement.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import { emit, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
+import { fleetInput } from '#operator/compile/listeners/fleet.ts';
+import { type GatewayFacts, isUsable, type ListenerFacts, type WantedService } from '../facts.ts';
+import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import { ownerContent } from '#operator/dialects/ingress/compile/hosts.ts';
+import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
+import { objects, type Parsed, portClaims } from '#operator/compile/engine/inputs.ts';
+import { namedDefault } from '#operator/compile/listeners/listeners.ts';
+import { listenerContent, listenerOf } from '#operator/compile/listeners/port-settings.ts';
+import type { CompiledUnit } from '#operator/compile/result.ts';
+import { attachmentCell } from '../routes/attach.ts';
+import { gatewayRoutes } from '../claims.ts';
+import { classOf, missingClassRemedy } from './classes.ts';
+import { clientCertificateCell } from './client-certificate.ts';
+import { allListeners, type GatewayState, gatewayStateCell, isAccepted, type ListenerState } from './gateways.ts';
+import { certificateName, listenerCertificates } from './listener-certificates.ts';
+import { lostHostname } from './listener-tenancy.ts';
+import { findGateway, ownPortSettings, portOfGateways } from './port-settings.ts';
+
+const nothing: Output = { units: [], diagnostics: [] };
+
+/** Key: the object key. */
+export const gatewayCell: CellKind<Output> = {
+  name: 'gateway',
+  level: levels.routes,
+  same: sameOutput,
+  compute(objectKey, read) {
+    const key = objectKey.slice(objectKey.indexOf('/') + 1);
+    const parsed = findGateway(read, key);
+    if (parsed === null || parsed.object === null) return { units: [], diagnostics: parsed?.diagnostics ?? [] };
+    const { spec } = parsed.object;
+    const state = read.get(gatewayStateCell, key);
+    if (state === null) return { units: [], diagnostics: missingClass(read, parsed, spec) };
+    read.hold(gatewayUnitsCell, key);
+    const identity = read.get(clientCertificateCell, key);
+    const fault = identity !== null && 'reason' in identity ? identity : null;
+    const { listeners, lost } = listenerFacts(read, parsed, state.listeners);
+    const attachedSets = state.refused === undefined ? countAttached(read, state) : 0;
+    const facts: GatewayFacts = {
+      kind: 'gateway',
+      refused: state.refused,
+      unresolved: fault === null ? undefined : { reason: fault.reason, message: fault.diagnostic.message },
+      unserved: state.unserved,
+      ownAddresses: state.placement.kind === 'separate',
+      service: serviceOf(state, spec),
+      insecureFrontend: allListeners(state).some(({ clients }) => clients.clientAuth === 'requested'),
+      listeners,
+      ...(attachedSets === 0 ? {} : { attachedSets }),
+    };
+    const diagnostics = [...parsed.diagnostics, ...state.diagnostics, ...withoutEffect(parsed, spec, state), ...lost];
+    if (fault !== null) diagnostics.push(fault.diagnostic);
+    return { units: [], diagnostics, facts };
+  },
+};
+
+/** For a Gateway or ListenerSet. `lost`: the findings about hostnames that other tenants hold. */
+export function listenerFacts(
+  read: Reader,
+  holder: Parsed,
+  states: readonly ListenerState[],
+): { readonly listeners: ListenerFacts[]; readonly lost: Diagnostic[] } {
+  const counts = new Map(read.get(attachedCell, keyOf(holder.source.origin)));
+  const lost = states.map((listener, index) => lostHostname(read, holder, listener, index));
+  const faults = lost.map((finding) => (finding?.code === 'HostPending' ? null : finding));
+  return {
+    listeners: states.map((each, index) => factsOf(each, counts.get(each.spec.name) ?? 0, faults[index] ?? null)),
+    lost: lost.filter((finding) => finding !== null),
+  };
+}
+
+function countAttached(read: Reader, { sets }: GatewayState): number {
+  return Object.entries(sets).filter(([key, { listeners }]) => {
+    const set = read.get(objects, key);
+    return set !== null && listenerFacts(read, set, listeners).listeners.some(isUsable);
+  }).length;
+}
+
+function factsOf({ facts, served }: ListenerState, attachedRoutes: number, lost: Diagnostic | null): ListenerFacts {
+  const refused = lost === null ? facts.refused : { reason: 'PortUnavailable' as const, message: lost.message };
+  const isServed = refused === undefined && facts.unresolved?.reason !== 'InvalidCertificateRef';
+  return { ...facts, refused, attachedRoutes, unit: isServed ? (served?.unit ?? null) : null };
+}
+
+function missingClass(read: Reader, { source }: Parsed, { gatewayClassName }: GatewaySpec): Diagnostic[] {
+  const options = read.get(ingressOptions, '');
+  const { classByName, classless } = options;
+  // Without permission to read classes, a missing one cannot be detected.
+  if ((classByName && !classless) || classOf(read, gatewayClassName).state !== 'missing') return [];
+  const message = `GatewayClass ${gatewayClassName} does not exist; ${missingClassRemedy(gatewayClassName, options)}`;
+  return [diagnostic('GatewayClassNotFound', source.origin, 'spec.gatewayClassName', message)];
+}
+
+function withoutEffect({ source }: Parsed, { infrastructure }: GatewaySpec, { placement }: GatewayState): Diagnostic[] {
+  const stated = Object.keys({ ...infrastructure?.labels, ...infrastructure?.annotations });
+  if (placement.kind === 'separate' || stated.length === 0) return [];
+  const message = `the Gateway has no Service of its own, so ${stated[0]} is set nowhere; in a cluster, use a GatewayClass with the placement \`separate\``;
+  return [diagnostic('InfrastructureIgnored', source.origin, 'spec.infrastructure', message)];
+}
+
+function serviceOf(state: GatewayState, spec: GatewaySpec): WantedService | undefined {
+  const { placement, refused } = state;
+  const ports = [
+    ...new Set(
+      allListeners(state)
+        .filter(isAccepted)
+        .map((listener) => listener.spec.port),
+    ),
+  ];
+  if (placement.kind === 'shared' || refused !== undefined || ports.length === 0) return undefined;
+  const { labels = {}, annotations = {} } = spec.infrastructure ?? {};
+  const addresses = spec.addresses.map(({ value }) => value).filter((value) => value !== '');
+  return { fleet: placement.fleet, ports, addresses, labels, annotations };
+}
+
+/** Route counts by listener. Key: the object key of a Gateway or ListenerSet. */
+const attachedCell: CellKind<readonly (readonly [listener: string, routes: number])[]> = {
+  name: 'gateway-attached',
+  level: levels.hosts,
+  same: sameValue,
+  compute(key, read) {
+    const counts = new Map<string, number>();
+    for (const [, route] of read.get(gatewayRoutes, key)?.entries() ?? []) {
+      if (!read.get(validRouteCell, route)) continue;
+      const { parents } = read.get(attachmentCell, route);
+      const names = new Set(parents.flatMap(({ parent, sections }) => (parent === key ? sections : [])));
+      for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
+    }
+    return [...counts];
+  },
+};
+
+/** A separate cell, so that editing one route does not recount all routes. Key: the object key. */
+const validRouteCell: CellKind<boolean> = {
+  name: 'gateway-route-valid',
+  level: levels.lookups,
+  same: (before, after) => before === after,
+  compute(key, read) {
+    const object = read.get(objects, key)?.object;
+    return (object?.kind === 'HTTPRoute' || object?.kind === 'GRPCRoute') && object.spec.fault === null;
+  },
+};
+
+/** Key: `namespace/name` of the Gateway. */
+const gatewayUnitsCell: CellKind<Output> = {
+  name: 'gateway-units',
+  level: levels.servers,
+  same: sameOutput,
+  compute(key, read) {
+    const parsed = findGateway(read, key);
+    const state = read.get(gatewayStateCell, key);
+    if (state === null || parsed === null) return nothing;
+    return {
+      units: [...ownPorts(read, state, parsed.source), ...certificateUnits(read, parsed, state.listeners)],
+      diagnostics: [],
+    };
+  },
+};
+
+/** For each HTTPS port of a Gateway or ListenerSet: its certificates, and the owner that holds them. */
+export function certificateUnits(read: Reader, holder: Parsed, states: readonly ListenerState[]): CompiledUnit[] {
+  const { object, source } = holder;
+  const { namespace, name } = source.origin;
+  const secure = states.flatMap((listener, index) => {
+    const { served, secrets } = listener;
+    const isSecure = served?.scheme === 'https' && lostHostname(read, holder, listener, index) === null;
+    return isSecure ? [{ served, secrets }] : [];
+  });
+  const precedence = { rank: 1, createdAt: object?.createdAt ?? '', key: `${namespace}/${name}` };
+  return [...Map.groupBy(secure, ({ served }) => served.unit)].flatMap(([unit, listeners]) => {
+    const certificates = listeners.flatMap(({ served, secrets }) =>
+      listenerCertificates(read, served, secrets, source),
+    );
+    const content = {
+      ...ownerContent(unit, precedence, []),
+      certificates: certificates.map((each) => each.unit.name),
+      serverNames: listeners.map(({ served }) => served.hostname),
+    };
+    return [
+      ...certificates,
+      emit('owner', `owner/${keyOf(source.origin)}/${listeners[0]?.served.port}`, content, [source]),
+    ];
+  });
+}
+
+function ownPorts(read: Reader, state: GatewayState, source: Source): CompiledUnit[] {
+  const units = new Map<number, CompiledUnit>();
+  const listeners = allListeners(state);
+  for (const { served, bindPort, clients } of listeners) {
+    if (served?.placement.kind !== 'separate' || bindPort === null || units.has(bindPort)) continue;
+    const inherited = ownPortSettings(read, served.scheme === 'https', clients);
+    // Other fleets have different peers, which their proxies' flags specify.
+    const settings =
+      served.placement.fleet === defaultFleet ? inherited : { ...inherited, trustedPeers: '', proxyProtocolFrom: '' };
+    const content = listenerContent(bindPort, settings, defaultCertificate(listeners, served.port));
+    units.set(bindPort, emit('listener', served.unit, { ...content, audience: served.placement.fleet }, [source]));
+  }
+  return [...units.values()];
+}
+
+/** Clients without a known server name get the first certificate of the listener without a hostname. */
+function defaultCertificate(listeners: readonly ListenerState[], port: number): string | null {
+  for (const { served, secrets } of listeners) {
+    const [first] = secrets;
+    if (served?.port === port && served.hostname === '' && first !== undefined) return certificateName(served, first);
+  }
+  return null;
+}
+
+/** The listener unit of a folder's port whose settings come from a Gateway. Key: the port. */
+export const gatewayPortCell: CellKind<Output> = {
+  name: 'gateway-port',
+  level: levels.routes,
+  same: sameOutput,
+  compute(key, read) {
+    if (read.get(fleetInput, '') !== null || read.get(portClaims, key) !== null) return nothing;
+    const opened = portOfGateways(read, key);
+    const source = opened === null ? undefined : findGateway(read, opened.gateway)?.source;
+    if (opened === null || source === undefined) return nothing;
+    const port = Number(key);
+    const { gateway, settings } = opened;
+    const listeners = allListeners(read.get(gatewayStateCell, gateway) ?? { listeners: [], sets: {} });
+    const certificate = settings.https ? (defaultCertificate(listeners, port) ?? namedDefault(read)) : null;
+    const content = listenerContent(port, settings, certificate);
+    return { units: [emit('listener', listenerOf(port, ''), content, [source])], diagnostics: [] };
+  },
+};

@@ -1,0 +1,58 @@
+// Settings of the ports that Gateways open: their own ports in a cluster, and in a folder the ports without an HTTPServer.
+
+import type { TlsContent } from '#proxy/common/contract/units/units.ts';
+import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { defaultKeepAlive } from '#operator/resources/http-server/http-server.ts';
+import { fleetPort } from '#operator/compile/listeners/fleet.ts';
+import type { Reader } from '#operator/compile/engine/graph.ts';
+import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
+import { find, type Parsed, type PortSettings } from '#operator/compile/engine/inputs.ts';
+import { portSettingsOf } from '#operator/compile/listeners/port-settings.ts';
+import { gatewayPorts } from '../claims.ts';
+import { classOf } from './classes.ts';
+import { type ClientValidation, clientValidationOf, lacksAuthority, noValidation } from './client-validation.ts';
+import { conflictOf, gatewayRefusal, listenerRefusal } from './listener-rules.ts';
+import { setListeners } from './listener-sets.ts';
+
+/** `key`: `namespace/name`. */
+export function findGateway(read: Reader, key: string): Parsed<'Gateway'> | null {
+  const slash = key.indexOf('/');
+  return find(read, 'Gateway', key.slice(0, slash), key.slice(slash + 1));
+}
+
+const defaults = { keepAlive: true, keepAliveTimeout: defaultKeepAlive, maxConnections: 10_240 };
+
+/** Limits, trusted peers and the TLS policy come from the fleet's Ingress port with the same protocol. */
+export function ownPortSettings(read: Reader, https: boolean, { clientAuth, ca }: ClientValidation): PortSettings {
+  const model = fleetPort(read, String(read.get(ingressOptions, '')[https ? 'https' : 'http'])) ?? defaults;
+  const fixed = { address: '', https, http3: false, refused: false, clientCa: '', clientCrl: '' };
+  const settings = portSettingsOf({ ...model, ...fixed });
+  if (clientAuth === 'none') return settings;
+  // portSettingsOf() wrote this JSON.
+  const tls = canonicalJson({ ...(JSON.parse(settings.tls) as TlsContent), clientAuth, ca });
+  return { ...settings, clientAuth, caCertBase64: ca, tls };
+}
+
+/** In a folder, the oldest Gateway with a valid listener on the port decides its settings. Reads only inputs. */
+export function portOfGateways(
+  read: Reader,
+  port: string,
+): { gateway: string; title: string; settings: PortSettings } | null {
+  const ingress = read.get(ingressOptions, '');
+  if (port === String(ingress.private)) return null;
+  for (const [, gateway] of read.get(gatewayPorts, port)?.entries() ?? []) {
+    const { object, source } = findGateway(read, gateway) ?? {};
+    if (object === undefined || object === null || source === undefined) continue;
+    const { spec } = object;
+    if (classOf(read, spec.gatewayClassName).state !== 'ours' || gatewayRefusal(spec) !== null) continue;
+    if (spec.addresses.some(({ value }) => value !== '')) continue;
+    const all = [...spec.listeners.filter((each) => conflictOf(each, spec) === null), ...setListeners(read, object)];
+    const listener = all.find((each) => String(each.port) === port && listenerRefusal(each) === null);
+    if (listener === undefined) continue;
+    const https = listener.protocol === 'HTTPS';
+    const clients = https ? clientValidationOf(read, source.origin, spec, listener.port) : noValidation;
+    if (!lacksAuthority(clients))
+      return { gateway, title: `Gateway ${gateway}`, settings: ownPortSettings(read, https, clients) };
+  }
+  return null;
+}

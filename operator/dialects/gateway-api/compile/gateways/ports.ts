@@ -1,0 +1,64 @@
+// Finds the listener unit for a listener of a Gateway. A shared Gateway uses a port of the fleet or the folder, and must
+// agree with its settings. A separate one binds the port that the leader has recorded in the Gateway's Service.
+
+import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { gatewayServiceName, isGatewayService } from '#operator/dialects/gateway-api/resources/placement.ts';
+import { fleetInput } from '#operator/compile/listeners/fleet.ts';
+import type { Reader } from '#operator/compile/engine/graph.ts';
+import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
+import { find } from '#operator/compile/engine/inputs.ts';
+import { deciderOf, settingsOf } from '#operator/compile/listeners/listeners.ts';
+import { listenerOf } from '#operator/compile/listeners/port-settings.ts';
+import { allocatedPorts } from '../claims.ts';
+import type { ClientValidation } from './client-validation.ts';
+import { gatewayOptions } from '../options.ts';
+
+export interface WantedPort {
+  readonly port: number;
+  readonly https: boolean;
+  readonly clients: ClientValidation;
+}
+
+export function sharedPort(read: Reader, wanted: WantedPort): { unit: string } | { unavailable: string } {
+  const { port, https, clients } = wanted;
+  const ofFleet = read.get(fleetInput, '') !== null;
+  const separate = ofFleet ? ', or use a GatewayClass with the placement `separate`' : '';
+  if (port === read.get(ingressOptions, '').private) {
+    return { unavailable: `port ${port} is the private port for clients inside the cluster; choose another port` };
+  }
+  const settings = settingsOf(read, String(port));
+  if (settings === null) {
+    const line = `- {name: port-${port}, port: ${port}${https ? ', https: true' : ''}}`;
+    const unavailable = ofFleet
+      ? `proxies do not listen on port ${port}; add \`${line}\` to \`proxy.ports\` in the values of the chart${separate}`
+      : `an HTTPServer with errors has port ${port}; correct it, or choose another port`;
+    return { unavailable };
+  }
+  const differs = (what: string): { unavailable: string } => ({
+    unavailable: `port ${port} ${what}, as set by ${deciderOf(read, String(port))}; choose another port${separate}`,
+  });
+  if (settings.https !== https) return differs(`is ${settings.https ? 'HTTPS' : 'HTTP'}`);
+  const isSame = settings.clientAuth === clients.clientAuth && settings.caCertBase64.trim() === clients.ca.trim();
+  if (clients.clientAuth !== 'none' && !isSame) {
+    return differs(`verifies ${settings.clientAuth === 'none' ? 'no client certificates' : 'clients differently'}`);
+  }
+  return { unit: listenerOf(port, settings.address) };
+}
+
+/** The port on the proxy Pods. Null until the leader has allocated one. */
+export function allocatedPort(read: Reader, gateway: Origin, port: number): number | null {
+  const { servicesIn } = read.get(gatewayOptions, '');
+  if (servicesIn === null) return null;
+  const name = gatewayServiceName(gateway.namespace, gateway.name);
+  const service = find(read, 'Service', servicesIn, name)?.object ?? null;
+  if (service === null || !isGatewayService(service)) return null;
+  const { ports } = service.spec;
+  const target = ports.find((each) => each.port === port)?.targetPort;
+  if (typeof target !== 'number' || target < 1 || target > 65_535) return null;
+  // A Service that was edited by hand must not take a port that is in use.
+  const isTaken =
+    ports.find(({ targetPort }) => targetPort === target)?.port !== port ||
+    read.get(allocatedPorts, `${servicesIn} ${target}`)?.first()?.value !== name ||
+    read.get(fleetInput, '')?.ports.some((each) => each.bindPort === target || each.port === target) === true;
+  return isTaken ? null : target;
+}

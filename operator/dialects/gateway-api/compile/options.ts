@@ -1,0 +1,25 @@
+// Settings of the operator for the Gateway API. Constant for the lifetime of a compiler.
+
+import { easegressGatewayController } from '../resources/gateway-class.ts';
+import type { InputKind } from '#operator/compile/engine/graph.ts';
+
+export interface GatewayOptions {
+  /** The namespace in which the leader creates a Service for each separate Gateway. Null if it creates none. */
+  readonly servicesIn: string | null;
+  /** Whether a cluster's objects are read. */
+  readonly enabled?: boolean;
+  /** Whether the GatewayClasses of Easegress's own controller are served too. Default: true. */
+  readonly adoptsEasegress?: boolean;
+}
+
+/** A further controller whose GatewayClasses are served. */
+export function adoptedController(options: GatewayOptions | undefined): string | null {
+  return options?.adoptsEasegress === false ? null : easegressGatewayController;
+}
+
+/** Key: ''. */
+export const gatewayOptions: InputKind<GatewayOptions> = {
+  name: 'gateway-options',
+  level: 0,
+  absent: { servicesIn: null },
+};

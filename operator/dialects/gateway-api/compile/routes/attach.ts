@@ -1,0 +1,134 @@
+// Attaches a route to the listeners of its parents. Each entry of `parentRefs` selects listeners by name and port; these must
+// allow the route's kind and namespace, and share a hostname with it. Parents of other controllers are ignored.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { ParentRef } from '#operator/dialects/gateway-api/resources/shared.ts';
+import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import { objects, watchedNamespaces } from '#operator/compile/engine/inputs.ts';
+import type { AttachedListener, ParentReason, ParentVerdict, RouteAttachment } from './attachment.ts';
+import { parentOf } from '../claims.ts';
+import { gatewayStateCell, type ListenerState } from '../gateways/gateways.ts';
+import { intersect } from '../hostnames.ts';
+import { gatewayBehind } from '../gateways/listener-sets.ts';
+import { allowsNamespace } from '../gateways/namespaces.ts';
+
+const unattached: RouteAttachment = { parents: [], listeners: [], diagnostics: [] };
+
+/** Key: the object key of an HTTPRoute or a GRPCRoute. */
+export const attachmentCell: CellKind<RouteAttachment> = {
+  name: 'gateway-attachment',
+  level: levels.pipelines,
+  same: sameValue,
+  compute(key, read) {
+    const { object, source } = read.get(objects, key) ?? {};
+    if (source === undefined || (object?.kind !== 'HTTPRoute' && object?.kind !== 'GRPCRoute')) return unattached;
+    const { origin } = source;
+    const { parentRefs, hostnames } = object.spec;
+    const parents: ParentVerdict[] = [];
+    const listeners = new Map<ListenerState, AttachedListener>();
+    const diagnostics: Diagnostic[] = [];
+    for (const [index, reference] of parentRefs.entries()) {
+      const parent = parentOf(reference, origin.namespace);
+      if (parent === null) continue;
+      const path = `spec.parentRefs[${index}]`;
+      const title = parent.replace('/', ' ');
+      const gateway = gatewayBehind(read, parent);
+      const state = gateway === null ? null : read.get(gatewayStateCell, gateway);
+      if (gateway === null || state === null) {
+        if (isMissing(read, parent)) diagnostics.push(parentNotFound(origin, path, title));
+        continue;
+      }
+      const offered = parent.startsWith('Gateway/') ? state.listeners : (state.sets[parent]?.listeners ?? []);
+      const { accepting, reason, message } = select(read, { origin, hostnames }, { title, offered, reference });
+      const sections = accepting.map(({ spec }) => spec.name);
+      parents.push({ index, gateway, parent, controller: state.controller, reason, message, sections });
+      if (reason !== 'Accepted') diagnostics.push(diagnostic('RouteNotAttached', origin, path, message));
+      else if (accepting.every(({ served }) => served === null) && state.unserved?.reason !== 'Pending') {
+        const text = `no listener of ${title} that accepts the route is served; correct the errors of the ${reference.kind}`;
+        diagnostics.push(diagnostic('ParentNotServed', origin, path, text));
+      }
+      for (const each of accepting) {
+        const { served: listener } = each;
+        if (listener !== null) listeners.set(each, { listener, hostnames: intersect(listener.hostname, hostnames) });
+      }
+    }
+    if (parentRefs.length === 0) {
+      const message = 'the route has no parent, so it is not served; name a Gateway';
+      diagnostics.push(diagnostic('ParentNotServed', origin, 'spec.parentRefs', message));
+    }
+    return { parents, listeners: [...listeners.values()], diagnostics };
+  },
+};
+
+export function isMissingGateway(read: Reader, gateway: string): boolean {
+  return isMissing(read, `Gateway/${gateway}`);
+}
+
+/** An object in a namespace that is not watched may exist. */
+function isMissing(read: Reader, key: string): boolean {
+  const namespaces = read.get(watchedNamespaces, '');
+  return read.get(objects, key) === null && (namespaces.length === 0 || namespaces.includes(key.split('/')[1] ?? ''));
+}
+
+function parentNotFound(route: Origin, path: string, title: string): Diagnostic {
+  const message = `${title} does not exist; create it, or correct \`name\` and \`namespace\``;
+  return diagnostic('ParentNotServed', route, path, message);
+}
+
+interface Route {
+  readonly origin: Origin;
+  readonly hostnames: readonly string[];
+}
+
+interface Parent {
+  /** Kind and `namespace/name`. */
+  readonly title: string;
+  readonly offered: readonly ListenerState[];
+  readonly reference: ParentRef;
+}
+
+interface Selection {
+  readonly accepting: readonly ListenerState[];
+  readonly reason: ParentReason;
+  readonly message: string;
+}
+
+function select(read: Reader, { origin, hostnames }: Route, { title, offered, reference }: Parent): Selection {
+  const { sectionName, port } = reference;
+  const named = offered.filter(
+    ({ spec }) => (sectionName ?? spec.name) === spec.name && (port ?? spec.port) === spec.port,
+  );
+  if (offered.length === 0) return refuse('NoMatchingParent', `${title} is not accepted; correct it`);
+  if (named.length === 0) {
+    const wanted = `${sectionName === undefined ? '' : ` named ${sectionName}`}${port === undefined ? '' : ` on port ${port}`}`;
+    const present = listed(offered.map(({ spec }) => `${spec.name} (port ${spec.port})`));
+    return refuse('NoMatchingParent', `${title} has no listener${wanted}; use one of ${present}`);
+  }
+  const ofKind = named.filter(({ facts }) => facts.supportedKinds.includes(origin.kind));
+  const namespaces = { own: reference.namespace ?? origin.namespace, other: origin.namespace };
+  const allowing = ofKind.filter(({ spec }) => allowsNamespace(read, spec.allowedRoutes.namespaces, namespaces));
+  if (allowing.length === 0) {
+    const [what, field] =
+      ofKind.length === 0 ? [`${origin.kind}s`, 'kinds'] : [`routes from namespace ${origin.namespace}`, 'namespaces'];
+    const message = `no selected listener of ${title} allows ${what}; change \`allowedRoutes.${field}\` there, or use another parent`;
+    return refuse('NotAllowedByListeners', message);
+  }
+  const accepting = allowing.filter(({ spec }) => intersect(spec.hostname ?? '', hostnames).length > 0);
+  if (accepting.length > 0) return { accepting, reason: 'Accepted', message: '' };
+  const theirs = listed(allowing.map(({ spec }) => spec.hostname ?? ''));
+  const message = `no listener of ${title} matches ${listed(hostnames)}; use a hostname that matches ${theirs}`;
+  return refuse('NoMatchingListenerHostname', message);
+}
+
+function refuse(reason: ParentReason, message: string): Selection {
+  return { accepting: [], reason, message };
+}
+
+const maxListed = 8;
+
+function listed(all: readonly string[]): string {
+  const texts = [...new Set(all)];
+  return `${texts.slice(0, maxListed).join(', ')}${texts.length > maxListed ? ` and ${texts.length - maxListed} more` : ''}`;
+}

@@ -1,0 +1,175 @@
+// Translates the filters of a rule, or of one of its backends, into our own filters. Only fields that are plain text are
+// used, so nothing that a user writes is read as a template.
+
+import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { headerBytes } from '#proxy/common/primitives/paths/request-path.ts';
+import type {
+  CorsFilter,
+  HeaderModifier,
+  PathModifier,
+  RedirectFilter,
+  RouteFilter,
+} from '#operator/dialects/gateway-api/resources/route-filters.ts';
+import type { GrpcRule, HttpRule } from '#operator/dialects/gateway-api/resources/routes.ts';
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+/** One of our filters, before its fields are checked. */
+export interface FilterStep {
+  readonly name: string;
+  readonly kind: string;
+  readonly fields: Fields;
+  /** The field of the route that it comes from. */
+  readonly path: string;
+}
+
+/** A listener as its clients see it. */
+export interface PublicListener {
+  readonly scheme: 'http' | 'https';
+  readonly port: number;
+}
+
+export interface FilterFault {
+  readonly reason: 'UnsupportedValue' | 'IncompatibleFilters';
+  readonly path: string;
+  readonly message: string;
+}
+
+/** For filters that refer to no other object. `path` is that of the filter, `prefix` that of the rule's match. */
+export function stepsOf(
+  { requestHeaderModifier, responseHeaderModifier, urlRewrite, requestRedirect, cors }: RouteFilter,
+  { path, prefix, listener }: { readonly path: string; readonly prefix: string; readonly listener: PublicListener },
+): FilterStep[] {
+  const steps: FilterStep[] = [];
+  const add = (name: string, kind: string, field: string, fields: Fields): void => {
+    steps.push({ name, kind, fields, path: `${path}.${field}` });
+  };
+  if (requestHeaderModifier !== undefined) {
+    add('request-headers', 'RequestAdaptor', 'requestHeaderModifier', { header: editOf(requestHeaderModifier) });
+  }
+  if (responseHeaderModifier !== undefined) {
+    const finalHeader = editOf(responseHeaderModifier);
+    add('response-headers', 'ResponseAdaptor', 'responseHeaderModifier', { finalHeader });
+  }
+  if (urlRewrite !== undefined) {
+    const host = urlRewrite.hostname === undefined ? {} : { host: urlRewrite.hostname };
+    add('rewrite', 'RequestAdaptor', 'urlRewrite', { ...host, ...pathChange(urlRewrite.path, prefix) });
+  }
+  if (requestRedirect?.path !== undefined) {
+    add('redirect-path', 'RequestAdaptor', 'requestRedirect', pathChange(requestRedirect.path, prefix));
+  }
+  if (requestRedirect !== undefined) {
+    add('redirect', 'RedirectorV2', 'requestRedirect', redirectOf(requestRedirect, listener));
+  }
+  if (cors !== undefined) add('cors', 'CORSAdaptor', 'cors', corsOf(cors));
+  return steps;
+}
+
+/** The prefix that `ReplacePrefixMatch` replaces, or null if the matches of the rule have no single one. */
+export function prefixOf({ matches }: HttpRule | GrpcRule): string | null {
+  const prefixes = new Set(
+    matches.map((match) =>
+      'path' in match && match.path.type === 'PathPrefix' ? match.path.value.replace(/\/$/, '') : null,
+    ),
+  );
+  const [only = null] = prefixes;
+  return prefixes.size === 1 && only !== null ? decoded(only) : null;
+}
+
+/**
+ * Checks that the schemas do not cover. In a cluster the API server performs most of them too, but a folder has no API
+ * server.
+ */
+export function faultOf(filters: readonly RouteFilter[], above: string, prefix: string | null): FilterFault | null {
+  for (const [index, { urlRewrite, requestRedirect, requestMirror }] of filters.entries()) {
+    const at = `${above}.filters[${index}]`;
+    if (requestRedirect !== undefined && filters.some(({ type }) => type === 'URLRewrite')) {
+      const message = 'RequestRedirect cannot be combined with URLRewrite; set `path` and `hostname` in the redirect';
+      return { reason: 'IncompatibleFilters', path: at, message };
+    }
+    const { percent, fraction } = requestMirror ?? {};
+    if (fraction !== undefined && (percent !== undefined || fraction.numerator > fraction.denominator)) {
+      const message = `the fraction is ${fraction.numerator}/${fraction.denominator}; set either \`percent\`, or a \`fraction\` of at most 1`;
+      return { reason: 'UnsupportedValue', path: `${at}.requestMirror.fraction`, message };
+    }
+    const change = (urlRewrite ?? requestRedirect)?.path;
+    const message = change === undefined ? null : pathProblem(change, prefix);
+    const field = urlRewrite === undefined ? 'requestRedirect' : 'urlRewrite';
+    if (message !== null) return { reason: 'UnsupportedValue', path: `${at}.${field}.path`, message };
+  }
+  return null;
+}
+
+function pathProblem(
+  { type, replaceFullPath, replacePrefixMatch }: PathModifier,
+  prefix: string | null,
+): string | null {
+  const isFull = type === 'ReplaceFullPath';
+  if ((replaceFullPath !== undefined) !== isFull || (replacePrefixMatch !== undefined) === isFull) {
+    return `\`type\` is "${type}"; set only \`${isFull ? 'replaceFullPath' : 'replacePrefixMatch'}\` next to it`;
+  }
+  if (isFull || prefix !== null) return null;
+  return '`ReplacePrefixMatch` needs all matches of the rule to have the same `PathPrefix`; give each prefix its own rule';
+}
+
+function editOf({ set, add, remove }: HeaderModifier): Fields {
+  return { del: remove, set: byName(set), add: byName(add) };
+}
+
+/** If names differ only in case, the first one counts, as the specification requires. */
+function byName(headers: HeaderModifier['set']): Fields {
+  const firsts = new Map<string, [string, string]>();
+  for (const { name, value } of headers)
+    if (!firsts.has(name.toLowerCase())) firsts.set(name.toLowerCase(), [name, value]);
+  return Object.fromEntries(firsts.values());
+}
+
+function pathChange(change: PathModifier | undefined, prefix: string): Fields {
+  if (change === undefined) return {};
+  const { replaceFullPath, replacePrefixMatch = '' } = change;
+  if (replaceFullPath !== undefined) return { path: { replace: decoded(replaceFullPath) || '/' } };
+  return { path: { replacePrefix: { prefix, replace: decoded(replacePrefixMatch) } } };
+}
+
+/** Routes specify paths in escaped form, while our filters do their own escaping. */
+function decoded(path: string): string {
+  return path.includes('%') ? decodeEscapes(headerBytes(path)) : path;
+}
+
+/**
+ * A standard port is left unspecified, so that the redirect also suits a client whose TLS was terminated at a load
+ * balancer.
+ */
+function redirectOf({ scheme, hostname, port, statusCode }: RedirectFilter, listener: PublicListener): Fields {
+  const isStandard = listener.port === (listener.scheme === 'https' ? 443 : 80);
+  const stated = { scheme, hostname, port: port ?? (scheme !== undefined || isStandard ? undefined : listener.port) };
+  const given = Object.entries(stated).filter(([, value]) => value !== undefined);
+  return { ...Object.fromEntries(given), statusCode, always: true };
+}
+
+/** No site has this origin (RFC 6761 6.4). An empty list would allow all. */
+const noOrigin = 'https://none.invalid';
+
+function corsOf({
+  allowOrigins,
+  allowCredentials,
+  allowMethods,
+  allowHeaders,
+  exposeHeaders,
+  maxAge,
+}: CorsFilter): Fields {
+  // With credentials the response must name the origin, which CORSAdaptor only does for patterns.
+  const origins = allowOrigins.flatMap((origin) => {
+    if (origin === '*') return allowCredentials ? ['http://*', 'https://*'] : [origin];
+    return [origin.replace(/^(http:\/\/.*[^*]):80$|^(https:\/\/.*[^*]):443$/, '$1$2')];
+  });
+  return {
+    enforcedBy: 'browser',
+    allowedOrigins: origins.length === 0 ? [noOrigin] : origins,
+    allowedMethods: allowMethods,
+    allowedHeaders: allowHeaders,
+    exposedHeaders: exposeHeaders,
+    allowCredentials,
+    maxAge: Math.min(maxAge, 86_400_000),
+  };
+}

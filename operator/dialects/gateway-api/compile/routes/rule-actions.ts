@@ -1,0 +1,307 @@
+// What the rules of one HTTPRoute or GRPCRoute do with a request that they match. Each backend gets a path with its share
+// of the requests. Filters become pipelines of the route. A Pipeline that an ExtensionRef names runs between them as it is,
+// so its limits, sessions and caches are the same for all rules that name it.
+//
+//   filters ─▶ ExtensionRef ─▶ filters, backend's filters, Proxy
+//   └──────── `through` ────┘  └────────── `pipeline` ─────────┘
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { PathContent } from '#proxy/common/contract/units/units.ts';
+import type {
+  MirrorFilter,
+  RouteBackendRef,
+  RouteFilter,
+} from '#operator/dialects/gateway-api/resources/route-filters.ts';
+import type { GrpcRule, HttpRule } from '#operator/dialects/gateway-api/resources/routes.ts';
+import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
+import { withoutResponse } from '#operator/compile/routes/backend-warnings.ts';
+import type { Source } from '#operator/compile/engine/emit.ts';
+import type { RouteReference } from '../facts.ts';
+import type { Reader } from '#operator/compile/engine/graph.ts';
+import type { Parsed } from '#operator/compile/engine/inputs.ts';
+import type { CompiledUnit } from '#operator/compile/result.ts';
+import { type Backend, backendOf, type BackendReference, sharesOf } from './backends.ts';
+import { faultOf, type FilterFault, type FilterStep, prefixOf, type PublicListener, stepsOf } from './filter-steps.ts';
+import { limitWarnings } from './limit-warnings.ts';
+import { limitsOf, statedLimits } from './rule-limits.ts';
+import { type PipelinePlan, RulePipelines } from './rule-pipelines.ts';
+
+export type RuleTarget = Pick<PathContent, 'pipeline' | 'through' | 'share'>;
+
+export interface RulePlace extends PublicListener {
+  /** As backendIdentity() returns it. */
+  readonly gateway: string;
+}
+
+/** With `Accepted`, the rule is invalid and responds with 500. */
+export type RuleProblem = { readonly rule: number; readonly message: string } & (
+  | { readonly type: 'ResolvedRefs'; readonly reason: RouteReference }
+  | { readonly type: 'Accepted'; readonly reason: FilterFault['reason'] }
+);
+
+export type RuleBackend =
+  | Backend
+  | { readonly type: 'pipeline'; readonly name: string; readonly diagnostics: readonly Diagnostic[] };
+
+/** For a parent that is not a Gateway and resolves backends in its own way. */
+interface OtherParent {
+  readonly backend: (ref: BackendReference, path: string) => RuleBackend;
+  /** For messages: where timeouts and retries are set instead. */
+  readonly limitsIn: string;
+}
+
+type Rule = HttpRule | GrpcRule;
+
+/** One of our filters, or the unit of a Pipeline. */
+type Step = FilterStep | string;
+
+/** One rule at one place. */
+interface RuleUse {
+  readonly rule: Rule;
+  readonly index: number;
+  readonly path: string;
+  readonly place: RulePlace;
+}
+
+type Plan = Omit<PipelinePlan, 'steps'> & { readonly steps: readonly Step[]; readonly isBroken?: true };
+
+export class RuleActions {
+  readonly problems: RuleProblem[] = [];
+  /** Positions of the rules that do not fail all of their requests because of a problem. */
+  readonly working = new Set<number>();
+  private readonly read: Reader;
+  private readonly source: Source;
+  private readonly rules: readonly Rule[];
+  private readonly pipelines: RulePipelines;
+  private readonly parent: OtherParent | undefined;
+  private readonly findings: Diagnostic[] = [];
+  private readonly known = new Map<string, readonly RuleTarget[]>();
+
+  constructor(read: Reader, route: Parsed<'HTTPRoute'> | Parsed<'GRPCRoute'>, parent?: OtherParent) {
+    this.read = read;
+    this.parent = parent;
+    this.source = route.source;
+    this.rules = route.object?.spec.rules ?? [];
+    this.pipelines = new RulePipelines(read, route.source);
+    if (parent === undefined && route.source.origin.kind === 'HTTPRoute') {
+      this.findings.push(...limitWarnings(read, this.rules as readonly HttpRule[], route.source.origin));
+    }
+  }
+
+  get units(): readonly CompiledUnit[] {
+    return this.pipelines.units;
+  }
+
+  /** A rule that is served at several places reports each finding once. */
+  get diagnostics(): readonly Diagnostic[] {
+    const all = [...this.findings, ...this.pipelines.diagnostics];
+    return [...new Map(all.map((found) => [`${found.path} ${found.message}`, found])).values()];
+  }
+
+  /** The paths for each match of the rule, in order. There is at least one. */
+  of(index: number, place: RulePlace): readonly RuleTarget[] {
+    const rule = this.rules[index];
+    if (rule === undefined) throw new Error(`the route has no rule ${index}`);
+    const redirects = [rule, ...rule.backendRefs].some(({ filters }) => filters.some(isRedirect));
+    const id = `${index} ${place.gateway} ${redirects ? `${place.scheme} ${place.port}` : ''}`;
+    const targets = this.known.get(id) ?? this.targetsOf({ rule, index, path: `spec.rules[${index}]`, place });
+    this.known.set(id, targets);
+    return targets;
+  }
+
+  private targetsOf(use: RuleUse): readonly RuleTarget[] {
+    const { rule, index, path } = use;
+    if (rule.fault !== null) {
+      this.note({ rule: index, type: 'Accepted', reason: 'UnsupportedValue', message: rule.fault });
+      return [this.closed()];
+    }
+    const fault = ruleFault(rule, path);
+    if (fault !== null) return this.invalid(use, fault);
+    const common = this.stepsOf(use, rule.filters, path);
+    const refs: readonly RouteBackendRef[] = rule.backendRefs;
+    // Backends without a share are resolved too, so that status is correct before they get traffic.
+    const plans = refs.map((ref, at) => this.backendPlan(use, ref, `${path}.backendRefs[${at}]`));
+    if (common === null) return [this.closed()];
+    const shares = sharesOf(refs);
+    const targets: RuleTarget[] = [];
+    for (const { index: at, share } of shares.length === 0 ? [{ index: -1, share: undefined }] : shares) {
+      const plan = plans[at] ?? this.failure();
+      const title = rule.filters.some(isRedirect) ? this.title('redirect') : plan.title;
+      const target = this.targetOf({ ...plan, title, steps: ordered([...common, ...plan.steps]) });
+      if ('reason' in target) return this.invalid(use, target);
+      targets.push(share === undefined ? target : { ...target, share });
+    }
+    const isBroken = shares.length > 0 && shares.every(({ index: at }) => plans[at]?.isBroken === true);
+    if (!isBroken || rule.filters.some(isRedirect)) this.working.add(index);
+    return targets;
+  }
+
+  /** Null if requests must be blocked because an ExtensionRef is unresolved. */
+  private stepsOf(use: RuleUse, filters: readonly RouteFilter[], above: string): Step[] | null {
+    const steps = filters.flatMap((filter, index): (Step | null)[] => {
+      const path = `${above}.filters[${index}]`;
+      const { extensionRef, requestMirror, cors } = filter;
+      if (extensionRef !== undefined) return [this.extension(use, extensionRef, `${path}.extensionRef`)];
+      if (requestMirror !== undefined) return this.mirror(use, requestMirror, `${path}.requestMirror.backendRef`);
+      if (cors?.allowCredentials === true && cors.allowOrigins.includes('*')) {
+        const message = 'with `*` and `allowCredentials`, any site can read responses as its visitors; list your sites';
+        this.report('SuspiciousValue', `${path}.cors.allowOrigins`, message);
+      }
+      for (const field of ['urlRewrite', 'requestRedirect'] as const) {
+        const { replaceFullPath, replacePrefixMatch = replaceFullPath } = filter[field]?.path ?? {};
+        if (!/[?#]/.test(replacePrefixMatch ?? '')) continue;
+        const message = `${JSON.stringify(replacePrefixMatch)} is used as a path, so \`?\` and \`#\` are escaped; to set a query or fragment, use a Pipeline`;
+        this.report('SuspiciousValue', `${path}.${field}.path`, message);
+      }
+      return stepsOf(filter, { path, prefix: prefixOf(use.rule) ?? '', listener: use.place });
+    });
+    return steps.every((step) => step !== null) ? steps : null;
+  }
+
+  private extension(use: RuleUse, ref: BackendReference, path: string): string | null {
+    const { group, kind } = pipelineKind;
+    if (ref.group !== group || ref.kind !== kind) {
+      const message = `kind ${JSON.stringify(ref.kind)} of group ${JSON.stringify(ref.group)} is not a filter, so its requests fail; use \`kind: ${kind}\` with \`group: ${group}\``;
+      this.wrongKind(use, path, message);
+      return null;
+    }
+    const found = this.backend(use, ref, path);
+    return found.type === 'pipeline' ? found.name : null;
+  }
+
+  /** A mirror with an unresolved backend is skipped, as the specification requires. */
+  private mirror(use: RuleUse, { backendRef, percent = 100, fraction }: MirrorFilter, path: string): Step[] {
+    const found = this.backend(use, backendRef, path);
+    if (found.type === 'pipeline' || found.type === 'function') {
+      this.wrongKind(use, path, `a ${backendRef.kind} cannot be a mirror, so no copies are sent; use a Service`);
+    }
+    if (found.type !== 'pool') return [];
+    const { mtls } = found.proxy;
+    const fields = {
+      pools: [{ ...found.pool, serverMaxBodySize: -1 }],
+      percent: fraction === undefined ? percent : (100 * fraction.numerator) / fraction.denominator,
+      ...(mtls === undefined ? {} : { mtls }),
+    };
+    return [{ name: 'mirror', kind: 'Mirror', fields, path }];
+  }
+
+  private backendPlan(use: RuleUse, ref: RouteBackendRef, path: string): Plan {
+    const own = this.stepsOf(use, ref.filters, path);
+    const found = this.backend(use, ref, path);
+    if (own === null || found.type === 'invalid') return { ...this.failure(own ?? []), isBroken: true };
+    const stated = statedLimits(use.rule);
+    if (found.type === 'pool') {
+      const { pool, policies } = limitsOf(stated, found.pool['protocol'] === 'http2');
+      const fields = { ...found.proxy, pools: [{ ...found.pool, ...pool }] };
+      return { steps: [...own, { name: 'proxy', kind: 'Proxy', fields, path }], policies, title: found.title };
+    }
+    for (const field of ['timeouts', 'retry'] as const) {
+      if (stated[field] === undefined) continue;
+      const message = `\`${field}\` has no effect on ${ref.kind} ${ref.name}; set its timeouts and retries in ${this.parent?.limitsIn ?? 'that object'}`;
+      this.report('SuspiciousValue', `${use.path}.${field}`, message);
+    }
+    if (found.type === 'pipeline' && ref.kind === 'Pipeline') {
+      this.findings.push(...withoutResponse(this.read, ref.name, { object: this.source.origin, path: `${path}.name` }));
+    }
+    const last = found.type === 'pipeline' ? found.name : { ...found.filter, fields: found.filter.spec ?? {}, path };
+    return { steps: [...own, last], policies: [], title: `${this.source.origin.namespace}/${ref.name}` };
+  }
+
+  private backend({ index, place }: RuleUse, ref: BackendReference, path: string): RuleBackend {
+    const found =
+      this.parent?.backend(ref, path) ??
+      backendOf(this.read, ref, { route: this.source.origin, path, gateway: place.gateway });
+    this.findings.push(...found.diagnostics);
+    if (found.type === 'invalid' && found.unresolved !== null) {
+      this.note({ rule: index, type: 'ResolvedRefs', ...found.unresolved });
+    }
+    return found;
+  }
+
+  /** Consecutive filters become one pipeline. */
+  private targetOf({ steps, policies, title }: Plan): RuleTarget | FilterFault {
+    const names: string[] = [];
+    let group: FilterStep[] = [];
+    for (const [index, step] of steps.entries()) {
+      if (typeof step === 'string') {
+        names.push(step);
+        continue;
+      }
+      group.push(step);
+      const next = steps[index + 1];
+      if (typeof next === 'object') continue;
+      const about = next === undefined ? { policies, title } : { policies: [], title: this.title('filters') };
+      const made = this.pipelines.of({ steps: group, ...about });
+      if ('fault' in made) return made.fault;
+      names.push(made.name);
+      group = [];
+    }
+    const pipeline = names.pop() ?? null;
+    return names.length === 0 ? { pipeline } : { pipeline, through: names };
+  }
+
+  /** Ends a request that has no backend. gRPC clients map 503 to UNAVAILABLE, which the specification requires. */
+  private failure(before: readonly Step[] = []): Plan {
+    const code = this.source.origin.kind === 'GRPCRoute' ? 503 : 500;
+    const mock = { name: 'no-backend', kind: 'Mock', fields: { rules: [{ code }] }, path: 'spec' };
+    return { steps: [...before, mock], policies: [], title: this.title('no-backend') };
+  }
+
+  private closed(): RuleTarget {
+    // Without a pipeline, the gateway answers a call with a proper gRPC status.
+    const target = this.source.origin.kind === 'GRPCRoute' ? null : this.targetOf(this.failure());
+    return target === null || 'reason' in target ? { pipeline: null } : target;
+  }
+
+  private invalid({ index }: RuleUse, { reason, path, message }: FilterFault): RuleTarget[] {
+    this.report('InvalidField', path, message);
+    this.note({ rule: index, type: 'Accepted', reason, message: `${path}: ${message}` });
+    return [this.closed()];
+  }
+
+  private wrongKind({ index }: RuleUse, path: string, message: string): void {
+    this.report('BackendInvalid', `${path}.kind`, message);
+    this.note({ rule: index, type: 'ResolvedRefs', reason: 'InvalidKind', message });
+  }
+
+  private report(code: Diagnostic['code'], path: string, message: string): void {
+    this.findings.push(diagnostic(code, this.source.origin, path, message));
+  }
+
+  private note(problem: RuleProblem): void {
+    const isKnown = this.problems.some(({ rule, message }) => rule === problem.rule && message === problem.message);
+    if (!isKnown) this.problems.push(problem);
+  }
+
+  private title(part: string): string {
+    return `${this.source.origin.namespace}/${this.source.origin.name}#${part}`;
+  }
+}
+
+function isRedirect({ type }: RouteFilter): boolean {
+  return type === 'RequestRedirect';
+}
+
+function ruleFault(rule: Rule, path: string): FilterFault | null {
+  const prefix = prefixOf(rule);
+  if (rule.backendRefs.length > 0 && rule.filters.some(isRedirect)) {
+    const message = 'a rule with RequestRedirect sends nothing to backends; remove `backendRefs`';
+    return { reason: 'IncompatibleFilters', path: `${path}.backendRefs`, message };
+  }
+  const ofBackends = rule.backendRefs.map(({ filters }, at) => faultOf(filters, `${path}.backendRefs[${at}]`, prefix));
+  return faultOf(rule.filters, path, prefix) ?? ofBackends.find((fault) => fault !== null) ?? null;
+}
+
+/**
+ * Filters keep their order, with two exceptions. Response headers and CORS come first, so that every response gets them.
+ * A redirect takes the place of the backend, so that no filter after it is skipped.
+ */
+function ordered(steps: readonly Step[]): Step[] {
+  const nameOf = (step: Step): string => (typeof step === 'string' ? '' : step.name);
+  const early = steps.filter((step) => nameOf(step) === 'response-headers');
+  const cors = steps.filter((step) => nameOf(step) === 'cors');
+  const redirect = steps.filter((step) => nameOf(step).startsWith('redirect'));
+  const rest = steps.filter((step) => ![...early, ...cors, ...redirect].includes(step));
+  // Response changes run in reverse order.
+  return [...early.toReversed(), ...cors, ...(redirect.length === 0 ? rest : [...rest.slice(0, -1), ...redirect])];
+}

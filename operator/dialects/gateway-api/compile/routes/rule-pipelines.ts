@@ -1,0 +1,90 @@
+// Creates the pipeline units of one route. A pipeline is named after its content, so equivalent rules share a pipeline,
+// and changing weights or the order of rules rebuilds nothing.
+
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+import type { FilterEntry } from '#operator/resources/pipeline/pipeline.ts';
+import type { ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
+import { digest, type Source } from '#operator/compile/engine/emit.ts';
+import type { Reader } from '#operator/compile/engine/graph.ts';
+import { compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
+import type { CompiledUnit } from '#operator/compile/result.ts';
+import type { FilterFault, FilterStep } from './filter-steps.ts';
+
+export interface PipelinePlan {
+  readonly steps: readonly FilterStep[];
+  readonly policies: readonly ResiliencePolicy[];
+  /** The name in logs and metrics. */
+  readonly title: string;
+}
+
+type Made = { readonly name: string } | { readonly fault: FilterFault };
+
+export class RulePipelines {
+  readonly units: CompiledUnit[] = [];
+  readonly diagnostics: Diagnostic[] = [];
+  private readonly read: Reader;
+  private readonly source: Source;
+  private readonly names = new Map<string, string>();
+
+  constructor(read: Reader, source: Source) {
+    this.read = read;
+    this.source = source;
+  }
+
+  of(plan: PipelinePlan): Made {
+    const { steps, policies, title } = plan;
+    const content = steps.map(({ name, fields }) => [name, fields]);
+    const id = digest([content, policies, title]).slice(0, 12);
+    const name = this.names.get(id);
+    if (name !== undefined) return { name };
+    const made = this.compile(plan, id);
+    if ('name' in made) this.names.set(id, made.name);
+    return made;
+  }
+
+  private compile({ steps, policies, title }: PipelinePlan, id: string): Made {
+    const { source } = this;
+    const filters: FilterEntry[] = [];
+    for (const [index, step] of steps.entries()) {
+      const parsed = filterSchemas.get(step.kind)?.spec.safeParse(step.fields);
+      if (parsed?.success !== true) return { fault: invalidStep(step, parsed?.error.issues[0]) };
+      const earlier = steps.slice(0, index).filter(({ name }) => name === step.name).length;
+      const name = earlier === 0 ? step.name : `${step.name}-${earlier + 1}`;
+      filters.push({ name, kind: step.kind, filterRef: null, spec: parsed.data });
+    }
+    const key = `${source.origin.kind}/${source.origin.namespace}/${source.origin.name}/${id}`;
+    const spec = { flow: [], filters, resilience: [...policies], data: {}, refused: false };
+    const made = compilePipeline(this.read, { spec, key, title, source, imported: false, path: '' });
+    const findings = made.diagnostics.map((found) => {
+      const step = steps[Number(/^\.filters\[(\d+)\]/.exec(found.path)?.[1])] ?? steps.at(-1);
+      return { ...found, path: step?.path ?? 'spec' };
+    });
+    if (!made.sound) {
+      const { path = 'spec', message = 'the rule is invalid' } = findings.find(isError) ?? {};
+      return { fault: { reason: 'UnsupportedValue', path, message } };
+    }
+    this.units.push(...made.units);
+    // Findings about the policies would name fields that a route does not have.
+    this.diagnostics.push(...findings.filter((_, index) => made.diagnostics[index]?.path.startsWith('.filters')));
+    return { name: `pipeline/${key}` };
+  }
+}
+
+function isError({ severity }: Diagnostic): boolean {
+  return severity === 'error';
+}
+
+interface Issue {
+  readonly path: readonly PropertyKey[];
+  readonly message: string;
+}
+
+/** Header values are not quoted, because they may be credentials. */
+function invalidStep({ fields, path }: FilterStep, issue: Issue | undefined): FilterFault {
+  const keys = issue?.path ?? [];
+  const value = keys.reduce<unknown>((inner, key) => (inner instanceof Object ? Reflect.get(inner, key) : ''), fields);
+  const isHeader = keys[1] === 'set' || keys[1] === 'add';
+  const what = isHeader ? `the value of header ${String(keys[2])}` : JSON.stringify(value ?? '').slice(0, 80);
+  return { reason: 'UnsupportedValue', path, message: `${what} is invalid; expected ${issue?.message ?? 'another'}` };
+}

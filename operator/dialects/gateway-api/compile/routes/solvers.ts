@@ -1,0 +1,17 @@
+// Recognises routes that only answer ACME challenges, such as those of cert-manager. Like a solver Ingress, such a route is
+// tried before the owner of its host, and takes nothing else from it: no claim, no certificate and no other request.
+
+import { challengePrefix } from '#operator/dialects/ingress/resources/read-ingress.ts';
+import { hostMatchOf } from '../hostnames.ts';
+import { type Match, matchesOf, type RouteObject } from './matches.ts';
+
+/** For a wildcard or for any host, it is an ordinary route. */
+export function isSolver(route: RouteObject, hostname: string): boolean {
+  const { matches } = matchesOf(route);
+  return matches.length > 0 && matches.every(isChallenge) && hostMatchOf(hostname)?.kind === 'exact';
+}
+
+function isChallenge({ conditions: { path = '', methods, headers, queries } }: Match): boolean {
+  const isPlain = methods.length + headers.length + queries.length === 0;
+  return isPlain && path.startsWith(challengePrefix) && path !== challengePrefix;
+}

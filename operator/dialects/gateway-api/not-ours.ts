@@ -1,0 +1,84 @@
+// Explains which objects of the Gateway API are left to another controller, and why.
+
+import { adoptedController } from './compile/options.ts';
+import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
+import { easegressGatewayController } from './resources/gateway-class.ts';
+import { readableEntries } from './resources/read-strictly.ts';
+import { gatewayGroup, parentRefSchema, isService } from './resources/shared.ts';
+import type { ReadOptions } from '#operator/resources/kind.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { quotedClass, type WhyNotOurs } from '#operator/admin/explain/not-ours.ts';
+
+declare module '#operator/resources/kind.ts' {
+  interface KindExplanation {
+    /** `namespace/name` of the Services that the object makes valid parents of routes. */
+    readonly parentServices?: (object: RawObject) => readonly string[];
+  }
+}
+
+/** The result is null for our objects, and for routes whose Gateway is missing: those have a finding. */
+export function whyNotOurGatewayApi(objects: readonly RawObject[], options: ReadOptions): WhyNotOurs {
+  const { kinds, namespaces = [], ingress: ours = ingressOfFiles } = options;
+  const adopted = adoptedController(options.gateways);
+  const parents = new Map(
+    objects
+      .filter(({ kind }) => ['GatewayClass', 'Gateway', 'ListenerSet'].includes(kind))
+      .map((one) => [keyOf(one), one]),
+  );
+  const ofClass = ({ name, spec: { controllerName } }: RawObject): string | null => {
+    if (controllerName === ours.controller || controllerName === (adopted ?? ours.controller)) return null;
+    const hint =
+      controllerName === easegressGatewayController
+        ? ', whose classes are only served with `gatewayAPI.easegressClasses` in the chart'
+        : '';
+    return `GatewayClass ${name} belongs to the controller ${quotedClass(controllerName)}${hint}`;
+  };
+
+  const ofGateway = ({ spec }: RawObject): string | null => {
+    const { gatewayClassName: name } = spec;
+    if (typeof name !== 'string') return null;
+    const stated = parents.get(`GatewayClass//${name}`);
+    if (stated !== undefined) return ofClass(stated);
+    // The chart's additional classes are named this way.
+    if (namespaces.length > 0)
+      return `${name}-`.startsWith(`${ours.className}-`) ? null : `its class is ${quotedClass(name)}`;
+    // If our own class is missing, the Gateway has a finding with the remedy.
+    return name === ours.className ? null : `there is no GatewayClass ${quotedClass(name)}`;
+  };
+
+  const ofListenerSet = ({ namespace: own, spec }: RawObject): string | null => {
+    const [parent] = readableEntries(parentRefSchema, [spec['parentRef']]);
+    const name = `${parent?.namespace ?? own}/${parent?.name}`;
+    const gateway = parents.get(`Gateway/${name}`);
+    const reason = gateway === undefined ? null : ofGateway(gateway);
+    return reason === null ? null : `it belongs to Gateway ${name}, and ${reason}`;
+  };
+
+  let meshServices: ReadonlySet<string> | undefined;
+  const ofService = (service: string): string | null => {
+    meshServices ??= new Set(objects.flatMap((one) => kinds.get(one.kind)?.explain?.parentServices?.(one) ?? []));
+    return meshServices.has(service) ? null : `its parent is Service ${service}, which no ServiceMesh has`;
+  };
+
+  const ofRoute = ({ namespace: own, spec }: RawObject): string | null => {
+    const reasons = readableEntries(parentRefSchema, spec['parentRefs']).map(
+      ({ group, kind, namespace = own, name }) => {
+        if (isService({ group, kind })) return ofService(`${namespace}/${name}`);
+        if (group !== gatewayGroup || (kind !== 'Gateway' && kind !== 'ListenerSet')) return `its parent is a ${kind}`;
+        const parent = parents.get(`${kind}/${namespace}/${name}`);
+        const reason = parent === undefined ? null : (kind === 'Gateway' ? ofGateway : ofListenerSet)(parent);
+        return reason === null ? null : `its parent is ${kind} ${namespace}/${name}, and ${reason}`;
+      },
+    );
+    if (reasons.includes(null)) return null;
+    return `${reasons[0] ?? 'it has no valid parent'}; name a Gateway of the class ${ours.className} in \`parentRefs\` to have it served here`;
+  };
+
+  return (object) => {
+    if (object.kind === 'GatewayClass') return ofClass(object);
+    if (object.kind === 'ListenerSet') return ofListenerSet(object);
+    if (object.kind === 'HTTPRoute' || object.kind === 'GRPCRoute') return ofRoute(object);
+    const reason = object.kind === 'Gateway' ? ofGateway(object) : null;
+    return reason === null ? null : `${reason}; set \`gatewayClassName: ${ours.className}\` to have it served here`;
+  };
+}

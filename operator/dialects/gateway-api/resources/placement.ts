@@ -1,0 +1,38 @@
+// Where the Gateways of a class run, and how the Service of a Gateway is recognized. compile reads these Services, and the
+// leader creates them.
+
+import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
+
+/** On a GatewayClass: `shared` or `separate`. */
+export const placementAnnotation = 'easegress.megaease.com/placement';
+/** On a GatewayClass: the fleet whose proxies serve its Gateways. It implies `separate`. */
+export const fleetAnnotation = 'easegress.megaease.com/fleet';
+
+/** The audience of the release's own proxies. */
+export const defaultFleet = 'default';
+
+export const managedByLabel = 'app.kubernetes.io/managed-by';
+export const managedByOperator = 'easegress-operator';
+
+const servicePrefix = 'gateway-';
+
+/** A DNS label for any Gateway. The digest distinguishes names that would collide after being shortened or joined. */
+export function gatewayServiceName(namespace: string, name: string): string {
+  const readable = `${namespace}-${name}`.replaceAll('.', '-').slice(0, 38);
+  return `${servicePrefix}${readable}-${shortDigest(`${namespace}/${name}`).slice(0, 16)}`;
+}
+
+/** The caller checks that the Service is in the operator's namespace, because anyone can set labels elsewhere. */
+export function isGatewayService(service: {
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+}): boolean {
+  return service.labels[managedByLabel] === managedByOperator && service.name.startsWith(servicePrefix);
+}
+
+/** The annotations of a GatewayClass that compile reads. */
+export function placementAnnotations(all: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    Object.entries(all).filter(([key]) => key === placementAnnotation || key === fleetAnnotation),
+  );
+}

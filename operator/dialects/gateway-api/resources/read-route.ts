@@ -1,0 +1,101 @@
+// Reads an HTTPRoute or GRPCRoute rule by rule. An invalid rule keeps its matches if they are valid, so that its requests
+// fail and do not fall through to a rule with fewer checks.
+
+import type { z } from 'zod';
+import { type FieldPath, type Finding, formatPath, type Reading } from '#operator/resources/validation/finding.ts';
+import { isUnknownField } from '#operator/resources/validation/inspect.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+import { faultOf, readableEntries, readStrictly } from './read-strictly.ts';
+import { filterFields, type RouteFilter } from './route-filters.ts';
+import {
+  type GrpcRouteSpec,
+  grpcRuleSchema,
+  type HttpRouteSpec,
+  httpRuleSchema,
+  routeSchema,
+  type RouteSpec,
+} from './routes.ts';
+import { type Faulty, parentRefSchema } from './shared.ts';
+
+interface Rule {
+  readonly matches: readonly unknown[];
+  readonly filters: readonly RouteFilter[];
+  readonly backendRefs: readonly { readonly filters: readonly RouteFilter[] }[];
+}
+
+export function readHttpRoute(spec: RawObject['spec']): Reading<HttpRouteSpec> {
+  // The CRD's default is one rule that matches everything.
+  return readRoute(httpRuleSchema, spec, [{}]);
+}
+
+export function readGrpcRoute(spec: RawObject['spec']): Reading<GrpcRouteSpec> {
+  return readRoute(grpcRuleSchema, spec, []);
+}
+
+function readRoute<R extends Rule>(
+  schema: z.ZodType<R>,
+  spec: RawObject['spec'],
+  defaultRules: readonly unknown[],
+): Reading<RouteSpec<R & Faulty>> {
+  const { value, findings: own } = readStrictly(routeSchema, spec, ['spec']);
+  const findings = [...own];
+  if (value === null) {
+    const parentRefs = readableEntries(parentRefSchema, spec['parentRefs']);
+    return { value: { parentRefs, hostnames: [], rules: [], fault: faultOf(own) }, findings };
+  }
+  const rules = (value.rules ?? defaultRules).map((stated, index) => {
+    const read = readRule(schema, stated ?? {}, ['spec', 'rules', index]);
+    findings.push(...read.findings);
+    return read.rule;
+  });
+  return { value: { parentRefs: value.parentRefs, hostnames: value.hostnames, rules, fault: null }, findings };
+}
+
+function readRule<R extends Rule>(
+  schema: z.ZodType<R>,
+  stated: unknown,
+  at: FieldPath,
+): { readonly rule: R & Faulty; readonly findings: readonly Finding[] } {
+  const isMapping = typeof stated === 'object' && stated !== null && !Array.isArray(stated);
+  const written: unknown = isMapping && 'matches' in stated ? stated.matches : null;
+  const matches = written === null || (Array.isArray(written) && written.length === 0) ? [{}] : written;
+  const read = readStrictly(schema, isMapping ? { ...stated, matches } : stated, at);
+  const findings = [...read.findings.map(strictAboutMatches), ...(read.value === null ? [] : unpaired(read.value, at))];
+  const fault = faultOf(findings);
+  if (read.value !== null && fault === null) return { rule: { ...read.value, fault }, findings };
+  const known = isMapping && !findings.some(isMisspeltMatches);
+  const closed = known ? readStrictly(schema, { matches }, at).value : null;
+  return { rule: { ...(closed ?? schema.parse({})), fault }, findings };
+}
+
+/** With `match` instead of `matches`, or `path` at the same level, the rule would match every request. */
+function isMisspeltMatches({ code, path, message }: Finding): boolean {
+  const [, , , field, below] = path;
+  if (!isUnknownField(code) || below !== undefined) return false;
+  return /^(?:match|(?:path|headers|queryParams|method)$)/i.test(String(field)) || message.endsWith('`matches`?');
+}
+
+function strictAboutMatches(finding: Finding): Finding {
+  if (!isMisspeltMatches(finding)) return finding;
+  const message = `there is no field \`${formatPath(finding.path.slice(-1))}\` here, so the rule is not served; put its conditions into the list \`matches\``;
+  return { ...finding, code: 'UnknownProtectingField', message };
+}
+
+/** Filters that lack the field of their type, or have that of another type. */
+function unpaired({ filters, backendRefs }: Rule, at: FieldPath): Finding[] {
+  const check = (list: readonly RouteFilter[], above: FieldPath): Finding[] =>
+    list.flatMap((filter, index) =>
+      Object.entries(filterFields).flatMap(([type, field]): Finding[] => {
+        const isSet = filter[field] !== undefined;
+        if (isSet === (filter.type === type)) return [];
+        const message = isSet
+          ? `\`${field}\` is set, but \`type\` is "${filter.type}"; move it to a filter with \`type: ${type}\``
+          : `\`${field}\` is missing; a filter with \`type: ${type}\` needs it`;
+        return [{ code: 'InvalidField', path: [...above, 'filters', index, field], message }];
+      }),
+    );
+  return [
+    ...check(filters, at),
+    ...backendRefs.flatMap((backend, index) => check(backend.filters, [...at, 'backendRefs', index])),
+  ];
+}

@@ -1,0 +1,63 @@
+// Reads a part of a Gateway API object. The CRDs may be newer than these schemas, so an unknown field may be real. Where
+// ignoring it could accept more requests or skip a check, it is an error.
+
+import type { z } from 'zod';
+import { type FieldPath, type Finding, formatPath, isError } from '#operator/resources/validation/finding.ts';
+import { isIgnoredField, isUnknownField, isWithoutValue } from '#operator/resources/validation/inspect.ts';
+import { readFields } from '#operator/resources/validation/read-fields.ts';
+
+export interface StrictRead<T> {
+  /** Null if there is an error. */
+  readonly value: T | null;
+  readonly findings: readonly Finding[];
+}
+
+/** Unknown fields below these are errors. */
+const restricting: ReadonlySet<unknown> = new Set([
+  'allowedListeners',
+  'allowedRoutes',
+  'filters',
+  'matches',
+  'parentRefs',
+  'tls',
+  'validation',
+]);
+
+export function readStrictly<S extends z.ZodType>(schema: S, stated: unknown, at: FieldPath): StrictRead<z.infer<S>> {
+  const read = readFields(schema, stated, { at });
+  const findings = withoutNulls(read.findings).map((finding): Finding => {
+    if (!isIgnoredField(finding.code) || !finding.path.slice(0, -1).some((step) => restricting.has(step))) {
+      return finding;
+    }
+    const message = finding.message.replace('so it has no effect', 'and it could be meant to restrict access');
+    return { ...finding, code: 'UnknownProtectingField', message };
+  });
+  return { value: findings.some(isError) ? null : read.value, findings };
+}
+
+/** These fields exist only to verify certificates, so an empty one means that the content of a check was lost. */
+const neverEmpty: ReadonlySet<unknown> = new Set(['frontend', 'validation']);
+
+/**
+ * Helm charts render empty fields, and the API server drops them. Next to an unknown field, an empty one stays an error:
+ * its content is probably indented wrongly.
+ */
+function withoutNulls(findings: readonly Finding[]): readonly Finding[] {
+  const above = ({ path }: Finding): string => formatPath(path.slice(0, -1));
+  const doubtful = new Set(findings.filter(({ code }) => isUnknownField(code)).map(above));
+  return findings.filter(
+    (finding) => !isWithoutValue(finding) || neverEmpty.has(finding.path.at(-1)) || doubtful.has(above(finding)),
+  );
+}
+
+/** The first error, for a condition. */
+export function faultOf(findings: readonly Finding[]): string | null {
+  const first = findings.find(isError);
+  return first === undefined ? null : `${formatPath(first.path)}: ${first.message}`;
+}
+
+/** The entries of a list that are valid, without their unknown fields. */
+export function readableEntries<S extends z.ZodType>(schema: S, stated: unknown): z.infer<S>[] {
+  if (!Array.isArray(stated)) return [];
+  return stated.slice(0, 64).flatMap((entry: unknown) => readFields(schema, entry, { at: [] }).value ?? []);
+}

@@ -1,0 +1,123 @@
+// HTTPRoute and GRPCRoute of the Gateway API. read-route.ts reads them rule by rule, so that an invalid rule affects no
+// other one. Regular expressions are checked by compile.
+
+import { z } from 'zod';
+import type { ResourceKind } from '#operator/resources/kind.ts';
+import { grpcActions, headerName, httpActions } from './route-filters.ts';
+import { type Faulty, gatewayApi, hostname, name, type ParentRef, parentRefSchema } from './shared.ts';
+
+const matchType = z.enum(['Exact', 'RegularExpression']).default('Exact');
+const valueMatchSchema = z.strictObject({ type: matchType, name: headerName, value: z.string().max(4096) });
+const valueMatches = z.array(valueMatchSchema).max(64).default([]);
+
+const httpMatchSchema = z.strictObject({
+  path: z
+    .strictObject({
+      type: z.enum(['Exact', 'PathPrefix', 'RegularExpression']).default('PathPrefix'),
+      value: z.string().max(1024).default('/'),
+    })
+    .prefault({}),
+  headers: valueMatches,
+  queryParams: valueMatches,
+  method: z.enum(['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'CONNECT', 'OPTIONS', 'TRACE', 'PATCH']).optional(),
+});
+
+const grpcMatchSchema = z.strictObject({
+  method: z
+    .strictObject({
+      type: matchType,
+      service: z.string().max(1024).optional(),
+      method: z.string().max(1024).optional(),
+    })
+    .optional(),
+  headers: valueMatches,
+});
+
+/** The format of GEP-2257, a subset of Go's. */
+const duration = z
+  .string()
+  .refine((text) => /^(?:\d{1,5}(?:h|ms|m|s)){1,4}$/.test(text), 'a duration such as `500ms`, `30s` or `1m30s`')
+  .meta({ format: 'duration' });
+
+const sessionPersistence = z.looseObject({}).optional().meta({ inactive: true });
+
+export const httpRuleSchema = z.strictObject({
+  name: name.optional(),
+  matches: z.array(httpMatchSchema).max(128).default([]),
+  ...httpActions,
+  timeouts: z.strictObject({ request: duration.optional(), backendRequest: duration.optional() }).optional(),
+  retry: z
+    .strictObject({
+      codes: z.array(z.int().min(400).max(599)).max(200).default([]),
+      attempts: z.int().min(0).optional(),
+      backoff: duration.optional(),
+    })
+    .optional(),
+  sessionPersistence,
+});
+
+export const grpcRuleSchema = z.strictObject({
+  name: name.optional(),
+  matches: z.array(grpcMatchSchema).max(128).default([]),
+  ...grpcActions,
+  sessionPersistence,
+});
+
+/** A route whose rules are not read yet. */
+export const routeSchema = z.strictObject({
+  parentRefs: z.array(parentRefSchema).max(64).default([]),
+  useDefaultGateways: z
+    .string()
+    .optional()
+    .meta({ inactiveValues: ['All'] }),
+  hostnames: z.array(hostname).max(256).default([]).meta({ protects: true }),
+  rules: z.array(z.unknown()).max(256).optional(),
+});
+
+export type ValueMatch = z.infer<typeof valueMatchSchema>;
+export type HttpMatch = z.infer<typeof httpMatchSchema>;
+export type GrpcMatch = z.infer<typeof grpcMatchSchema>;
+
+/**
+ * A valid rule has at least one match. A rule with a `fault` has no filters and no backends, so it answers 500. If its
+ * matches are invalid too, it has none and matches nothing.
+ */
+export type HttpRule = z.infer<typeof httpRuleSchema> & Faulty;
+export type GrpcRule = z.infer<typeof grpcRuleSchema> & Faulty;
+
+/** With a `fault`, the route keeps its readable parents and has no rules. */
+export interface RouteSpec<Rule> extends Faulty {
+  readonly parentRefs: readonly ParentRef[];
+  readonly hostnames: readonly string[];
+  /** The rules keep their positions in the object. */
+  readonly rules: readonly Rule[];
+}
+
+export type HttpRouteSpec = RouteSpec<HttpRule>;
+export type GrpcRouteSpec = RouteSpec<GrpcRule>;
+
+export const httpRouteKind = {
+  ...gatewayApi,
+  kind: 'HTTPRoute',
+  otherVersions: ['v1beta1'],
+  plural: 'httproutes',
+  singular: 'httproute',
+  shortNames: [],
+  annotations: 'unused',
+  optional: 'HTTPRoutes are not served',
+  description: 'Routes HTTP requests from the listeners of Gateways to backends.',
+  schema: routeSchema.extend({ rules: z.array(httpRuleSchema).optional() }),
+} as const satisfies ResourceKind;
+
+export const grpcRouteKind = {
+  ...gatewayApi,
+  kind: 'GRPCRoute',
+  otherVersions: ['v1alpha2'],
+  plural: 'grpcroutes',
+  singular: 'grpcroute',
+  shortNames: [],
+  annotations: 'unused',
+  optional: 'GRPCRoutes are not served',
+  description: 'Routes gRPC calls from the listeners of Gateways to backends.',
+  schema: routeSchema.extend({ rules: z.array(grpcRuleSchema).optional() }),
+} as const satisfies ResourceKind;

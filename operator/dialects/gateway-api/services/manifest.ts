@@ -1,0 +1,132 @@
+// The Service of a Gateway: the manifest that we write, and the fields that we keep from an existing Service. Pure.
+
+import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
+import type { WantedService } from '../compile/facts.ts';
+import type { ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
+import { gatewayServiceName, managedByLabel, managedByOperator } from '../resources/placement.ts';
+import { serviceAddresses, type PublishedAddress } from '#operator/control/status/writing/addresses.ts';
+import type { FleetOptions } from './options.ts';
+import type { MappedPort } from './port-ledger.ts';
+
+/** Its value is the release. */
+export const releaseLabel = 'easegress.megaease.com/gateway-of';
+const namespaceLabel = 'easegress.megaease.com/gateway-namespace';
+const nameLabel = 'gateway.networking.k8s.io/gateway-name';
+/** `namespace/name`, because a name may be too long for a label. */
+const gatewayAnnotation = 'easegress.megaease.com/gateway';
+const hashAnnotation = 'easegress.megaease.com/hash';
+
+type Texts = Readonly<Record<string, string>>;
+
+export interface PresentService {
+  /** The object key of its Gateway. */
+  readonly gateway: string;
+  readonly name: string;
+  readonly release: string;
+  readonly uid: string;
+  readonly version: string;
+  readonly terminating: boolean;
+  readonly hash: string;
+  readonly type: string;
+  readonly selector: Texts;
+  readonly ports: readonly MappedPort[];
+  /** The addresses that it requests. */
+  readonly requested: readonly string[];
+  /** The addresses that it has been assigned. */
+  readonly addresses: readonly PublishedAddress[];
+}
+
+export interface Manifest {
+  readonly metadata: { readonly name: string; readonly labels: Texts; readonly annotations: Texts };
+  readonly spec: { readonly type: string; readonly selector: Texts; readonly ports: readonly MappedPort[] };
+}
+
+interface Parts {
+  readonly release: string;
+  readonly wanted: WantedService;
+  readonly fleet: FleetOptions;
+  readonly ports: readonly MappedPort[];
+}
+
+export function manifestOf(gateway: string, { release, wanted, fleet, ports }: Parts): Manifest {
+  const [, namespace = '', name = ''] = gateway.split('/');
+  const labels = {
+    ...fleet.labels,
+    ...wanted.labels,
+    ...(name.length <= 63 ? { [nameLabel]: name } : {}),
+    [namespaceLabel]: namespace,
+    [releaseLabel]: release,
+    [managedByLabel]: managedByOperator,
+  };
+  const annotations = { ...fleet.annotations, ...wanted.annotations, [gatewayAnnotation]: `${namespace}/${name}` };
+  const spec = {
+    type: fleet.type,
+    selector: fleet.selector,
+    ports: ports.map((each) => ({ name: `port-${each.port}`, protocol: 'TCP', ...each })),
+    ...exposure(fleet, wanted.addresses),
+  };
+  const hash = shortDigest(canonicalJson({ labels, annotations, spec }));
+  const serviceName = gatewayServiceName(namespace, name);
+  return { metadata: { name: serviceName, labels, annotations: { ...annotations, [hashAnnotation]: hash } }, spec };
+}
+
+/** The API server refuses fields that do not apply to the type. */
+function exposure(fleet: FleetOptions, addresses: readonly string[]): object {
+  const { type, externalTrafficPolicy, loadBalancerClass, loadBalancerSourceRanges, ipFamilyPolicy } = fleet;
+  const fields = {
+    ipFamilyPolicy,
+    ...(type !== 'ClusterIP' || addresses.length > 0 ? { externalTrafficPolicy } : {}),
+    ...(type === 'LoadBalancer'
+      ? { loadBalancerClass, loadBalancerSourceRanges, loadBalancerIP: addresses[0] ?? '' }
+      : { externalIPs: addresses }),
+  };
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value.length > 0));
+}
+
+export function hashOf(manifest: Manifest): string {
+  return manifest.metadata.annotations[hashAnnotation] ?? '';
+}
+
+/** Whether somebody has changed where the Service sends its traffic. */
+export function hasDrifted({ spec }: Manifest, present: PresentService): boolean {
+  const isMapped = ({ port, targetPort }: MappedPort): boolean =>
+    present.ports.some((each) => each.port === port && each.targetPort === targetPort);
+  return (
+    spec.type !== present.type ||
+    canonicalJson(spec.selector) !== canonicalJson(present.selector) ||
+    !spec.ports.every(isMapped)
+  );
+}
+
+/** The fields that we read, as the API server validates them. */
+interface ApiService {
+  readonly metadata: { uid?: string; deletionTimestamp?: string; labels?: Texts; annotations?: Texts };
+  readonly spec?: {
+    type?: string;
+    selector?: Texts;
+    ports?: { port: number; targetPort?: number | string }[];
+    externalIPs?: string[];
+    loadBalancerIP?: string;
+  };
+}
+
+/** `gateway` is empty if the Service does not belong to the Gateway that it names, as with a copy. */
+export function readService(object: ApiObject): PresentService {
+  const { metadata, spec = {} } = object as ApiService;
+  const [namespace = '', name = ''] = (metadata.annotations?.[gatewayAnnotation] ?? '').split('/');
+  return {
+    gateway: gatewayServiceName(namespace, name) === object.metadata.name ? `Gateway/${namespace}/${name}` : '',
+    name: object.metadata.name,
+    release: metadata.labels?.[releaseLabel] ?? '',
+    uid: metadata.uid ?? '',
+    version: object.metadata.resourceVersion,
+    terminating: metadata.deletionTimestamp !== undefined,
+    hash: metadata.annotations?.[hashAnnotation] ?? '',
+    type: spec.type ?? '',
+    selector: spec.selector ?? {},
+    ports: (spec.ports ?? []).map(({ port, targetPort }) => ({ port, targetPort: Number(targetPort) || 0 })),
+    requested: [...(spec.externalIPs ?? []), ...(spec.loadBalancerIP ? [spec.loadBalancerIP] : [])],
+    addresses: serviceAddresses(object),
+  };
+}

@@ -1,0 +1,84 @@
+// Watches the Services that this release created for Gateways. Every replica does, so that a new leader can take over
+// immediately.
+
+import type { Clock } from '#proxy/common/process/clock.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import { ListWatch } from '#operator/kubernetes/watch/list-watch.ts';
+import { isBefore } from '#operator/kubernetes/watch/versions.ts';
+import { readService, releaseLabel, type PresentService } from './manifest.ts';
+
+export interface WatchDeps {
+  readonly client: ApiClient;
+  /** The operator's own namespace. */
+  readonly namespace: string;
+  readonly release: string;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly log: Log;
+}
+
+export class ServiceWatch implements AsyncDisposable {
+  readonly path: string;
+  /** By the object key of the Gateway. */
+  readonly present = new Map<string, PresentService>();
+  listed = false;
+  forbidden = false;
+  private readonly changed: (gateway?: string) => void;
+  private readonly watch: ListWatch<PresentService>;
+  private readonly running: Promise<void>;
+
+  /** `changed` is called without a key if any Service may have changed. */
+  constructor({ client, namespace, release, clock, random, log }: WatchDeps, changed: (gateway?: string) => void) {
+    this.changed = changed;
+    this.path = `/api/v1/namespaces/${namespace}/services`;
+    this.watch = new ListWatch({
+      client,
+      clock,
+      random,
+      path: this.path,
+      labels: `${releaseLabel}=${release}`,
+      metadataOnly: false,
+      keep: readService,
+      tell: (changes) => {
+        for (const change of changes) {
+          if (change.type === 'upsert') this.put(change.value);
+          else this.remove(change.key.slice(change.key.indexOf('/') + 1));
+        }
+      },
+      restored: () => {
+        for (const [gateway, service] of this.present) this.present.set(gateway, { ...service, version: '' });
+      },
+      listed: () => {
+        this.listed = true;
+        changed();
+      },
+      troubled: (trouble) => {
+        this.forbidden = trouble?.kind === 'forbidden';
+        if (this.forbidden) log.warn({ namespace, reason: trouble?.message }, 'cannot watch the Services of Gateways');
+        changed();
+      },
+    });
+    this.running = this.watch.run();
+  }
+
+  /** Also receives the responses to our writes, which may arrive before or after the watch event. */
+  put(service: PresentService): void {
+    if (service.gateway === '') return this.remove(service.name);
+    if (isBefore(service.version, this.present.get(service.gateway)?.version ?? '')) return;
+    this.present.set(service.gateway, service);
+    this.changed(service.gateway);
+  }
+
+  remove(name: string): void {
+    const former = [...this.present.values()].find((service) => service.name === name);
+    if (former === undefined) return;
+    this.present.delete(former.gateway);
+    this.changed(former.gateway);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.watch[Symbol.dispose]();
+    await this.running;
+  }
+}

@@ -1,0 +1,100 @@
+// The requests that create, change and delete the Service of a Gateway. Server-side apply keeps what others add, such as
+// node ports and the annotations of a cloud's controller.
+
+import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
+import { readApiObject, readPage, type ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
+import { readService, type Manifest, type PresentService } from './manifest.ts';
+
+type Requester = Pick<ApiClient, 'request'>;
+
+export interface Place {
+  readonly client: ApiClient;
+  /** The collection of Services. */
+  readonly path: string;
+  readonly release: string;
+}
+
+/** Throws an ApiError with status 409 if the name belongs to a Service that is not ours. */
+export async function applyService(place: Place, manifest: Manifest): Promise<PresentService> {
+  const { client, release } = place;
+  const { name } = manifest.metadata;
+  const path = `${place.path}/${name}`;
+  const [found, owner] = await Promise.all([get(client, path), get(client, `${place.path}/${release}-operator`)]);
+  if (found !== null && readService(found).release !== release) {
+    throw new ApiError(409, {
+      message: 'a Service of that name exists and does not belong to this release; delete it',
+    });
+  }
+  // An owner must be in the same namespace, so it cannot be the Gateway. This owner ensures that no load balancer
+  // outlives the release.
+  const ownerReferences =
+    owner === null
+      ? []
+      : [{ apiVersion: 'v1', kind: 'Service', name: owner.metadata.name, uid: owner.metadata['uid'] }];
+  const metadata = { ...manifest.metadata, ownerReferences, uid: found?.metadata['uid'] };
+  const answer = await client.request({
+    method: 'PATCH',
+    path,
+    query: { fieldManager: 'easegress-gateways', force: 'true' },
+    contentType: 'application/apply-patch+yaml',
+    body: { apiVersion: 'v1', kind: 'Service', metadata, spec: manifest.spec },
+  });
+  return readService(readApiObject(answer));
+}
+
+export async function deleteService({ client, path }: Place, { name, uid }: PresentService): Promise<void> {
+  try {
+    await client.request({ method: 'DELETE', path: `${path}/${name}`, body: { preconditions: { uid } } });
+  } catch (error) {
+    if (!isNotFound(error)) throw error;
+  }
+}
+
+/**
+ * Whether the Gateway was deleted or has moved to another controller's class. Compile cannot distinguish that from a
+ * watch that has not started or a class that is briefly missing, and a deleted load balancer does not get its address
+ * back.
+ */
+export async function hasLeft(
+  client: Requester,
+  gateway: string,
+  controllers: readonly (string | null)[],
+): Promise<boolean> {
+  const [, namespace = '', name = ''] = gateway.split('/');
+  const found = await find(client, `namespaces/${encodeURIComponent(namespace)}/gateways`, name);
+  if (found === null) return true;
+  const itsClass = await find(client, 'gatewayclasses', specText(found, 'gatewayClassName'));
+  return itsClass !== null && !controllers.includes(specText(itsClass, 'controllerName'));
+}
+
+/** Uses a list, because the operator has no permission to `get` these kinds. Older CRDs have only `v1beta1`. */
+async function find(client: Requester, collection: string, name: string): Promise<ApiObject | null> {
+  for (const version of ['v1', 'v1beta1']) {
+    try {
+      const path = `/apis/gateway.networking.k8s.io/${version}/${collection}`;
+      const [item] = readPage(await client.request({ path, query: { fieldSelector: `metadata.name=${name}` } })).items;
+      return item === undefined ? null : readApiObject(item);
+    } catch (error) {
+      if (!isNotFound(error)) throw error;
+    }
+  }
+  return null;
+}
+
+async function get(client: ApiClient, path: string): Promise<ApiObject | null> {
+  try {
+    return readApiObject(await client.request({ path }));
+  } catch (error) {
+    if (isNotFound(error)) return null;
+    throw error;
+  }
+}
+
+function isNotFound(error: unknown): boolean {
+  return error instanceof ApiError && error.status === 404;
+}
+
+function specText({ spec }: ApiObject, field: string): string {
+  const value: unknown = typeof spec === 'object' && spec !== null ? Reflect.get(spec, field) : '';
+  return typeof value === 'string' ? value : '';
+}

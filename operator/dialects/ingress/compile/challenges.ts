@@ -1,0 +1,59 @@
+// Decides which namespace may answer ACME challenges for a host. Answering them gives access to certificates for the host
+// (RFC 8555 8.3), so only the namespace that owns the host may do so. Other namespaces can share a host by adding paths, but
+// do not own it. If a host has no owner, all namespaces may answer.
+//
+// The owner is the HTTPServer for the host on the plain HTTP port, where challenges arrive. Otherwise it is the older one of
+// the first Ingress and the HTTPServer on the TLS port. If there is none, the same applies to the nearest wildcard.
+
+import { hostKey, hostOwnerCell } from '#operator/compile/routes/hosts.ts';
+import type { Reader } from '#operator/compile/engine/graph.ts';
+import { ingressOptions } from './options.ts';
+import type { Holder } from './order.ts';
+import { find } from '#operator/compile/engine/inputs.ts';
+
+/**
+ * Returns the namespace, or null for all. `oldest` returns the oldest served Ingress that has the host for more than
+ * challenges.
+ */
+export function challengedNamespace(
+  read: Reader,
+  host: string,
+  oldest: (host: string) => Holder | null,
+): string | null {
+  const exact = holderOf(read, { kind: 'exact', value: host }, oldest(host));
+  if (exact !== null) return exact;
+  const first = host.indexOf('.');
+  for (let dot = first; dot !== -1; dot = host.indexOf('.', dot + 1)) {
+    const rest = host.slice(dot);
+    // Wildcards in an Ingress match one label.
+    const ingress = dot === first ? oldest(`*${rest}`) : null;
+    const found = holderOf(read, { kind: 'suffix', value: rest }, ingress);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+function holderOf(
+  read: Reader,
+  match: { readonly kind: 'exact' | 'suffix'; readonly value: string },
+  ingress: Holder | null,
+): string | null {
+  const { http, https } = read.get(ingressOptions, '');
+  const clear = serverOf(read, hostKey(http, match));
+  if (clear !== null) return namespaceOf(clear);
+  const secure = serverOf(read, hostKey(https, match));
+  if (secure === null || ingress === null) return namespaceOf(secure ?? ingress);
+  return namespaceOf(secure.createdAt < ingress.createdAt ? secure : ingress);
+}
+
+function serverOf(read: Reader, key: string): Holder | null {
+  const owner = read.get(hostOwnerCell, key);
+  if (owner === '') return null;
+  const slash = owner.indexOf('/');
+  const { object } = find(read, 'HTTPServer', owner.slice(0, slash), owner.slice(slash + 1)) ?? {};
+  return { createdAt: object?.createdAt ?? '', name: owner };
+}
+
+function namespaceOf(holder: Holder | null): string | null {
+  return holder?.name.slice(0, holder.name.indexOf('/')) ?? null;
+}

@@ -1,0 +1,265 @@
+// Merges all members with the same host: Ingresses, and objects of other kinds (member-claims.ts). If two have the same path,
+// the older one has precedence, then the first by namespace/name, then the earlier rule. Each listener has one owner unit for
+// the host, which refers to a rule unit of each member.
+
+import { openPath } from '#proxy/common/contract/units/open-path.ts';
+import type { HostMatch, OwnerContent, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { digest, emit, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
+import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import type { CompiledUnit } from '#operator/compile/result.ts';
+import { certificateCell } from '#operator/compile/listeners/secret-pairs.ts';
+import { isStrict, mayAnswerFor } from '#operator/compile/tenancy/hosts.ts';
+import { challengedNamespace } from './challenges.ts';
+import { challengedHost, hostMatches, hostOfKey, type IngressHostClaim, isPrivateKey } from './claims.ts';
+import { hostTlsOf, type HostTlsReading } from '../nginx/compile/host-tls.ts';
+import { ingressPortCell } from './listeners.ts';
+import { memberOrigin } from './member-id.ts';
+import { type NginxShare, nginxShares } from '../nginx/compile/host.ts';
+import { withPlainOwner } from '../nginx/compile/substitutes.ts';
+import { oldestOf, servedMembers } from './order.ts';
+import { hasCertificate, secretUseCell } from './tls.ts';
+
+export interface HostMember {
+  /** See member-id.ts. */
+  readonly id: string;
+  readonly redirect: boolean;
+  readonly secrets: readonly string[];
+  /** Paths lost to other members, each with the id of the winning member. */
+  readonly lost: Readonly<Record<string, string>>;
+  /**
+   * The Ingress whose default backend has precedence. Null if this member's has precedence, or it has no default
+   * backend.
+   */
+  readonly fallbackLost: string | null;
+  /** Paths that respond with 503. Null if the Ingress has its own rule. */
+  readonly closed: ClosedShare | null;
+  /** Absent if no Ingress of the host involves ingress-nginx. */
+  readonly nginx: NginxShare | undefined;
+  /** An Ingress that protects the whole host with annotations, which cannot be applied to a member of another kind. */
+  readonly guard?: string;
+}
+
+/** Maximum numbers of Ingresses and certificates of a host, because its owner unit has a size limit. */
+export const maxMembers = 500;
+const maxCertificates = 1000;
+
+interface HostTable {
+  /** Sorted by age. */
+  readonly members: readonly HostMember[];
+}
+
+/** Key: as for the claims. */
+export const hostTableCell: CellKind<HostTable> = {
+  name: 'ingress-host-table',
+  level: levels.hostTables,
+  same: sameValue,
+  compute(key, read) {
+    const claims = Array.from(servedMembers(read, key), ([, claim]) => claim);
+    const allowed = claims.filter(permitted(read, key));
+    const holder = namespaceOf(allowed[0]);
+    const served = bounded(allowed, maxMembers, (claim) => namespaceOf(claim) === holder);
+    const secured = read.get(ingressPortCell, 'https') === null ? noNamespaces : namespacesWithTls(read, key, served);
+    const redirected = secured.has(namespaceOf(served[0]));
+    const taken = new Map<string, string>();
+    let fallback: string | null = null;
+    const shares = nginxShares(read, key, served);
+    const guards = served.filter(({ nginx }) => nginx?.settings.some(({ protects }) => protects) === true);
+    const members = served.map((claim, index): HostMember => {
+      const lost: Record<string, string> = {};
+      for (const { at, key: path, only } of claim.places) {
+        const exact = only === undefined ? path : `${path}\n${only}`;
+        const by = taken.get(exact) ?? taken.get(path);
+        if (by === undefined) taken.set(exact, claim.id);
+        else lost[at] = by;
+      }
+      const fallbackLost = claim.fallback ? fallback : null;
+      if (claim.fallback) fallback ??= claim.id;
+      const { id, secrets } = claim;
+      const redirect =
+        claim.redirect && (redirected || claim.forcesRedirect === true || secured.has(namespaceOf(claim)));
+      const closed = claim.closed ? closedShare(claim, lost, claim.fallback && fallbackLost === null) : null;
+      const member = { id, redirect, secrets, lost, fallbackLost, closed, nginx: shares[index] };
+      if (guards.length === 0 || memberOrigin(id).kind === 'Ingress') return member;
+      // A newer Ingress in another namespace must not be able to close the route.
+      const guard = guards.find((one) => namespaceOf(one) === namespaceOf(claim) || served.indexOf(one) < index);
+      return guard === undefined ? member : { ...member, guard: guard.id };
+    });
+    return { members };
+  },
+};
+
+/**
+ * Limits the number of entries and keeps their order. Entries from the namespace that owns the host are kept first, so that
+ * others cannot displace them.
+ */
+function bounded<T>(all: readonly T[], max: number, isOwn: (one: T) => boolean): readonly T[] {
+  if (all.length <= max) return all;
+  const kept = new Set([...all.filter(isOwn), ...all.filter((one) => !isOwn(one))].slice(0, max));
+  return all.filter((one) => kept.has(one));
+}
+
+/**
+ * Namespaces whose paths are redirected to TLS. The oldest Ingress decides for all namespaces. Other Ingresses decide
+ * only for their own, so that they cannot redirect another namespace's clients to their certificate.
+ */
+function namespacesWithTls(read: Reader, host: string, claims: readonly IngressHostClaim[]): ReadonlySet<string> {
+  const secured = claims.filter(
+    ({ id, tls, unlisted }) => tls || (unlisted === true && hasCertificate(read, id, host)),
+  );
+  return new Set(secured.map(namespaceOf));
+}
+
+const noNamespaces: ReadonlySet<string> = new Set();
+
+function namespaceOf(claim: IngressHostClaim | undefined): string {
+  return claim?.id.slice(0, claim.id.indexOf('/')) ?? '';
+}
+
+/** Removes challenges of Ingresses that may not answer them (challenges.ts). Other claims are not filtered. */
+function permitted(read: Reader, key: string): (claim: IngressHostClaim) => boolean {
+  const host = challengedHost(key);
+  if (host === null) return () => true;
+  if (isStrict(read)) return (claim) => mayAnswerFor(read, namespaceOf(claim), host);
+  const namespace = challengedNamespace(read, host, (other) => oldestOf(read, other));
+  return (claim) => namespace === null || namespace === namespaceOf(claim);
+}
+
+/** The share of a member in a host. Key: `id key-of-the-claims`. */
+export const hostShareCell: CellKind<HostMember | null> = {
+  name: 'ingress-host-share',
+  level: levels.servers,
+  same: sameValue,
+  compute(key, read) {
+    const space = key.indexOf(' ');
+    const id = key.slice(0, space);
+    const { members } = read.get(hostTableCell, key.slice(space + 1));
+    return members.find((member) => member.id === id) ?? null;
+  },
+};
+
+/** `key`: as for the claims. */
+export function ruleName(id: string, key: string): string {
+  const { kind, namespace, name } = memberOrigin(id);
+  return `rule/${kind}/${namespace}/${name}/${key.replace(' ', '/')}`;
+}
+
+/** The variant of a rule that redirects to https. */
+export function redirectName(id: string, host: string): string {
+  return `${ruleName(id, host)}/redirect`;
+}
+
+/** The rule for challenges. */
+export function challengeName(id: string, host: string): string {
+  return `${ruleName(id, host)}/challenges`;
+}
+
+/** The owner units of a host or of its challenges. Key: as for the claims. */
+export const ingressOwnerCell: CellKind<Output> = {
+  name: 'ingress-owner',
+  level: levels.routes,
+  same: sameOutput,
+  compute(key, read) {
+    const { members } = read.get(hostTableCell, key);
+    const challenged = challengedHost(key);
+    const host = hostOfKey(key);
+    const sources = members.map(({ id }) => sourceOf(id));
+    const [first, ...others] = sources;
+    if (first === undefined) return { units: [], diagnostics: [] };
+    const certificates = certificatesOf(read, host, members);
+    const rules = members.map(({ id }) => (challenged === null ? ruleName(id, key) : challengeName(id, host)));
+    const redirects = challenged === null && members.some(({ redirect }) => redirect);
+    const redirecting = redirects
+      ? members.map(({ id, redirect }, at) => (redirect ? redirectName(id, host) : (rules[at] ?? '')))
+      : rules;
+    const { tls, diagnostics } = tlsOf(read, host, members);
+    const precedence = { rank: 1, createdAt: '', key: host };
+    const ports = isPrivateKey(key) ? (['private'] as const) : (['http', 'https'] as const);
+    const units = ports.flatMap((port) => {
+      const listener = read.get(ingressPortCell, port);
+      if (listener === null) return [];
+      const content = ownerContent(listener, precedence, port === 'http' ? redirecting : rules);
+      if (members[0]?.nginx !== undefined) content.normalizesPaths = true;
+      if (challenged !== null) content.challenges = true;
+      else if (port === 'https') content.certificates = certificates;
+      if (port === 'https' && tls !== undefined) content.tls = tls;
+      const name = `owner/Ingress/${port}/${host}${challenged === null ? '' : '/challenges'}`;
+      const owner = emit('owner', name, content, [first, ...others]);
+      return [members[0]?.nginx?.partlyProtected === false ? withPlainOwner(owner) : owner];
+    });
+    const closed = members.flatMap((member) => closedRule(member, host));
+    return { units: [...units, ...closed], diagnostics };
+  },
+};
+
+/** An Ingress host has a single owner, so its precedence only matters compared with HTTPServers and closed Ingresses. */
+export function ownerContent(
+  listener: string,
+  precedence: OwnerContent['precedence'],
+  rules: OwnerContent['rules'],
+): OwnerContent {
+  return {
+    listener,
+    precedence,
+    semantics: 'longest',
+    rules,
+    ipFilter: null,
+    xForwardedFor: false,
+    clientMaxBodySize: -1,
+    before: null,
+    after: null,
+    fallthrough: nothingFallsThrough,
+    accessLogFormat: '',
+  };
+}
+
+/** Shared by all owners to save memory. */
+const nothingFallsThrough = { beforePipeline: false, pipeline: false };
+
+type ClosedShare = Pick<PathContent, 'path' | 'pathPrefix'>[];
+
+/** Paths without an older claim, and all remaining ones if the Ingress has the default backend. */
+function closedShare({ places }: IngressHostClaim, lost: HostMember['lost'], fallback: boolean): ClosedShare {
+  const kept = places.filter(({ at }) => lost[at] === undefined).map(({ key }) => key);
+  const paths = kept.map((key) => {
+    const path = key.slice(key.indexOf(' ') + 1);
+    return key.startsWith('Exact ') ? { path, pathPrefix: '' } : { path: '', pathPrefix: path };
+  });
+  return fallback ? [...paths, { path: '', pathPrefix: '' }] : paths;
+}
+
+/** All rules of a host have the same names, so that an alias cannot bypass a path of any Ingress. */
+export function namesOf(host: string, { nginx }: HostMember): HostMatch[] {
+  return [host, ...(nginx?.aliases ?? [])].flatMap(hostMatches);
+}
+
+function closedRule(member: HostMember, host: string): CompiledUnit[] {
+  const { id, closed } = member;
+  if (closed === null) return [];
+  const paths = closed.map((path): PathContent => ({ ...openPath, ...path, pipeline: null }));
+  const content: RuleContent = { hosts: namesOf(host, member), ipFilter: null, paths };
+  return [emit('rule', ruleName(id, host), content, [sourceOf(id)])];
+}
+
+/** The owner only depends on which Ingresses take part. Their content is in their rules. */
+function sourceOf(id: string): Source {
+  return { origin: memberOrigin(id), inputs: digest(id) };
+}
+
+function tlsOf(read: Reader, host: string, members: readonly HostMember[]): HostTlsReading {
+  if (!members.some(({ nginx }) => nginx?.tls === true)) return { tls: undefined, diagnostics: [] };
+  const ingresses = members.map(({ id }) => id);
+  return hostTlsOf(read, host, ingresses);
+}
+
+function certificatesOf(read: Reader, host: string, members: readonly HostMember[]): string[] {
+  const secrets = new Set(members.flatMap((member) => member.secrets));
+  const carried = [...secrets].filter((secret) => read.get(secretUseCell, secret).carrier === host);
+  const holder = `${members[0]?.id.split('/')[0]}/`;
+  return bounded(carried, maxCertificates, (secret) => secret.startsWith(holder))
+    .toSorted()
+    .map((secret) => {
+      read.hold(certificateCell, secret);
+      return `certificate/${secret}/tls`;
+    });
+}

@@ -1,0 +1,337 @@
+// Units and findings of an Ingress: a rule unit with paths for each of its hosts, and their pipelines. Other Ingresses with
+// the same hosts only matter through its share of them (hosts.ts). Their changes do not affect this Ingress unless its share
+// changes.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { openPath } from '#proxy/common/contract/units/open-path.ts';
+import type { PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
+import type { IngressBackend, IngressSpec } from '../resources/ingress.ts';
+import { withoutFailedKeys } from '../nginx/annotations/select.ts';
+import { emit, type Output, sameOutput } from '#operator/compile/engine/emit.ts';
+import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import { backendNamed } from '#operator/compile/hooks.ts';
+import { serverBefore } from '#operator/compile/routes/hosts.ts';
+import { objects, type Parsed } from '#operator/compile/engine/inputs.ts';
+import type { CompiledUnit } from '#operator/compile/result.ts';
+import { seniority } from '#operator/compile/tenancy/areas.ts';
+import { hostRefusal } from '#operator/compile/tenancy/hosts.ts';
+import { withTenantsFormat } from '#operator/compile/tenancy/log-formats.ts';
+import { ingressBackend } from './backends.ts';
+import { anyHost, challengeKey, hostMatches, hostsOfIngress, type HostPath } from './claims.ts';
+import { servedCell } from './class.ts';
+import { closedOwners } from './closed.ts';
+import { competingRoutes } from './hooks.ts';
+import { challengeName, hostShareCell, type HostMember, maxMembers, namesOf, redirectName, ruleName } from './hosts.ts';
+import { ingressPortCell } from './listeners.ts';
+import { memberTitle } from './member-id.ts';
+import { canaryFindings } from '../nginx/compile/canary.ts';
+import { refusesRequests } from '../nginx/compile/claims.ts';
+import { isAffected } from '../nginx/compile/host.ts';
+import { plainMatch } from '../nginx/compile/paths.ts';
+import { NginxRoutes, type RulePaths } from '../nginx/compile/routes.ts';
+import { withSubstitute } from '../nginx/compile/substitutes.ts';
+import { ingressOptions } from './options.ts';
+import { certifiedHosts, tlsHostsOf } from './tls-hosts.ts';
+import { lostHosts, secretFindings } from './tls.ts';
+
+/** Key: the Ingress's object key. */
+export const ingressCell: CellKind<Output> = {
+  name: 'ingress',
+  level: levels.routes,
+  same: sameOutput,
+  compute(key, read) {
+    const parsed = read.get(objects, key) as Parsed<'Ingress'> | null;
+    if (parsed === null || parsed.object === null) return { units: [], diagnostics: parsed?.diagnostics ?? [] };
+    const { served, diagnostics } = read.get(servedCell, key);
+    if (!served) return { units: [], diagnostics };
+    const { canaryRules } = parsed.object.spec;
+    if (canaryRules !== null) {
+      return {
+        units: [],
+        diagnostics: [...parsed.diagnostics, ...diagnostics, ...canaryFindings(read, parsed, canaryRules)],
+      };
+    }
+    return compileIngress(read, parsed, parsed.object.spec, diagnostics);
+  },
+};
+
+function compileIngress(
+  read: Reader,
+  parsed: Parsed<'Ingress'>,
+  spec: IngressSpec,
+  found: readonly Diagnostic[],
+): Output {
+  const { source } = parsed;
+  const { namespace, name } = source.origin;
+  const ingress = `${namespace}/${name}`;
+  const keys = new Set<string>();
+  const backends = createBackends(read, parsed, keys);
+  let nginx: NginxRoutes | null = null;
+  const diagnostics = [...parsed.diagnostics, ...found];
+  const rules: CompiledUnit[] = [];
+  const fallback = spec.nginx === null ? fallbackOf(spec, backends) : null;
+  const winners = new Set<string>();
+  let served = 0;
+  for (const [host, { paths, challenges, claimed }] of hostsOfIngress(spec)) {
+    if (challenges.length > 0) {
+      const solved = compileChallenges(read, parsed, { host, challenges, backends });
+      rules.push(...solved.units);
+      served += solved.units.length;
+      diagnostics.push(...solved.diagnostics);
+    }
+    const share = read.get(hostShareCell, `${ingress} ${host}`);
+    if (claimed && share === null) diagnostics.push(notShared(read, parsed, host) ?? crowdedOut(parsed, host));
+    if (!claimed || share === null) continue;
+    const kept = paths.filter(({ at }) => share.lost[at] === undefined);
+    let made: RulePaths;
+    if (share.nginx !== undefined && (spec.nginx !== null || isAffected(share.nginx))) {
+      nginx ??= new NginxRoutes(read, parsed, spec, keys);
+      made = nginx.contents({
+        host,
+        share: share.nginx,
+        paths: kept,
+        fallback: spec.defaultBackend !== null && share.fallbackLost === null,
+      });
+    } else {
+      const contents = kept.map((place) => pathContent(spec, place, backends));
+      if (fallback !== null && share.fallbackLost === null) contents.push(fallback);
+      made = { contents, plain: contents };
+    }
+    served += made.contents.length;
+    for (const winner of [...Object.values(share.lost), share.fallbackLost]) if (winner !== null) winners.add(winner);
+    rules.push(...ruleUnits(read, parsed, { host, share, ...made }));
+    diagnostics.push(...conflicts(parsed, share, { host, paths }), ...serverFindings(read, parsed, host));
+    diagnostics.push(...routeFindings(read, parsed, host, kept));
+    if (spec.nginx !== null && refusesRequests(spec.nginx))
+      diagnostics.push(
+        ...read.provided(competingRoutes).flatMap((routes) => routes.bypassFindings(read, source.origin, host)),
+      );
+  }
+  const idle = served === 0 && winners.size > 0;
+  if (idle) diagnostics.push(allTaken(parsed, [...winners]));
+  diagnostics.push(...portFindings(read, parsed, spec), ...tlsFindings(read, parsed, spec), ...backends.diagnostics);
+  if (nginx !== null) {
+    rules.push(...nginx.pipelines.units);
+    diagnostics.push(...nginx.diagnostics, ...nginx.pipelines.diagnostics);
+  }
+  return {
+    units: [...rules, ...closedOwners(read, parsed), ...backends.units],
+    diagnostics: withoutFailedKeys(spec.nginx, diagnostics),
+    idle,
+  };
+}
+
+/** The rule of a host, and its variant that redirects to https. */
+function ruleUnits(
+  read: Reader,
+  { source, object }: Parsed<'Ingress'>,
+  { host, share, contents, plain }: RulePaths & { readonly host: string; readonly share: HostMember },
+): CompiledUnit[] {
+  const hosts = namesOf(host, share);
+  const unitOf = (name: string, adapt: (path: PathContent) => PathContent): CompiledUnit => {
+    const content: RuleContent = { hosts, ipFilter: null, paths: contents.map(adapt) };
+    const unit = emit('rule', name, content, [source]);
+    return plain === contents ? unit : withSubstitute(unit, { ...content, paths: plain.map(adapt) });
+  };
+  const accessLog = object?.spec.settings.accessLog;
+  const logged = (path: PathContent): PathContent =>
+    accessLog === undefined ? path : withTenantsFormat(read, source.origin, { ...path, accessLog });
+  const rule = unitOf(ruleName(share.id, host), logged);
+  if (!share.redirect) return [rule];
+  const { publicHttps: port } = read.get(ingressOptions, '');
+  return [rule, unitOf(redirectName(share.id, host), (path) => ({ ...logged(path), redirect: { status: 308, port } }))];
+}
+
+/** The Ingress is still sent to proxies, and takes over as soon as the others change. */
+function allTaken({ source }: Parsed<'Ingress'>, [first = '', ...others]: readonly string[]): Diagnostic {
+  const more = others.length === 0 ? '' : ` and ${others.length} more`;
+  const message = `this Ingress gets no requests, because older ones have all of its paths: ${first}${more}; it takes over as soon as they are free`;
+  return diagnostic('AllPathsTaken', source.origin, 'spec', message);
+}
+
+/** The host belongs to another namespace. */
+function notShared(read: Reader, { source, object }: Parsed<'Ingress'>, host: string): Diagnostic | null {
+  if (object === null) return null;
+  const rule = object.spec.rules.find((each) => each.host === (host === anyHost ? '' : host));
+  const path = rule === undefined ? 'spec.defaultBackend' : `spec.rules[${rule.index}].host`;
+  const [match = null] = hostMatches(host);
+  return hostRefusal(read, { object: source.origin, createdAt: object.createdAt }, match, path);
+}
+
+function crowdedOut({ source }: Parsed<'Ingress'>, host: string): Diagnostic {
+  const text = host === anyHost ? 'rules without a host' : `host ${host}`;
+  const message = `${maxMembers} Ingresses with precedence also have ${text}, and no more than that are served; merge some of them`;
+  return diagnostic('HostConflict', source.origin, 'spec.rules', message);
+}
+
+interface Challenged {
+  readonly host: string;
+  readonly challenges: readonly HostPath[];
+  readonly backends: Backends;
+}
+
+/** Challenge paths always match exactly, whatever their `pathType`, because each is a single file. */
+function compileChallenges(read: Reader, parsed: Parsed<'Ingress'>, challenged: Challenged): Output {
+  const { source, object } = parsed;
+  const { namespace, name } = source.origin;
+  const { host, challenges, backends } = challenged;
+  const share = read.get(hostShareCell, `${namespace}/${name} ${challengeKey(host)}`);
+  if (object === null) return { units: [], diagnostics: [] };
+  if (share === null) {
+    const message = `${host} belongs to an object in another namespace, so its challenges are not answered from here; request the certificate there`;
+    const rule = challenges[0]?.rule.index ?? 0;
+    return {
+      units: [],
+      diagnostics: [diagnostic('ChallengeNotAllowed', source.origin, `spec.rules[${rule}].host`, message)],
+    };
+  }
+  const served = challenges.filter(({ at }) => share.lost[at] === undefined);
+  const paths = served.map((place): PathContent => {
+    const content = pathContent(object.spec, place, backends);
+    return { ...content, path: place.path.path, pathPrefix: '' };
+  });
+  const content: RuleContent = { hosts: hostMatches(host), ipFilter: null, paths };
+  return {
+    units: [emit('rule', challengeName(`${namespace}/${name}`, host), content, [source])],
+    diagnostics: conflicts(parsed, share, { host, paths: challenges }),
+  };
+}
+
+function fallbackOf({ defaultBackend, closed }: IngressSpec, backends: Backends): PathContent | null {
+  if (defaultBackend === null) return null;
+  return { ...openPath, pipeline: closed ? null : backends.routed(defaultBackend, 'spec.defaultBackend') };
+}
+
+interface Backends {
+  readonly units: CompiledUnit[];
+  readonly diagnostics: Diagnostic[];
+  pipelineOf(backend: IngressBackend, path: string): string | null;
+  /** Resolves the backend through the mesh if the Ingress requests that. A challenge solver is never in the mesh. */
+  routed(backend: IngressBackend, path: string): string | null;
+}
+
+/** Paths with the same Service port share a pipeline. */
+function createBackends(read: Reader, parsed: Parsed<'Ingress'>, keys: Set<string>): Backends {
+  const known = new Map<string, string | null>();
+  const units: CompiledUnit[] = [];
+  const diagnostics: Diagnostic[] = [];
+  return {
+    units,
+    diagnostics,
+    routed(backend, path) {
+      if (parsed.object?.spec.settings.mesh !== true || backend.kind !== 'service')
+        return this.pipelineOf(backend, path);
+      const made = backendNamed(read, 'meshService', backend.name, {
+        object: parsed.source.origin,
+        path: `${path}.service.name`,
+      });
+      diagnostics.push(...made.diagnostics);
+      return made.pipeline;
+    },
+    pipelineOf(backend, path) {
+      const id = backend.kind === 'service' ? `${backend.name} ${typeof backend.port} ${backend.port}` : '';
+      const found = known.get(id);
+      if (found !== undefined && found !== null) return found;
+      const made = ingressBackend(read, parsed, backend, { path, keys });
+      if (id !== '') known.set(id, made.pipeline);
+      units.push(...made.units);
+      for (const each of made.diagnostics) {
+        // Reports warnings about a Service once, not for each of its ports.
+        const told = each.severity === 'warning' && diagnostics.some(({ message }) => message === each.message);
+        if (!told) diagnostics.push(each);
+      }
+      return made.pipeline;
+    },
+  };
+}
+
+function pathContent(spec: IngressSpec, { rule, path }: HostPath, backends: Backends): PathContent {
+  const at = `spec.rules[${rule.index}].http.paths[${path.index}].backend`;
+  const ordinary = (): string | null => (spec.closed ? null : backends.routed(path.backend, at));
+  const pipeline = path.challenge ? backends.pipelineOf(path.backend, at) : ordinary();
+  return {
+    ...openPath,
+    pipeline,
+    ...plainMatch(path),
+    rewriteTarget: path.challenge ? '' : spec.settings.rewriteTarget,
+  };
+}
+
+function conflicts(
+  { source }: Parsed<'Ingress'>,
+  share: HostMember,
+  { host, paths }: { readonly host: string; readonly paths: readonly HostPath[] },
+): Diagnostic[] {
+  const { namespace, name } = source.origin;
+  const hostText = host === anyHost ? 'of any host' : `of ${host}`;
+  const found = paths.flatMap(({ at, path, rule }) => {
+    const winner = share.lost[at];
+    if (winner === undefined) return [];
+    const who = winner === `${namespace}/${name}` ? 'an earlier path of this Ingress' : memberTitle(winner);
+    const message = `${who} also has ${path.type} ${path.path} ${hostText} and takes precedence, so this path gets no requests`;
+    const field = `spec.rules[${rule.index}].http.paths[${path.index}]`;
+    return [diagnostic('PathConflict', source.origin, field, message)];
+  });
+  if (share.fallbackLost === null || share.fallbackLost === `${namespace}/${name}`) return found;
+  const message = `Ingress ${share.fallbackLost} has the default backend ${hostText} and takes precedence, so this one gets no requests there`;
+  return [...found, diagnostic('PathConflict', source.origin, 'spec.defaultBackend', message)];
+}
+
+function routeFindings(
+  read: Reader,
+  { source, object }: Parsed<'Ingress'>,
+  host: string,
+  paths: readonly HostPath[],
+): Diagnostic[] {
+  const order = seniority(source.origin, object?.createdAt ?? '');
+  return paths.flatMap(({ key, path, rule }) => {
+    const [route] = read
+      .provided(competingRoutes)
+      .flatMap((routes) => routes.routeBefore(read, { host, key }, order) ?? []);
+    if (route === undefined) return [];
+    const message = `${route.kind} ${route.namespace}/${route.name} also has ${path.type} ${path.path} of ${host} and takes precedence on the ports of its Gateway; remove one of the two paths`;
+    return [diagnostic('PathConflict', source.origin, `spec.rules[${rule.index}].http.paths[${path.index}]`, message)];
+  });
+}
+
+/** An HTTPServer with the same host has precedence over all Ingresses. */
+function serverFindings(read: Reader, { source }: Parsed<'Ingress'>, host: string): Diagnostic[] {
+  const { http, https } = read.get(ingressOptions, '');
+  const [match = null] = hostMatches(host);
+  // Wildcards of an HTTPServer match one or more labels.
+  const same = match?.kind === 'label' ? { ...match, kind: 'suffix' as const } : match;
+  return [http, https].flatMap((port) => {
+    const server = serverBefore(read, port, same);
+    if (server === '') return [];
+    const text = host === anyHost ? 'any host' : host;
+    const message = `HTTPServer ${server} also serves ${text} on port ${port} and takes precedence, so this Ingress gets no requests there`;
+    return [diagnostic('HostConflict', source.origin, 'spec.rules', message)];
+  });
+}
+
+/** Settings of a port may not match its use for Ingresses: TLS on the HTTP port, or none on the HTTPS port. */
+function portFindings(read: Reader, { source }: Parsed<'Ingress'>, { tls }: IngressSpec): Diagnostic[] {
+  const options = read.get(ingressOptions, '');
+  const wanted = tls.length > 0 ? (['http', 'https'] as const) : (['http'] as const);
+  return wanted.flatMap((port) => {
+    if (read.get(ingressPortCell, port) !== null) return [];
+    const message = `an HTTPServer uses port ${options[port]} ${port === 'http' ? 'with' : 'without'} TLS, so no Ingress is served there; change the port of the HTTPServer`;
+    return [diagnostic('PortSettingConflict', source.origin, 'spec', message)];
+  });
+}
+
+function tlsFindings(read: Reader, { source }: Parsed<'Ingress'>, spec: IngressSpec): Diagnostic[] {
+  const { namespace, name } = source.origin;
+  const certified = certifiedHosts(spec);
+  const looked = new Set<string>();
+  return spec.tls.flatMap((entry) => {
+    const { secretName } = entry;
+    if (secretName === '') return [];
+    const secret = `${namespace}/${secretName}`;
+    const place = { object: source.origin, path: `spec.tls[${entry.index}].secretName`, secret };
+    const found = secretFindings(read, secret, { hosts: tlsHostsOf(spec, entry), issued: spec.issued }, place);
+    if (looked.has(secretName)) return found;
+    looked.add(secretName);
+    return [...found, ...lostHosts(read, `${namespace}/${name}`, certified.get(secretName) ?? [], place)];
+  });
+}

@@ -1,0 +1,18 @@
+// Identifies a member of a host table: `namespace/name` for an Ingress, `namespace/name/Kind` for other kinds.
+
+import type { Origin } from '#proxy/common/contract/units/units.ts';
+
+export function memberId({ kind, namespace, name }: Origin): string {
+  return kind === 'Ingress' ? `${namespace}/${name}` : `${namespace}/${name}/${kind}`;
+}
+
+export function memberOrigin(id: string): Origin {
+  const [namespace = '', name = '', kind = 'Ingress'] = id.split('/');
+  return { kind, namespace, name };
+}
+
+/** For messages: `Ingress shop/web`. */
+export function memberTitle(id: string): string {
+  const { kind, namespace, name } = memberOrigin(id);
+  return `${kind} ${namespace}/${name}`;
+}

@@ -1,0 +1,47 @@
+// Settings of the operator for Ingresses: ports, classes and permissions. Constant for the lifetime of a compiler.
+
+import { type NginxOptions, noNginxClass } from '../nginx/annotations/options.ts';
+import { ingressController } from '../resources/class.ts';
+import type { InputKind } from '#operator/compile/engine/graph.ts';
+
+export interface IngressOptions {
+  /** Ports for plain HTTP and for TLS. */
+  readonly http: number;
+  readonly https: number;
+  /** Port of the private gateway, for routes that only clients inside the cluster may use. Null = there is none. */
+  readonly private: number | null;
+  /** DNS name of the Service that leads to the private port; `` if there is none. */
+  readonly privateHost: string;
+  /** The TLS port as seen by clients, for redirects. */
+  readonly publicHttps: number;
+  /** Both ports always listen, so that a new Ingress does not affect others. */
+  readonly alwaysOpen: boolean;
+  readonly controller: string;
+  /** Value of the deprecated annotation. With `classByName`, also a class that needs no IngressClass object. */
+  readonly className: string;
+  readonly classByName: boolean;
+  /** Serve Ingresses without a class if there is no default IngressClass. */
+  readonly classless: boolean;
+  /** Allow Services of type ExternalName as backends. */
+  readonly externalNames: boolean;
+  readonly nginx: NginxOptions;
+}
+
+/** For a folder of manifests, whose Ingresses need no IngressClass. */
+export const ingressOfFiles: IngressOptions = {
+  http: 8080,
+  https: 8443,
+  private: null,
+  privateHost: '',
+  publicHttps: 8443,
+  alwaysOpen: false,
+  controller: ingressController,
+  className: 'easegress',
+  classByName: true,
+  classless: true,
+  externalNames: false,
+  nginx: noNginxClass,
+};
+
+/** Key: ``. */
+export const ingressOptions: InputKind<IngressOptions> = { name: 'ingress-options', level: 0, absent: ingressOfFiles };

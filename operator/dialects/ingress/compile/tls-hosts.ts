@@ -1,0 +1,88 @@
+// The hosts of the TLS entries of an Ingress. Computed once per spec and in linear time, because an Ingress can have
+// thousands of rules and entries, and must not delay others. tls.ts decides between several Ingresses with the same host.
+
+import type { IngressSpec, IngressTls } from '../resources/ingress.ts';
+import { wwwCounterpart } from '../nginx/compile/claims.ts';
+
+interface TlsHosts {
+  /** Hosts of the rules, without duplicates. */
+  readonly ruled: readonly string[];
+  /** Hosts and wildcards of all entries. */
+  readonly stated: ReadonlySet<string>;
+  /** Hosts by name of their Secret. If several entries have the same host, the last one is used. */
+  readonly bySecret: ReadonlyMap<string, readonly string[]>;
+}
+
+const known = new WeakMap<IngressSpec, TlsHosts>();
+
+/** An entry without hosts applies to all hosts of the rules. */
+export function tlsHostsOf(spec: IngressSpec, { hosts }: IngressTls): readonly string[] {
+  return hosts.length > 0 ? hosts : read(spec).ruled;
+}
+
+/**
+ * Hosts by name of their Secret. Includes hosts of rules that only match a wildcard entry, because the certificate for a
+ * host is selected by its rule, not by the wildcard.
+ */
+export function certifiedHosts(spec: IngressSpec): ReadonlyMap<string, readonly string[]> {
+  return read(spec).bySecret;
+}
+
+export function coveredByTls(spec: IngressSpec, host: string): boolean {
+  const { stated } = read(spec);
+  return stated.has(host) || stated.has(wildcardOf(host));
+}
+
+/** Bounded because every host tries every candidate. */
+const maxCandidates = 16;
+
+/**
+ * For the hosts and aliases that no entry lists, ingress-nginx takes the first Secret of the Ingress whose certificate is valid
+ * for them. `secrets` are names.
+ */
+export function unlistedHosts(spec: IngressSpec): {
+  readonly hosts: ReadonlySet<string>;
+  readonly secrets: readonly string[];
+} {
+  if (spec.nginx?.isNginxClass !== true || spec.tls.length === 0) return noneUnlisted;
+  const { route } = spec.nginx;
+  const { ruled, bySecret } = read(spec);
+  const names = [...ruled, ...route.aliases, ...ruled.flatMap((host) => wwwCounterpart(route, host) ?? [])];
+  const hosts = new Set(names.filter((host) => !coveredByTls(spec, host)));
+  return { hosts, secrets: [...bySecret.keys()].slice(0, maxCandidates) };
+}
+
+const noneUnlisted = { hosts: new Set<string>(), secrets: [] };
+
+function read(spec: IngressSpec): TlsHosts {
+  const found = known.get(spec) ?? tlsHosts(spec);
+  known.set(spec, found);
+  return found;
+}
+
+function tlsHosts({ rules, tls }: IngressSpec): TlsHosts {
+  const ruled = [...new Set(rules.flatMap(({ host }) => (host === '' ? [] : [host])))];
+  const stated = new Set<string>();
+  const secrets = new Map<string, string>();
+  // The last entry without hosts replaces earlier ones.
+  const forAll = tls.findLast(({ hosts, secretName }) => hosts.length === 0 && secretName !== '');
+  if (tls.some(({ hosts }) => hosts.length === 0)) for (const host of ruled) stated.add(host);
+  for (const entry of tls) {
+    for (const host of entry.hosts) stated.add(host);
+    if (entry.secretName === '') continue;
+    const hosts = entry === forAll ? ruled : entry.hosts;
+    for (const host of hosts) secrets.set(host, entry.secretName);
+  }
+  for (const host of ruled) {
+    const byWildcard = secrets.get(wildcardOf(host));
+    if (byWildcard !== undefined && !secrets.has(host)) secrets.set(host, byWildcard);
+  }
+  const bySecret = new Map<string, string[]>();
+  for (const { secretName } of tls) if (secretName !== '') bySecret.set(secretName, []);
+  for (const [host, secret] of secrets) bySecret.get(secret)?.push(host);
+  return { ruled, stated, bySecret };
+}
+
+function wildcardOf(host: string): string {
+  return `*${host.slice(host.indexOf('.'))}`;
+}

@@ -1,0 +1,145 @@
+// Certificates of Ingresses, from Secrets in their namespace. Each Secret has one certificate unit. If several Ingresses
+// have a TLS entry for the same host, the oldest has precedence, and those with a rule for the host go before others. If an
+// Ingress has a rule for a host, only certificates from its namespace are used: another namespace could provide an invalid
+// one, which clients would reject although the default certificate may be valid. Only one owner unit lists the certificate,
+// because thousands of hosts may share it.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import { type Place, defaultSecret } from '#operator/compile/engine/inputs.ts';
+import { secretFault, secretPair } from '#operator/compile/listeners/secret-pairs.ts';
+import { isUnopposed } from '#operator/compile/tenancy/hosts.ts';
+import { secretUses, tlsHostClaims } from './claims.ts';
+import { isServed } from './class.ts';
+import { memberOrigin, memberTitle } from './member-id.ts';
+import { oldestOf } from './order.ts';
+
+/** The Secret with the certificate for a host, `` if there is none. Key: a host of a TLS entry. */
+const tlsHostCell: CellKind<string> = {
+  name: 'ingress-tls-host',
+  level: levels.hosts,
+  same: (before, after) => before === after,
+  compute(host, read) {
+    let unruled = '';
+    const holder = oldestOf(read, host)?.name;
+    for (const [member, { id, secret: named, ruled }] of read.get(tlsHostClaims, host)?.entries() ?? []) {
+      if (!isServed(read, id)) continue;
+      if (holder !== undefined && namespaceOf(holder) !== namespaceOf(id)) continue;
+      if (isForeign(read, host, { id, member })) continue;
+      const secret = typeof named === 'string' ? named : named.find((one) => isValidFor(read, one, host));
+      if (secret === undefined) continue;
+      if (ruled) return `${id} ${secret}`;
+      if (unruled === '') unruled = `${id} ${secret}`;
+    }
+    return unruled;
+  },
+};
+
+/** Objects of other kinds hold hosts too. A wildcard certificate also covers the tenant's own names below it. */
+function isForeign(read: Reader, host: string, { id, member }: { id: string; member: string }): boolean {
+  const claimant = { object: memberOrigin(id), createdAt: member.slice(0, member.indexOf(' ')) };
+  return !host.startsWith('*') && !isUnopposed(read, claimant, { kind: 'exact', value: host });
+}
+
+/**
+ * For a host that no TLS entry of the Ingress lists: whether one of its certificates, or the default certificate, is
+ * valid for the host.
+ */
+export function hasCertificate(read: Reader, id: string, host: string): boolean {
+  if (read.get(tlsHostCell, host).startsWith(`${id} `)) return true;
+  const defaultCertificate = read.get(defaultSecret, '');
+  return defaultCertificate !== null && isValidFor(read, defaultCertificate, host);
+}
+
+function isValidFor(read: Reader, secret: string, host: string): boolean {
+  const reading = secretPair(read, secret);
+  return 'pair' in reading && covers(reading.pair.names, host);
+}
+
+function namespaceOf(id: string): string {
+  return id.slice(0, id.indexOf('/'));
+}
+
+interface SecretUseState {
+  /** Hosts for which the certificate is served. */
+  readonly names: readonly string[];
+  /** Host whose owner lists the unit. Null if the certificate is not used. */
+  readonly carrier: string | null;
+}
+
+/** Key: `namespace/name` of the Secret. */
+export const secretUseCell: CellKind<SecretUseState> = {
+  name: 'secret-use',
+  level: levels.hostTables,
+  same: sameValue,
+  compute(secret, read) {
+    const names = new Set<string>();
+    let carrier: string | null = null;
+    for (const [, use] of read.get(secretUses, secret)?.entries() ?? []) {
+      if (!isServed(read, use.id)) continue;
+      carrier ??= use.carrier;
+      for (const host of use.hosts) {
+        if (read.get(tlsHostCell, host) === `${use.id} ${secret}`) names.add(host);
+      }
+    }
+    return { names: [...names].toSorted(), carrier };
+  },
+};
+
+interface SecretPlace extends Place {
+  /** `namespace/name`. */
+  readonly secret: string;
+}
+
+/** Maximum number of names in a message. */
+const maxNamesShown = 8;
+
+/**
+ * Findings about hosts for which another Ingress provides the certificate. The message names that Ingress, which clients can
+ * see anyway, but not its Secret.
+ */
+export function lostHosts(read: Reader, id: string, hosts: readonly string[], place: SecretPlace): Diagnostic[] {
+  const winners = new Map<string, string[]>();
+  for (const host of hosts) {
+    const [winner = '', secret = ''] = read.get(tlsHostCell, host).split(' ');
+    if (winner === id || secret === place.secret) continue;
+    const lost = winners.get(winner);
+    if (lost === undefined) winners.set(winner, [host]);
+    else lost.push(host);
+  }
+  return [...winners].slice(0, maxNamesShown).map(([winner, lost]) => {
+    const more = lost.length > maxNamesShown ? ` and ${lost.length - maxNamesShown} more` : '';
+    const named = `${lost.slice(0, maxNamesShown).join(', ')}${more}`;
+    const message =
+      winner === ''
+        ? `${named} ${lost.length === 1 ? 'belongs' : 'belong'} to another namespace, so clients do not get this certificate there`
+        : `${memberTitle(winner)} also has a certificate for ${named} and takes precedence, so clients get that one`;
+    return diagnostic('HostConflict', place.object, place.path, message);
+  });
+}
+
+interface SecretUse {
+  readonly hosts: readonly string[];
+  /** cert-manager creates the Secret. */
+  readonly issued: boolean;
+}
+
+/** Findings about the Secret of a TLS entry. */
+export function secretFindings(read: Reader, key: string, { hosts, issued }: SecretUse, place: Place): Diagnostic[] {
+  const reading = secretPair(read, key);
+  if ('code' in reading && reading.code === 'SecretNotFound' && issued) {
+    const message = `cert-manager has not created Secret ${key} yet; if it does not appear, \`kubectl describe certificate\` shows why`;
+    return [diagnostic('SecretPending', place.object, place.path, message)];
+  }
+  if ('code' in reading) return secretFault(reading, place);
+  const { pair } = reading;
+  const uncovered = hosts.filter((host) => !covers(pair.names, host));
+  if (uncovered.length === 0) return [];
+  const message = `the certificate in Secret ${key} is not valid for ${uncovered.slice(0, 8).join(', ')}; its names are ${pair.names.slice(0, 8).join(', ')}`;
+  return [diagnostic('CertificateNameMismatch', place.object, place.path, message)];
+}
+
+function covers(names: readonly string[], host: string): boolean {
+  return names.includes(host) || names.includes(`*${host.slice(host.indexOf('.'))}`);
+}

@@ -1,0 +1,44 @@
+// Logs and traces.
+
+import type { PathTracing } from '#proxy/common/contract/units/tracing.ts';
+import { type Feature, meaningless, works } from '../feature.ts';
+import type { Keys } from '../keys.ts';
+
+export const observability: Feature = {
+  title: 'Logs and traces',
+  keys: {
+    'enable-access-log': works(),
+    'enable-rewrite-log': meaningless('`easegress explain` shows the filters of a request'),
+    'enable-opentelemetry': works('spans go to the collector in `proxy.tracing`; see [tracing](tracing.md)', {
+      global: true,
+    }),
+    'opentelemetry-trust-incoming-span': works('', { global: true }),
+    'opentelemetry-operation-name': works('a name with variables is replaced by the method and the route', {
+      global: true,
+    }),
+  },
+  read(keys, route) {
+    if (keys.flag('enable-access-log') === false) route.steps.unshift({ do: [{ accessLog: false }] });
+    const tracing = readTracing(keys);
+    if (Object.keys(tracing).length > 0) route.tracing = tracing;
+  },
+};
+
+function readTracing(keys: Keys): PathTracing {
+  const enabled = keys.flag('enable-opentelemetry');
+  const trustIncoming = keys.flag('opentelemetry-trust-incoming-span');
+  const spanName = keys.line('opentelemetry-operation-name');
+  const hasVariables = spanName?.includes('$') === true;
+  if (hasVariables) {
+    keys.setVerdict(
+      'opentelemetry-operation-name',
+      'differs',
+      'has variables, so spans are named by method and route instead',
+    );
+  }
+  return {
+    ...(enabled === undefined ? {} : { enabled }),
+    ...(trustIncoming === undefined ? {} : { trustIncoming }),
+    ...(spanName === undefined || hasVariables ? {} : { spanName }),
+  };
+}

@@ -1,0 +1,196 @@
+// The pipeline of one path of an Ingress, in the order of nginx's phases:
+//
+//   entrance ─▶ server steps ─▶ steps, rewrite ─▶ limits ─▶ access ─▶ request headers ─┬─▶ proxy ──┬─▶ errors ─▶ default backend
+//                                                                                      └─▶ canary ─┘
+
+import { literal, variablesIn, type Action, type Step } from '#proxy/filters/schemas.ts';
+import { type AccessPlace, addAccess } from './access.ts';
+import { affinityFields } from './groups/balancing.ts';
+import { canaryChoice, canaryPool } from './groups/canaries.ts';
+import { errorChoice, errorRequest } from './groups/error-pages.ts';
+import { sharedBy } from './groups/limits.ts';
+import { Flow } from './flow.ts';
+import { rewriteSteps } from './rewrite.ts';
+import type { Fields, FilterFields, Route } from './route.ts';
+import { addContentPhase, addResponsePhase, addRewritePhase, addServerPhase } from '../snippets/phases.ts';
+import type { PathLocation } from '../snippets/search.ts';
+import { fromPcre } from './values.ts';
+import { type PlaceVariable, placeVariables } from './variables.ts';
+
+/** What a pipeline depends on besides its route. What the route does not need is left out, so that paths share pipelines. */
+export interface Place {
+  /** The path as a regular expression, if the route rewrites it or uses its groups. */
+  readonly pattern?: string | undefined;
+  /** A path without its trailing slash, which nginx redirects to the one with it. */
+  readonly folder?: string | undefined;
+  readonly cookiePath?: string | undefined;
+  /** Name of the Ingress, if it has limits and several paths. */
+  readonly ingress?: string | undefined;
+  readonly www?: { readonly from: string; readonly to: string } | undefined;
+  readonly access?: AccessPlace | undefined;
+  readonly variables: Readonly<Partial<Record<PlaceVariable, string>>>;
+  /** False for requests to the host that no path matches. */
+  readonly matched: boolean;
+  /** Whether unmatched requests get the route's redirect and snippet before their 404. */
+  readonly isRoot?: true | undefined;
+  /** Fields of pools, by the name of their Proxy filter. A backend that does not exist has none. */
+  readonly pools: Readonly<Partial<Record<'proxy' | 'canary' | 'default-backend' | `pass-${number}`, Fields>>>;
+  /** For snippets that search a location. */
+  readonly locations?: readonly PathLocation[] | undefined;
+  readonly canary?: Readonly<Route> | undefined;
+}
+
+export function pipelineOf(route: Readonly<Route>, place: Place): Fields {
+  const flow = new Flow();
+  const { snippets } = route;
+  if (snippets !== null) addResponsePhase(flow, snippets);
+  const constants = Object.entries(place.variables).map(([name, value]): Action => ({
+    set: { name, value: literal(value) },
+  }));
+  const onHost: Step[] = [{ do: constants }, ...wwwSteps(route, place), ...route.clientSteps];
+  // Traces show the name. Without other phases, these steps share the filter of the rules.
+  const isPlain = snippets === null && [...onHost, ...route.serverSteps].every((step) => step.do.length === 0);
+  flow.steps(isPlain && route.entrance.length === 0 ? 'rules' : 'host', [...responseSteps(route, place), ...onHost]);
+  for (const filter of route.entrance) flow.filter(filter);
+  flow.steps('server', route.serverSteps);
+  if (snippets !== null) addServerPhase(flow, snippets);
+  if (!place.matched) return unmatched(flow, route, place);
+  addRules(flow, route, place);
+  for (const filter of route.limits) flow.filter(sharedBy(place.ingress, filter));
+  const removals = addAccess(flow, route, place, 'headers');
+  flow.steps('headers', [{ do: [...removals, ...route.requestHeaders] }]);
+  addContentPhase(flow, route, place.pools);
+  for (const filter of route.beforeProxy) flow.filter(filter);
+  addBackends(flow, route, place);
+  return { ...flow.fields(), resilience: route.resilience };
+}
+
+const notFound: Step[] = [{ do: [{ respond: { status: 404, reason: 'no path of the host matches' } }] }];
+
+/** There is no access phase, so only the locations of a server snippet may reach a backend. */
+function unmatched(flow: Flow, route: Readonly<Route>, place: Place): Fields {
+  const { snippets } = route;
+  const hasLocations = snippets !== null && snippets.locations.length > 0;
+  if (hasLocations || place.isRoot === true) addRules(flow, route, place);
+  if (hasLocations && place.isRoot === true) flow.steps('no-root', notFound);
+  if (hasLocations) addContentPhase(flow, route, place.pools);
+  flow.steps('no-path', notFound);
+  return { ...flow.fields(), resilience: hasLocations ? route.resilience : [] };
+}
+
+function addRules(flow: Flow, route: Readonly<Route>, place: Place): void {
+  const last = redirectOrRewrite(route, place);
+  if (route.snippets === null) return flow.steps('rules', [...pathSteps(route, place), ...last]);
+  flow.steps('rules', pathSteps(route, place));
+  addRewritePhase(flow, route.snippets, { locations: place.locations ?? [], last });
+}
+
+function addBackends(flow: Flow, route: Readonly<Route>, place: Place): void {
+  const { proxy, canary, 'default-backend': fallback } = place.pools;
+  const hasErrors = route.errorCodes.length + route.errorSteps.length > 0;
+  const answered = hasErrors && route.interceptsErrors ? 'errors' : 'END';
+  const afterAnswer = { '': answered, failureCode: answered };
+  if (canary !== undefined && place.canary !== undefined) {
+    flow.steps('split', canaryChoice(route, place.canary), { result0: 'canary', '': 'proxy' });
+    const pool = {
+      ...canary,
+      ...canaryPool(route, place.canary),
+      ...affinityFields(route, place.cookiePath, '-canary'),
+    };
+    // A backend without endpoints gives `internalError`.
+    flow.filter(proxyFilter('canary', pool, route.proxy), { ...afterAnswer, internalError: 'proxy' });
+  }
+  const main = proxyFilter(
+    'proxy',
+    { ...proxy, ...route.pool, ...affinityFields(route, place.cookiePath) },
+    route.proxy,
+  );
+  if (proxy === undefined) {
+    const respond = { status: 503, reason: 'the backend of the path does not exist' };
+    flow.steps('proxy', [{ do: [{ respond }] }], fallback === undefined ? {} : { responded: 'error-request' });
+  } else if (fallback === undefined) flow.filter(main, hasErrors ? afterAnswer : {});
+  else flow.filter(main, { ...afterAnswer, internalError: 'error-request' });
+  if (hasErrors) {
+    flow.catchAll('errors');
+    flow.steps('errors', [...route.errorSteps, ...errorChoice(route, fallback !== undefined)], { result0: 'END' });
+  }
+  if (fallback === undefined) return;
+  flow.steps('error-request', errorRequest(route));
+  flow.filter(proxyFilter('default-backend', fallback, {}));
+}
+
+function proxyFilter(name: string, pool: Fields, fields: Fields): FilterFields {
+  const { servers, serviceScheme, ...rest } = pool;
+  if (!Array.isArray(servers)) return { name, kind: 'Proxy', ...fields, pools: [pool] };
+  // A Service of type ExternalName is a URL. As in ingress-nginx, it gets the host of the request or `upstream-vhost`.
+  const external = servers.map(({ url }: { url: string }) =>
+    typeof serviceScheme === 'string' ? { url: url.replace(/^\w+/, serviceScheme), keepHost: true } : { url },
+  );
+  return { name, kind: 'Proxy', ...fields, pools: [{ ...rest, servers: external }] };
+}
+
+/** These steps come before any step that responds. */
+function responseSteps(route: Readonly<Route>, { matched, isRoot }: Place): Step[] {
+  const hasRules = matched || isRoot === true || (route.snippets?.locations.length ?? 0) > 0;
+  return [{ do: hasRules ? route.responseHeaders : [] }, ...route.hostResponseSteps];
+}
+
+function wwwSteps({ wwwRedirect: status }: Readonly<Route>, { www }: Place): Step[] {
+  if (www === undefined) return [];
+  const location = `$scheme://${www.to}$request_uri`;
+  return [{ when: [{ value: '$host', equals: www.from }], do: [{ respond: { status, location } }] }];
+}
+
+/** A backend that ends strings at NUL would read `/admin%00` as `/admin`, which another Ingress may protect. */
+const nulRefusal: Step = {
+  when: [{ value: '$uri', matches: '\0' }],
+  do: [{ respond: { status: 400, reason: 'the path contains a NUL byte' } }],
+};
+
+function pathSteps(route: Readonly<Route>, { pattern, folder }: Place): Step[] {
+  const all: Step[] = [];
+  if (route.refusesNul) all.push(nulRefusal);
+  if (folder !== undefined) {
+    const respond = { status: 301, location: '$uri/$is_args$args' };
+    all.push({ when: [{ value: '$uri', equals: literal(folder) }], do: [{ respond }] });
+  }
+  if (pattern !== undefined && needsOf(route).groups) {
+    // The match provides `$1` to `$9`.
+    all.push({
+      when: [{ value: '$uri', matches: `(?i)^${fromPcre(pattern)}` }],
+      do: [{ set: { name: 'path-matches', value: '1' } }],
+    });
+  }
+  return [...all, ...route.steps];
+}
+
+function redirectOrRewrite({ rewriteTarget, redirect, snippets }: Readonly<Route>, { pattern }: Place): Step[] {
+  if (redirect !== null) return [{ do: [redirect] }];
+  if (pattern === undefined || rewriteTarget === '' || rewriteTarget === pattern) return [];
+  // Unless a snippet has changed the path, the router has matched it from its start, and an anchor makes matching faster.
+  const moves = [...(snippets?.server ?? []), ...(snippets?.main.script ?? [])].some((step) =>
+    step.do.some(({ path }) => path !== undefined),
+  );
+  return rewriteSteps({ pattern: `(?i)${moves ? '' : '^'}${fromPcre(pattern)}`, replacement: rewriteTarget });
+}
+
+export interface Needs {
+  /** Something other than the rewrite target uses the groups of the path. */
+  readonly groups: boolean;
+  readonly variables: readonly PlaceVariable[];
+}
+
+const needs = new WeakMap<object, Needs>();
+
+export function needsOf(route: Readonly<Route>): Needs {
+  const known = needs.get(route);
+  if (known !== undefined) return known;
+  const text = JSON.stringify([
+    { ...route, rewriteTarget: '' },
+    route.defaultBackend === '' ? [] : errorRequest(route),
+  ]);
+  const used = variablesIn(text + route.rewriteTarget);
+  const found = { groups: /\$\{?\d/.test(text), variables: placeVariables.filter((name) => used.includes(name)) };
+  needs.set(route, found);
+  return found;
+}

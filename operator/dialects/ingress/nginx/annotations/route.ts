@@ -1,0 +1,144 @@
+// What the annotations of an Ingress say about each of its paths. Features fill it in, and pipeline.ts turns it into a
+// pipeline. The parts are listed in the order in which nginx applies them to a request.
+
+import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
+import type { Action, Step } from '#proxy/filters/schemas.ts';
+import type { PathTracing } from '#proxy/common/contract/units/tracing.ts';
+import type { Snippets } from '../snippets/model.ts';
+
+/** Fields as users write them in a Pipeline. */
+export type Fields = Record<string, unknown>;
+export type FilterFields = { name: string; kind: string } & Fields;
+
+/** Annotations that ingress-nginx applies to all Ingresses of a host. The first key names the group. */
+export interface HostSetting {
+  readonly keys: readonly [string, ...string[]];
+  readonly protects: boolean;
+}
+
+export interface Route {
+  // Routing.
+  /** All paths of the host are regular expressions. */
+  usesRegexp: boolean;
+  aliases: string[];
+  /** Status of the redirect between `www.host` and `host`; 0 for none. */
+  wwwRedirect: number;
+  /** Null leaves the default; `always` also redirects hosts without TLS. */
+  httpsRedirect: boolean | 'always' | null;
+  /** Bytes; 0 for no limit. */
+  maxBodySize: number;
+  /** Absent = use the proxies' default for all routes. */
+  tracing?: PathTracing;
+  hostSettings: HostSetting[];
+  tls: Omit<HostTls, 'passthrough'>;
+  /** `unprotected`: only if that bypasses no restriction of the host. */
+  passthrough: 'never' | 'unprotected' | 'always';
+
+  /** These steps check the client certificate of every request for the host. */
+  clientSteps: Step[];
+  /** Filters before all other steps. */
+  entrance: FilterFields[];
+  /** These also see requests for the host that no path matches. */
+  serverSteps: Step[];
+  /** These apply to every response for the host, including refusals and redirects. */
+  hostResponseSteps: Step[];
+  /** These apply to all responses for the path. */
+  responseHeaders: Action[];
+  /** These apply only to a backend's response, before the gateway adds headers. */
+  backendHeaders: Action[];
+  /** Paths with a NUL byte get 400. Unlike a refusal in `steps`, this does not make the route a restricted one. */
+  refusesNul: boolean;
+  steps: Step[];
+  /** Comes after `steps`, and is skipped if one of them yields a result. */
+  redirect: Action | null;
+  rewriteTarget: string;
+  limits: FilterFields[];
+  /** The first rule that matches the client's address decides. */
+  addressRules: { readonly allow: boolean; readonly networks: string[] }[];
+  authentication: FilterFields[];
+  /** Paths of the Ingress that start with one of these need no authentication. */
+  publicPaths: string[];
+  /** Passing either the address rules or one of the `authentication` filters is enough. */
+  satisfyAny: boolean;
+  requestHeaders: Action[];
+  /** Filters just before the Proxy, for example those that change the body of the response. */
+  beforeProxy: FilterFields[];
+
+  /** Fields of the Proxy filter, of its pool, and the policies that the pool names. */
+  proxy: Fields;
+  pool: Fields;
+  resilience: Fields[];
+  /** Name of the affinity cookie, and the other fields of `stickySession`. */
+  affinity: { readonly cookie: string; readonly fields: Fields } | null;
+  /** For a canary: steps that yield `result0` for its requests. */
+  canary: { readonly steps: Step[]; readonly sticky: boolean } | null;
+  /** Name of the Service that responds for a backend without endpoints, and for `errorCodes`. */
+  defaultBackend: string;
+  errorCodes: number[];
+  /** Steps that may replace an error response. Never combined with `errorCodes`. */
+  errorSteps: Step[];
+  /** Backend responses with one of `errorCodes` are replaced too. */
+  interceptsErrors: boolean;
+  snippets: Snippets | null;
+}
+
+export function emptyRoute(): Route {
+  return {
+    usesRegexp: false,
+    aliases: [],
+    wwwRedirect: 0,
+    httpsRedirect: null,
+    maxBodySize: 0,
+    hostSettings: [],
+    tls: {},
+    passthrough: 'never',
+    clientSteps: [],
+    entrance: [],
+    serverSteps: [],
+    hostResponseSteps: [],
+    responseHeaders: [],
+    backendHeaders: [],
+    refusesNul: false,
+    steps: [],
+    redirect: null,
+    rewriteTarget: '',
+    limits: [],
+    addressRules: [],
+    authentication: [],
+    publicPaths: [],
+    satisfyAny: false,
+    requestHeaders: [],
+    beforeProxy: [],
+    proxy: {},
+    pool: {},
+    resilience: [],
+    affinity: null,
+    canary: null,
+    defaultBackend: '',
+    errorCodes: [],
+    errorSteps: [],
+    snippets: null,
+    interceptsErrors: true,
+  };
+}
+
+export function requestHeader(name: string, value: string): Action {
+  return { requestHeader: { name, value } };
+}
+
+export function responseHeader(name: string, value: string): Action {
+  return { responseHeader: { name, value } };
+}
+
+/** Whether the route refuses some requests. */
+export function restricts({
+  entrance,
+  limits,
+  addressRules,
+  authentication,
+  serverSteps,
+  steps,
+}: Readonly<Route>): boolean {
+  if (entrance.length + limits.length + addressRules.length + authentication.length > 0) return true;
+  return [...serverSteps, ...steps].some((step) => step.do.some(({ respond }) => (respond?.status ?? 0) >= 400));
+}

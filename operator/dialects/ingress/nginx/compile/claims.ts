@@ -1,0 +1,72 @@
+// The part of an Ingress's claim on a host that comes from annotations of ingress-nginx.
+
+import type { Annotations } from '../annotations/keys.ts';
+import { restricts, type Route } from '../annotations/route.ts';
+import { reroutes } from '../snippets/model.ts';
+import type { Translation } from '../annotations/translate.ts';
+import type { IngressPath } from '#operator/dialects/ingress/resources/ingress.ts';
+import { needsAnnotations } from './substitutes.ts';
+
+export interface ClaimedSetting {
+  readonly key: string;
+  /** All keys of the group; those that the Ingress does not have are empty. */
+  readonly values: Annotations;
+  readonly protects: boolean;
+}
+
+export interface NginxClaim {
+  readonly regexp: boolean;
+  readonly needsAnnotations: boolean;
+  /** See refusesRequests(). */
+  readonly restricts: boolean;
+  /** A snippet may rewrite a path into that of another Ingress. */
+  readonly reroutes: boolean;
+  /** Whether it has `proxy-ssl-secret`, or uses TLS to its backends without that annotation. */
+  readonly backendTls: 'secret' | 'bare' | 'none';
+  readonly aliases: readonly string[];
+  readonly settings: readonly ClaimedSetting[];
+}
+
+export function nginxClaim(
+  translation: Translation,
+  host: string,
+  paths: readonly { readonly path: IngressPath }[],
+): NginxClaim {
+  const { route, stated } = translation;
+  const www = wwwCounterpart(route, host);
+  return {
+    regexp: paths.some(({ path }) => isRegexp(route, path)),
+    needsAnnotations: needsAnnotations(translation),
+    restricts: refusesRequests(translation),
+    reroutes: reroutes(route.snippets),
+    backendTls: backendTlsOf(translation),
+    aliases: www === null ? route.aliases : [...route.aliases, www],
+    settings: route.hostSettings.map(({ keys, protects }) => ({
+      key: keys[0],
+      values: Object.fromEntries(keys.map((key) => [key, stated[key] ?? ''])),
+      protects,
+    })),
+  };
+}
+
+/** It restricts access, or is closed because a restriction is invalid. */
+export function refusesRequests({ closed, route }: Translation): boolean {
+  return closed || restricts(route);
+}
+
+function backendTlsOf({ route, stated, isNginxClass }: Translation): NginxClaim['backendTls'] {
+  if (!isNginxClass) return 'none';
+  if (stated['proxy-ssl-secret']?.trim()) return 'secret';
+  return route.pool['serviceScheme'] === 'https' ? 'bare' : 'none';
+}
+
+/** The path makes all paths of its host regular expressions. */
+export function isRegexp({ usesRegexp, rewriteTarget }: Readonly<Route>, { path }: IngressPath): boolean {
+  return usesRegexp || (rewriteTarget !== '' && rewriteTarget !== path);
+}
+
+/** The name that is redirected to `host`. */
+export function wwwCounterpart({ wwwRedirect }: Readonly<Route>, host: string): string | null {
+  if (wwwRedirect === 0 || host.startsWith('*')) return null;
+  return host.startsWith('www.') ? host.slice(4) : `www.${host}`;
+}

@@ -1,0 +1,86 @@
+import { describe, expect, it } from 'vitest';
+import { noNginxClass } from '../annotations/options.ts';
+import { service } from '#test/support/fixtures/ingress-manifests.ts';
+import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
+import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
+import { readDocument, compile } from '#test/support/extensions.ts';
+
+/** Returns the findings of the Ingress `b`. */
+function findings(...documents: Readonly<Record<string, unknown>>[]): string[] {
+  const objects = [...service('app', 1), ...documents].flatMap((document) => readDocument(document, '').objects);
+  const ingress = { ...ingressOfFiles, nginx: { ...noNginxClass, className: 'nginx' } };
+  const { diagnostics } = compile(objects, { portMode: 'files', ingress });
+  return (diagnostics.get('Ingress/default/b') ?? []).map(({ code, message }) => `${code}: ${message}`);
+}
+
+describe('verdicts on annotations of ingress-nginx', () => {
+  it.each<[Record<string, string>, string, string]>([
+    [{ 'proxy-body-size': '8M', 'use-regex': 'on' }, 'AnnotationsWork', 'proxy-body-size, use-regex work as in'],
+    [{ 'custom-http-errors': '404' }, 'AnnotationDiffers', 'set `default-backend`'],
+    [{ 'proxy-buffering': 'on' }, 'AnnotationWithoutMeaning', 'bodies are streamed'],
+    [{ 'cors-max-age': '1' }, 'AnnotationWithoutMeaning', 'it needs `enable-cors: "true"`'],
+    [{ 'proxy-body-size': '8 MB' }, 'AnnotationNotApplied', 'is "8 MB"; expected a size such as `8m`'],
+    [{ 'denylist-source-range': '10.0.0.1,a' }, 'InvalidAnnotation', 'has "a"'],
+    [{ 'whitelist-source-ranges': '10.0.0.1' }, 'ForeignProtection', 'the nearest is `whitelist-source-range`'],
+    [{ 'custom-headers': 'absent' }, 'ValueNotFound', 'ConfigMap default/absent does not exist'],
+    [{ 'custom-headers': 'other/headers' }, 'CrossNamespaceReference', 'create a ReferenceGrant'],
+    [{ 'allowlist-source-range': '' }, 'InvalidAnnotation', 'is empty'],
+    [{ 'whitelist-source-range': '' }, 'AnnotationWithoutMeaning', 'its value is empty'],
+    [{ 'ssl-redirect': 'off' }, 'AnnotationNotApplied', 'ingress-nginx ignores too'],
+    [{ 'enable-global-auth': 'no' }, 'AnnotationNotApplied', 'ingress-nginx ignores too'],
+    [{ 'limit-rps': '-1' }, 'AnnotationsWork', 'limit-rps works'],
+    [{ 'proxy-set-headers': 'a' }, 'AnnotationWithoutMeaning', 'no such annotation'],
+    [{ 'limit-req-status-code': '429' }, 'AnnotationWithoutMeaning', 'no such annotation'],
+    [{ canary: 'true' }, 'CanaryNotServed', 'no stable Ingress in this namespace has Prefix / of b'],
+  ])('%j gives %s', (keys, code, text) => {
+    expect(findings(nginxIngress('b', keys)).find((line) => line.startsWith(code))).toContain(text);
+  });
+
+  it.each(['ingress.kubernetes.io', 'example.com'])('warn about a protection with the prefix %s', (prefix) => {
+    const annotations = { [`${prefix}/whitelist-source-range`]: '10.0.0.0/8', [`${prefix}/ssl-redirect`]: 'true' };
+    const told = (keys: Record<string, string>): string =>
+      findings(nginxIngress('b', keys, { annotations })).join('\n');
+    expect(told({})).toContain(`ForeignAnnotation: ${prefix}/whitelist-source-range has no effect here`);
+    expect(told({ 'whitelist-source-range': '10.0.0.0/8' })).not.toContain('ForeignAnnotation');
+  });
+
+  it('do not mention the retry policy if the Service is missing', () => {
+    const told = findings(
+      nginxIngress(
+        'b',
+        { 'proxy-next-upstream': 'error timeout http_500 http_502 http_503 http_504' },
+        { paths: { '/': 'absent' } },
+      ),
+    );
+    expect(told.join('\n')).toContain('ServiceNotFound');
+    expect(told.join('\n')).not.toContain('no pool uses');
+  });
+
+  it('say that the verification of backends does not pass to other Ingresses of the host', () => {
+    const https = { 'backend-protocol': 'HTTPS' };
+    const verified = { ...https, 'proxy-ssl-secret': 'ca', 'proxy-ssl-verify': 'on' };
+    const told = (keys: Record<string, string>): string =>
+      findings(nginxIngress('a', verified, { host: 'b', paths: { '/a': 'app' } }), nginxIngress('b', keys)).join('\n');
+    expect(told(https)).toMatch(/AnnotationDiffers: .*Ingress default\/a .* not verified/);
+    expect(told(verified) + told({})).not.toContain('AnnotationDiffers');
+  });
+
+  it('only warn about missing custom headers in our own class', () => {
+    const own = nginxIngress('b', { 'custom-headers': 'absent' }, { spec: { ingressClassName: 'easegress' } });
+    const told = findings(own).join('\n');
+    expect(told).toMatch(/AnnotationNotApplied: .*default\/absent does not exist/);
+    expect(told).not.toMatch(/ValueNotFound|503/);
+  });
+
+  it('say which Ingress decides for a host', () => {
+    const second = nginxIngress('b', { 'app-root': '/b' }, { host: 'a', paths: { '/b': 'app' } });
+    expect(findings(nginxIngress('a', { 'app-root': '/a' }), second).join('\n')).toContain(
+      'AnnotationOverruled: the older Ingress default/a',
+    );
+  });
+
+  it('name the unsupported feature that an expression needs', () => {
+    const told = findings(nginxIngress('b', { 'use-regex': 'true' }, { paths: { '~/a/(?!b)': 'app' } }));
+    expect(told.join('\n')).toContain('ExpressionNotSupported: `path` is "/a/(?!b)" and needs look-ahead');
+  });
+});

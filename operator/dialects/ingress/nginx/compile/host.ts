@@ -1,0 +1,149 @@
+// What ingress-nginx decides for a whole host: whether paths are regular expressions, its aliases, its canaries, and
+// settings that the oldest Ingress sets for all. Settings are only inherited within a namespace.
+
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { hostTlsKeys } from '../annotations/groups/client-tls.ts';
+import type { Annotations } from '../annotations/keys.ts';
+import type { Reader } from '#operator/compile/engine/graph.ts';
+import { isUnopposed } from '#operator/compile/tenancy/hosts.ts';
+import {
+  anyHost,
+  canaryClaims,
+  hostMatches,
+  type IngressHostClaim,
+} from '#operator/dialects/ingress/compile/claims.ts';
+import { servedCell } from '#operator/dialects/ingress/compile/class.ts';
+import type { ClaimedSetting } from './claims.ts';
+import { memberOrigin } from '#operator/dialects/ingress/compile/member-id.ts';
+import { oldestOf } from '#operator/dialects/ingress/compile/order.ts';
+
+/** A setting of another Ingress. */
+interface ForeignSetting {
+  readonly key: string;
+  /** `namespace/name`. */
+  readonly of: string;
+}
+
+export interface NginxShare {
+  readonly regexp: boolean;
+  /**
+   * The host has both protected and open Ingresses, so paths must be normalized to keep `//admin` from reaching an open
+   * Ingress.
+   */
+  readonly partlyProtected: boolean;
+  /** The redirect and the snippet of this Ingress also get the requests that no path matches. */
+  readonly hasRoot: boolean;
+  /** This Ingress states TLS settings for the host. */
+  readonly tls: boolean;
+  readonly aliases: readonly string[];
+  /** Keys of the paths of other Ingresses, if a snippet of this one may rewrite a path into them. */
+  readonly otherPlaces: readonly string[];
+  /** Aliases of this Ingress that are not served. */
+  readonly lostAliases: readonly string[];
+  /** Annotations that replace those of this Ingress. An empty value removes one. */
+  readonly inherited: Annotations;
+  /** Settings in which an older Ingress disagrees with this one. */
+  readonly overruled: readonly ForeignSetting[];
+  /**
+   * Protections from another namespace, which do not apply to this Ingress. `closes`: they are older than this Ingress.
+   */
+  readonly unreached: readonly (ForeignSetting & { readonly closes: boolean })[];
+  /** The Ingress whose `proxy-ssl-secret` ingress-nginx would also use for this one; else ``. */
+  readonly backendTlsOf: string;
+  /** `namespace/name` of the canary, by key of the path. */
+  readonly canaries: Readonly<Record<string, string>>;
+}
+
+/** One share for each of `claims`, which are sorted by age. Empty if the host does not involve ingress-nginx. */
+export function nginxShares(read: Reader, host: string, claims: readonly IngressHostClaim[]): readonly NginxShare[] {
+  const canaries = Array.from(read.get(canaryClaims, host)?.entries() ?? [], ([, claim]) => claim).filter(
+    ({ id }) => read.get(servedCell, `Ingress/${id}`).served,
+  );
+  if (canaries.length === 0 && claims.every(({ nginx }) => nginx === undefined)) return [];
+  const regexp = claims.some(({ nginx }) => nginx?.regexp === true);
+  const partlyProtected = new Set(claims.map(({ nginx }) => nginx?.needsAnnotations === true)).size > 1;
+  const aliases = aliasesOf(read, host, claims);
+  const settings = claims.flatMap(({ id, nginx }, age) =>
+    (nginx?.settings ?? []).map((setting) => ({ ...setting, of: id, age })),
+  );
+  const withSecret = claims.find(({ nginx }) => nginx?.backendTls === 'secret')?.id ?? '';
+  // The server snippet of a newer Ingress needs those requests for its own locations.
+  const isRootFree = host !== anyHost && !settings.some(({ key, age }) => key === 'server-snippet' && age > 0);
+  return claims.map((claim, age): NginxShare => {
+    const own = canaries.filter(({ id }) => isNeighbour(id, claim.id));
+    const matched = claim.places.flatMap(({ key }) => {
+      const canary = own.find(({ places }) => places.includes(key));
+      return canary === undefined ? [] : [[key, canary.id] as const];
+    });
+    return {
+      regexp,
+      partlyProtected,
+      hasRoot: age === 0 && isRootFree,
+      tls: claim.nginx?.settings.some(({ key }) => hostTlsKeys.has(key)) === true,
+      aliases,
+      otherPlaces: claim.nginx?.reroutes === true ? otherPlaces(claims, age) : [],
+      lostAliases: claim.nginx?.aliases.filter((alias) => alias !== host && !aliases.includes(alias)) ?? [],
+      ...settingsFor(claim, age, settings),
+      backendTlsOf: claim.nginx?.backendTls === 'bare' ? withSecret : '',
+      canaries: Object.fromEntries(matched),
+    };
+  });
+}
+
+/** Whether other Ingresses affect the pipelines of this Ingress. */
+export function isAffected({ inherited, unreached, canaries }: NginxShare): boolean {
+  return unreached.length + Object.keys(inherited).length + Object.keys(canaries).length > 0;
+}
+
+/** Excludes paths that a newer Ingress has lost to this one. */
+function otherPlaces(claims: readonly IngressHostClaim[], age: number): string[] {
+  const own = new Set(claims[age]?.places.map(({ key }) => key));
+  return claims.flatMap(({ places }, other) =>
+    places.map(({ key }) => key).filter((key) => other < age || !own.has(key)),
+  );
+}
+
+const maxAliases = 512;
+
+/** The namespace that owns the host may give it aliases, unless those names are hosts in their own right. */
+function aliasesOf(read: Reader, host: string, claims: readonly IngressHostClaim[]): string[] {
+  if (hostMatches(host).length === 0) return [];
+  const names = claims.flatMap(({ id, nginx }) => {
+    if (nginx === undefined || !isNeighbour(id, claims[0]?.id ?? '')) return [];
+    const claimant = { object: memberOrigin(id), createdAt: youngest };
+    return nginx.aliases.filter(
+      (alias) => oldestOf(read, alias) === null && isUnopposed(read, claimant, hostMatches(alias)[0] ?? null),
+    );
+  });
+  return [...new Set(names)].slice(0, maxAliases);
+}
+
+/** An alias yields to every other claim, unless it was recorded first. */
+const youngest = '9999-12-31T23:59:59Z';
+
+function settingsFor(
+  { id, nginx }: IngressHostClaim,
+  age: number,
+  all: readonly (ClaimedSetting & { readonly of: string; readonly age: number })[],
+): Pick<NginxShare, 'inherited' | 'overruled' | 'unreached'> {
+  const inherited: Record<string, string> = {};
+  const overruled: ForeignSetting[] = [];
+  const unreached: NginxShare['unreached'][number][] = [];
+  for (const [key, rivals] of Map.groupBy(all, (setting) => setting.key)) {
+    const first = rivals.find(({ of }) => isNeighbour(of, id));
+    if (first === undefined) {
+      const guard = rivals.find(({ protects }) => protects);
+      if (guard !== undefined) unreached.push({ key, of: guard.of, closes: guard.age < age });
+      continue;
+    }
+    const own = nginx?.settings.find((setting) => setting.key === key);
+    if (sameValue(own?.values, first.values)) continue;
+    Object.assign(inherited, first.values);
+    if (own !== undefined) overruled.push({ key, of: first.of });
+  }
+  return { inherited, overruled, unreached };
+}
+
+function isNeighbour(a: string, b: string): boolean {
+  return a.startsWith(b.slice(0, b.indexOf('/') + 1));
+}

@@ -1,0 +1,31 @@
+// The Secrets and ConfigMaps that annotations of ingress-nginx name.
+
+import type { Origin } from '#proxy/common/contract/units/units.ts';
+import type { Lookup } from '../annotations/keys.ts';
+import { closes } from '#operator/resources/validation/finding.ts';
+import { refusal } from '#operator/compile/tenancy/grants.ts';
+import type { Reader } from '#operator/compile/engine/graph.ts';
+import { find } from '#operator/compile/engine/inputs.ts';
+import { valueIn } from '#operator/compile/pipelines/value-units.ts';
+import { missingRemedies } from '#operator/compile/pipelines/values.ts';
+
+export function lookupFor(read: Reader, ingress: Origin): Lookup {
+  return (kind, { name, namespace = ingress.namespace }, trusted) => {
+    const refused = trusted ? null : refusal(read, ingress, { kind, namespace, name }, { object: ingress, path: '' });
+    if (refused !== null) return { code: refused.code, message: refused.message };
+    const object = find(read, kind, namespace, name)?.object ?? null;
+    if (object === null) {
+      return {
+        code: 'ValueNotFound',
+        message: `${kind} ${namespace}/${name} does not exist${closes.paths}; ${missingRemedies[kind]}`,
+      };
+    }
+    const others = object.kind === 'Secret' ? object.spec.stringData : object.spec.binaryData;
+    const keys = Object.keys({ ...object.spec.data, ...others }).toSorted();
+    return {
+      entries: Object.fromEntries(
+        keys.map((key) => [key, Buffer.from(valueIn(object, key) ?? '', 'base64').toString()]),
+      ),
+    };
+  };
+}

@@ -1,0 +1,226 @@
+// The pipelines of an Ingress with ingress-nginx annotations. They are parsed and compiled like hand-written pipelines.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { accessPlace } from '../annotations/access.ts';
+import { needsOf, pipelineOf, type Place } from '../annotations/pipeline.ts';
+import type { Route } from '../annotations/route.ts';
+import { alwaysResponds } from '../snippets/model.ts';
+import type { PlaceVariable } from '../annotations/variables.ts';
+import { closes, formatPath, isError, type Reading } from '#operator/resources/validation/finding.ts';
+import type { IngressBackend, IngressSpec } from '#operator/dialects/ingress/resources/ingress.ts';
+import { nginxPath } from '../annotations/select.ts';
+import type { PipelineSpec } from '#operator/resources/pipeline/pipeline.ts';
+import { readPipeline } from '#operator/resources/pipeline/read-pipeline.ts';
+import { digest, type Source } from '#operator/compile/engine/emit.ts';
+import type { Reader } from '#operator/compile/engine/graph.ts';
+import { find } from '#operator/compile/engine/inputs.ts';
+import { anyService, compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
+import { serviceNamed, spokenOf } from '#operator/compile/tenancy/references.ts';
+import type { CompiledUnit } from '#operator/compile/result.ts';
+import { backendTarget, type Target, withSettings } from '#operator/dialects/ingress/compile/backends.ts';
+import { snippetTarget } from './snippets.ts';
+import { withPlainBackend } from './substitutes.ts';
+
+export interface Canary {
+  readonly source: Source;
+  readonly backend: IngressBackend;
+  readonly route: Readonly<Route>;
+}
+
+export interface Wanted extends Pick<Place, 'pattern' | 'folder' | 'www' | 'locations' | 'isRoot'> {
+  readonly route: Readonly<Route>;
+  /** Null for requests that no path matches. */
+  readonly backend: IngressBackend | null;
+  /** Where the backend is in the object. */
+  readonly at: string;
+  readonly host: string;
+  readonly path: string;
+  readonly canary?: Canary | undefined;
+  /** Older proxies may serve the backend without the annotations. */
+  readonly mayBePlain: boolean;
+}
+
+export class NginxPipelines {
+  readonly units: CompiledUnit[] = [];
+  readonly diagnostics: Diagnostic[] = [];
+  private readonly read: Reader;
+  private readonly source: Source;
+  private readonly spec: IngressSpec;
+  /** Keys of all pipelines of the Ingress. */
+  private readonly keys: Set<string>;
+  private readonly made = new Map<object, Map<string, string | null>>();
+
+  constructor(read: Reader, ingress: { readonly source: Source; readonly spec: IngressSpec }, keys: Set<string>) {
+    this.read = read;
+    this.source = ingress.source;
+    this.spec = ingress.spec;
+    this.keys = keys;
+  }
+
+  /** Null if the path responds with 503. */
+  nameOf(wanted: Wanted): string | null {
+    const { route, backend, canary } = wanted;
+    const access = accessPlace(route, wanted.host, wanted.path);
+    if (access?.host?.includes('*') === true) {
+      const message = `on a rule without an exact host, \`$host\` would let clients choose the authentication server${closes.paths}; name the server, as in \`http://oauth2-proxy.auth.svc.cluster.local/oauth2/auth\``;
+      this.report([diagnostic('InvalidAnnotation', this.source.origin, formatPath(nginxPath('auth-url')), message)]);
+      return null;
+    }
+    if (this.spec.settings.mesh === true) {
+      const message =
+        'the mesh cannot be combined with the class or annotations of ingress-nginx on this host; use an HTTPServer with `meshService`';
+      this.report([diagnostic('MeshBackendNotServed', this.source.origin, wanted.at, message)]);
+      return null;
+    }
+    const targets = this.targetsOf(wanted);
+    const needs = needsOf(route);
+    const variables = needs.variables.map(
+      (name) => [name, placeValues(this.source.origin, backend, wanted.path)[name]] as const,
+    );
+    const place: Place = {
+      pattern: needs.groups || route.rewriteTarget !== '' ? wanted.pattern : undefined,
+      folder: wanted.folder,
+      www: wanted.www,
+      locations: wanted.locations,
+      access,
+      cookiePath: route.affinity === null ? undefined : wanted.path,
+      ingress: route.limits.length > 0 && hasSeveralPaths(this.spec) ? this.source.origin.name : undefined,
+      variables: Object.fromEntries(variables),
+      matched: backend !== null,
+      isRoot: wanted.isRoot,
+      pools: Object.fromEntries(
+        targets.map(([name, { fields, service }]) => [
+          name,
+          service === undefined ? fields : { ...fields, service: anyService },
+        ]),
+      ),
+      canary: canary?.route,
+    };
+    const shape = JSON.stringify(place);
+    const id = shape + JSON.stringify([backend, canary?.backend, canary?.source.origin.name]);
+    const made = this.made.get(route) ?? new Map<string, string | null>();
+    this.made.set(route, made);
+    if (!made.has(id)) made.set(id, this.compile(wanted, specOf(route, place, shape), targets));
+    return made.get(id) ?? null;
+  }
+
+  private compile(wanted: Wanted, { value: spec, findings }: Reading<PipelineSpec>, targets: Targets): string | null {
+    const { read, source } = this;
+    const { backend, canary, at } = wanted;
+    const fault = findings.find(isError);
+    if (spec === null || fault !== undefined) {
+      const message = `the annotations do not give a valid pipeline${closes.paths}: ${fault?.message}`;
+      this.report([diagnostic('InvalidAnnotation', source.origin, 'metadata.annotations', message)]);
+      return null;
+    }
+    const { namespace, name } = source.origin;
+    const [service, port] = backend?.kind === 'service' ? [backend.name, backend.port] : [name, 'none'];
+    let key = `Ingress/${namespace}/${name}/${service}/${port}`;
+    if (this.keys.has(key)) key += `/${digest(wanted.at).slice(0, 8)}`;
+    if (this.keys.has(key)) key += `-${this.keys.size}`;
+    this.keys.add(key);
+    const { units, diagnostics, sound } = compilePipeline(read, {
+      spec,
+      key,
+      title: `${namespace}/${service}:${port}`,
+      source,
+      ...(canary === undefined ? {} : { coSource: canary.source }),
+      // As in ingress-nginx, certificates of backends are only verified on request.
+      imported: true,
+      services: Object.fromEntries(targets.map(([filter, target]) => [filter, target.service])),
+      path: '',
+    });
+    this.units.push(
+      ...(wanted.mayBePlain ? units.map((unit) => withPlainBackend(unit, this.portHasTls(wanted))) : units),
+    );
+    // Without the backend, nothing uses the retry policy, which the Ingress's author did not write.
+    const hasBackend = targets.some(([filter]) => filter === 'proxy');
+    const told = diagnostics.filter(
+      ({ code }) => code !== 'TlsNotVerified' && (hasBackend || code !== 'PolicyWithoutEffect'),
+    );
+    this.report(
+      told.map((one) => ({ ...one, path: one.path.includes('.service') ? `${at}.service` : 'metadata.annotations' })),
+    );
+    return sound ? `pipeline/${key}` : null;
+  }
+
+  private portHasTls({ backend, at }: Wanted): boolean {
+    if (backend?.kind !== 'service') return false;
+    const named = serviceNamed(this.read, backend, { object: this.source.origin, path: at });
+    return 'found' in named && spokenOf(named.found.port).scheme === 'https';
+  }
+
+  private targetsOf({ backend, at, canary, route }: Wanted): Targets {
+    const { read } = this;
+    const { origin } = this.source;
+    const targets: Targets = [];
+    for (const named of route.snippets?.backends ?? []) {
+      const target = snippetTarget(read, origin, named);
+      if ('refused' in target) this.report(target.refused);
+      else targets.push([named.name, target]);
+    }
+    if (backend === null) return targets;
+    const main = backendTarget(read, origin, backend, at);
+    if (!('refused' in main)) targets.push(['proxy', { ...main, fields: withSettings(main.fields, this.spec) }]);
+    // An Ingress that only redirects often names a Service that does not exist.
+    else if (route.redirect === null && !alwaysResponds(route.snippets)) this.report(main.refused);
+    // The canary reports the faults of its own backend.
+    const other = canary === undefined ? null : backendTarget(read, origin, canary.backend, at);
+    if (other !== null && !('refused' in other)) targets.push(['canary', other]);
+    if (route.defaultBackend === '') return targets;
+    const [first] = find(read, 'Service', origin.namespace, route.defaultBackend)?.object?.spec.ports ?? [];
+    const fallback = backendTarget(
+      read,
+      origin,
+      { kind: 'service', name: route.defaultBackend, port: first?.port ?? 80 },
+      '',
+    );
+    const path = formatPath(nginxPath('default-backend'));
+    if ('refused' in fallback)
+      this.report(fallback.refused.map(({ message }) => diagnostic('AnnotationNotApplied', origin, path, message)));
+    else targets.push(['default-backend', fallback]);
+    return targets;
+  }
+
+  private report(found: readonly Diagnostic[]): void {
+    for (const one of found)
+      if (!this.diagnostics.some(({ message }) => message === one.message)) this.diagnostics.push(one);
+  }
+}
+
+export function placeValues(
+  { namespace, name }: { readonly namespace: string; readonly name: string },
+  backend: IngressBackend | null,
+  path: string,
+): Record<PlaceVariable, string> {
+  const [service, port] = backend?.kind === 'service' ? [backend.name, String(backend.port)] : ['', ''];
+  const upstream = `${namespace}-${service}-${port}`;
+  return {
+    namespace,
+    ingress_name: name,
+    service_name: service,
+    service_port: port,
+    location_path: path,
+    proxy_upstream_name: upstream,
+    proxy_host: upstream,
+  };
+}
+
+function hasSeveralPaths({ rules, defaultBackend }: IngressSpec): boolean {
+  return rules.length > 1 || (rules[0]?.paths.length ?? 0) > (defaultBackend === null ? 1 : 0);
+}
+
+/** With the names of their Proxy filters. */
+type Targets = [keyof Place['pools'], Target][];
+
+/** Ingresses with the same annotations have the same route, and mostly the same pipelines apart from their Services. */
+const specs = new WeakMap<object, Map<string, Reading<PipelineSpec>>>();
+const maxSpecs = 64;
+
+function specOf(route: Readonly<Route>, place: Place, shape: string): Reading<PipelineSpec> {
+  const known = specs.get(route) ?? new Map<string, Reading<PipelineSpec>>();
+  specs.set(route, known);
+  const spec = known.get(shape) ?? readPipeline(pipelineOf(route, place), []);
+  if (known.size < maxSpecs) known.set(shape, spec);
+  return spec;
+}

@@ -1,0 +1,196 @@
+// The paths of an Ingress on a host where it or another Ingress uses ingress-nginx annotations.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { openPath } from '#proxy/common/contract/units/open-path.ts';
+import type { PathContent } from '#proxy/common/contract/units/units.ts';
+import { nginxPrefix } from '../annotations/catalogue.ts';
+import type { Verdict } from '../annotations/keys.ts';
+import { translate, type Translation } from '../annotations/translate.ts';
+import { closes, type Finding, toDiagnostics } from '#operator/resources/validation/finding.ts';
+import { ignoredAnnotations } from '#operator/dialects/ingress/resources/annotations.ts';
+import type { IngressSpec } from '#operator/dialects/ingress/resources/ingress.ts';
+import { findingOf, nginxPath } from '../annotations/select.ts';
+import type { Reader } from '#operator/compile/engine/graph.ts';
+import { find, type Parsed } from '#operator/compile/engine/inputs.ts';
+import { anyHost, type HostPath, placeKey } from '#operator/dialects/ingress/compile/claims.ts';
+import { wwwCounterpart } from './claims.ts';
+import type { NginxShare } from './host.ts';
+import { lookupFor } from './objects.ts';
+import { lastMatch, type PathReading, plainMatch, readPath } from './paths.ts';
+import { type Canary, NginxPipelines, type Wanted } from './pipelines.ts';
+import { mayLeaveRoute, pathLocations } from './snippets.ts';
+import { needsAnnotations } from './substitutes.ts';
+import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
+import { memberOrigin } from '#operator/dialects/ingress/compile/member-id.ts';
+
+interface HostShare {
+  readonly host: string;
+  readonly share: NginxShare;
+  readonly paths: readonly HostPath[];
+  /** The Ingress has the default backend of the host. */
+  readonly fallback: boolean;
+}
+
+export interface RulePaths {
+  readonly contents: PathContent[];
+  /** For older proxies (substitutes.ts). */
+  readonly plain: PathContent[];
+}
+
+export class NginxRoutes {
+  readonly pipelines: NginxPipelines;
+  readonly diagnostics: Diagnostic[] = [];
+  private readonly read: Reader;
+  private readonly ingress: Parsed<'Ingress'>;
+  private readonly spec: IngressSpec;
+  /** By inherited annotations, which most hosts do not have. */
+  private readonly translations = new Map<string, Translation>();
+
+  constructor(read: Reader, ingress: Parsed<'Ingress'>, spec: IngressSpec, keys: Set<string>) {
+    this.read = read;
+    this.ingress = ingress;
+    this.spec = spec;
+    this.pipelines = new NginxPipelines(read, { source: ingress.source, spec }, keys);
+  }
+
+  contents({ host, share, paths, fallback }: HostShare): RulePaths {
+    const { spec } = this;
+    const ignored = ignoredAnnotations(this.ingress.object?.annotations ?? {});
+    const unreached = share.unreached.filter(({ key }) => !ignored.has(nginxPrefix + key));
+    this.report(shareFindings(host, { ...share, unreached }));
+    const translation = this.translationFor(share, ignored);
+    const { route } = translation;
+    const closed = spec.closed || translation.closed || unreached.some((one) => one.closes);
+    const from = wwwCounterpart(route, host);
+    const www = from !== null && share.aliases.includes(from) ? { from, to: host } : undefined;
+    const mayBePlain = !needsAnnotations(translation);
+    const plain: PathContent[] = [];
+    const contentOf = (wanted: Omit<Wanted, 'route' | 'www' | 'host' | 'mayBePlain'>): PathContent => ({
+      ...openPath,
+      pipeline: closed ? null : this.pipelines.nameOf({ ...wanted, route, www, host, mayBePlain }),
+      clientMaxBodySize: route.maxBodySize,
+      ...(route.tracing === undefined ? {} : { tracing: route.tracing }),
+    });
+    const { rewriteTarget } = spec.settings;
+    const contents = paths.flatMap(({ rule, path, key }): PathContent[] => {
+      const at = `spec.rules[${rule.index}].http.paths[${path.index}]`;
+      const isPlain = spec.nginx === null || rewriteTarget !== '';
+      const { matches, problem, ...place }: PathReading = isPlain
+        ? { matches: [plainMatch(path)] }
+        : readPath(path, translation, share.regexp);
+      if (problem !== undefined) {
+        this.diagnostics.push(diagnostic('ExpressionNotSupported', this.ingress.source.origin, `${at}.path`, problem));
+        plain.push({ ...openPath, pipeline: null, ...plainMatch(path) });
+        return matches.map((match) => ({ ...openPath, pipeline: null, ...match }));
+      }
+      const canary = this.canaryOf(share.canaries[key], host, key);
+      const locations = pathLocations(route, path, { share, paths });
+      const content = contentOf({
+        ...place,
+        locations,
+        backend: path.backend,
+        at: `${at}.backend`,
+        path: path.path,
+        canary,
+      });
+      plain.push({ ...content, ...plainMatch(path), rewriteTarget });
+      return matches.map((match) => ({ ...content, ...match, rewriteTarget }));
+    });
+    if (mayLeaveRoute(route, { share, paths })) this.report([rerouteFinding(host)]);
+    if (fallback) {
+      const root = { backend: spec.defaultBackend, path: '/' };
+      const locations = pathLocations(route, { ...root, type: 'Prefix' }, { share, paths });
+      const content = contentOf({ ...root, at: 'spec.defaultBackend', locations });
+      contents.push(content);
+      plain.push(content);
+    } else if (!contents.some(({ pathPrefix }) => pathPrefix === '/')) {
+      const root = { backend: null, path: '/' };
+      if (share.hasRoot && answersAtRoot(translation)) {
+        const locations = pathLocations(route, { ...root, type: 'Prefix' }, { share, paths });
+        contents.push({ ...contentOf({ ...root, at: 'spec', locations, isRoot: true }), ...lastMatch });
+      } else if (answersAll(translation) || www !== undefined) {
+        contents.push({ ...contentOf({ ...root, at: 'spec' }), ...lastMatch });
+      }
+    }
+    return { contents, plain: mayBePlain ? plain : plain.map((path) => ({ ...path, pipeline: null })) };
+  }
+
+  private translationFor(share: NginxShare, ignored: ReadonlySet<string>): Translation {
+    const own = this.spec.nginx;
+    const inherited = Object.entries(share.inherited).filter(([key]) => !ignored.has(nginxPrefix + key));
+    if (own !== null && !own.needsObjects && inherited.length === 0) return own;
+    const id = JSON.stringify(inherited);
+    const known = this.translations.get(id);
+    if (known !== undefined) return known;
+    const stated = { ...own?.stated, ...Object.fromEntries(inherited) };
+    const context = {
+      options: this.read.get(ingressOptions, '').nginx,
+      isNginxClass: own?.isNginxClass ?? false,
+      inherited: inherited.map(([key]) => key),
+    };
+    let made = translate(stated, context);
+    if (made.needsObjects)
+      made = translate(stated, { ...context, lookup: lookupFor(this.read, this.ingress.source.origin) });
+    this.translations.set(id, made);
+    // Verdicts that do not depend on other objects were already reported when the Ingress was parsed.
+    const told = new Set(own?.verdicts.map(({ message }) => message));
+    const news = made.verdicts.filter((one) => !told.has(one.message) && (one.closes || isNotable(one)));
+    this.report(news.map(findingOf));
+    return made;
+  }
+
+  private canaryOf(ingress: string | undefined, host: string, key: string): Canary | undefined {
+    if (ingress === undefined) return undefined;
+    const { namespace, name } = memberOrigin(ingress);
+    const parsed = find(this.read, 'Ingress', namespace, name);
+    const { canaryRules, nginx } = parsed?.object?.spec ?? {};
+    const paths = (canaryRules ?? []).flatMap((rule) => ((rule.host || anyHost) === host ? rule.paths : []));
+    const path = paths.find((one) => placeKey(one) === key);
+    const route = nginx?.route;
+    if (parsed === null || path === undefined || route === undefined) return undefined;
+    return { source: parsed.source, backend: path.backend, route };
+  }
+
+  private report(findings: readonly Finding[]): void {
+    if (findings.length > 0) this.diagnostics.push(...toDiagnostics(this.ingress.source.origin, findings));
+  }
+}
+
+/** The route also handles requests for the host that no path matches. */
+function answersAll({ route }: Translation): boolean {
+  return route.serverSteps.length + route.clientSteps.length > 0 || route.snippets?.servesHost === true;
+}
+
+/** If a host has no `/` path, ingress-nginx adds one with the annotations of the oldest Ingress and no backend. */
+function answersAtRoot({ route: { redirect, snippets }, isNginxClass }: Translation): boolean {
+  if (!isNginxClass) return false;
+  const responds = snippets?.main.script.some((step) => step.do.some(({ respond }) => respond !== undefined));
+  return redirect !== null || responds === true;
+}
+
+function isNotable({ verdict }: Verdict): boolean {
+  return verdict === 'invalid' || verdict === 'differs';
+}
+
+function rerouteFinding(host: string): Finding {
+  const message = `\`rewrite\` in a snippet cannot hand a request to another route of ${host}, and answers 404 instead; redirect there, or use \`break\` in \`configuration-snippet\``;
+  return { code: 'AnnotationDiffers', path: ['metadata', 'annotations'], message };
+}
+
+function shareFindings(host: string, { overruled, unreached, lostAliases, backendTlsOf }: NginxShare): Finding[] {
+  const findings = overruled.map(({ key, of }): Finding => {
+    const message = `the older Ingress ${of} sets this differently for ${host}, and takes precedence; give both the same values`;
+    return { code: 'AnnotationOverruled', path: nginxPath(key), message };
+  });
+  for (const { key, of, closes: isClosed } of unreached) {
+    const message = `Ingress ${of} protects ${host} with \`${key}\`, which does not reach other namespaces${isClosed ? closes.paths : ''}; set it here too`;
+    findings.push({ code: isClosed ? 'ForeignProtection' : 'AnnotationDiffers', path: ['spec', 'rules'], message });
+  }
+  if (backendTlsOf !== '') {
+    const message = `ingress-nginx applies \`proxy-ssl-*\` of Ingress ${backendTlsOf} to all of ${host}; here these backends are not verified and get no client certificate, so set the annotations on this Ingress too`;
+    findings.push({ code: 'AnnotationDiffers', path: ['spec', 'rules'], message });
+  }
+  if (lostAliases.length === 0) return findings;
+  const message = `${lostAliases.slice(0, 8).join(', ')} cannot be an alias of ${host}, because it is a host of its own or one of the two belongs to another namespace; remove the alias`;
+  return [...findings, { code: 'AnnotationOverruled', path: ['metadata', 'annotations'], message }];
+}

@@ -1,0 +1,116 @@
+// Directives about the call to a backend and the body of its response: timeouts, cache, compression and substitution.
+
+import { variablesIn } from '#proxy/filters/schemas.ts';
+import type { Fields, FilterFields } from '../annotations/route.ts';
+import { parseCount, parseSize, parseTime } from '../annotations/values.ts';
+import type { Block } from './block.ts';
+import type { Upstream } from './model.ts';
+
+/** Close to the maximum delay of a timer. */
+const maxTimerMs = 24 * 86_400_000;
+
+export function upstreamOf(block: Block): Upstream {
+  const pool = cacheOf(block);
+  const [connect, read] = ['connect', 'read'].map((kind) => {
+    const directive = block.setting(`proxy_${kind}_timeout`, `grpc_${kind}_timeout`);
+    const ms = block.reader.value(directive, parseTime, 'a time such as `60s`');
+    return ms === undefined ? undefined : `${Math.min(ms, maxTimerMs)}ms`;
+  });
+  if (connect !== undefined) pool['connectTimeout'] = connect;
+  if (read !== undefined) Object.assign(pool, { timeout: read, idleTimeout: read });
+  const beforeProxy = substitution(block);
+  const proxy = compressionOf(block);
+  // The Proxy would compress the body before the texts are replaced.
+  if (beforeProxy.length > 0) return { pool, proxy: {}, beforeProxy: beforeProxy.map((one) => ({ ...one, ...proxy })) };
+  return { pool, proxy, beforeProxy };
+}
+
+function substitution(block: Block): FilterFields[] {
+  const replacements = block.nearest('sub_filter').flatMap((directive) => {
+    const [text = '', replacement = ''] = directive.args;
+    return block.reader.knows(directive, `${text} ${replacement}`) ? [{ text, with: replacement }] : [];
+  });
+  if (replacements.length === 0) return [];
+  const once = !block.is('sub_filter_once', 'off');
+  return [
+    { name: 'sub-filter', kind: 'BodyReplacer', replacements, once, contentTypes: typesOf(block, 'sub_filter_types') },
+  ];
+}
+
+function typesOf(block: Block, name: string): string[] {
+  const stated = block.nearest(name).flatMap(({ args }) => args);
+  return stated.includes('*') ? ['*/*'] : [...new Set(['text/html', ...stated])];
+}
+
+function compressionOf(block: Block): Fields {
+  const { reader } = block;
+  const encodings = [...(block.is('brotli', 'on') ? ['br'] : []), ...(block.is('gzip', 'on') ? ['gzip'] : [])];
+  if (encodings.length === 0) return {};
+  const minLength = reader.value(block.setting('gzip_min_length'), parseSize, 'a size such as `1k`') ?? 20;
+  const gzip = reader.value(block.setting('gzip_comp_level'), parseCount, 'a level from 1 to 9') ?? 1;
+  const types = block.setting('gzip_types') === undefined ? {} : { contentTypes: typesOf(block, 'gzip_types') };
+  return { compression: { encodings, minLength, levels: { gzip }, ...types } };
+}
+
+const partOfUrl = /^(scheme|(proxy_|http_)?host|server_name|request_(uri|method)|uri|(is_)?args|query_string|arg_.*)$/;
+const staleTime = '10m';
+
+function cacheOf(block: Block): Fields {
+  const { reader } = block;
+  const directive = block.setting('proxy_cache');
+  if (directive === undefined || block.is('proxy_cache', 'off')) return {};
+  const used = (name: string): string[] => block.nearest(name).flatMap(({ args }) => args.flatMap(variablesIn));
+  const key = used('proxy_cache_key').filter((name) => !partOfUrl.test(name));
+  const exceptions = [...block.nearest('proxy_cache_bypass'), ...block.nearest('proxy_no_cache')].flatMap(
+    ({ args }) => args,
+  );
+  // Not caching is always safe; a cache that ignored these could give one user's response to another.
+  if (
+    key.some((name) => !/^(http|cookie)_/.test(name)) ||
+    exceptions.some((one) => !/^\$http_(upgrade|pragma|cache_control)$/.test(one))
+  ) {
+    reader.skipped(
+      directive,
+      'its key or its exceptions are not supported; let the backend send `Vary` or `Cache-Control`',
+    );
+    return {};
+  }
+  reader.differs(directive, 'uses the memory cache, which is stricter about requests with cookies or credentials');
+  const stale = block.setting('proxy_cache_use_stale')?.args ?? [];
+  const lifetime = lifetimeOf(block);
+  const ignores = block
+    .nearest('proxy_ignore_headers')
+    .some(({ args }) => args.some((name) => /^cache-control$/i.test(name)));
+  const memoryCache = {
+    ...lifetime,
+    ...(ignores && 'expiration' in lifetime ? { ignoreServerCacheControl: true } : {}),
+    maxExpiration: '8760h',
+    ignoreClientCacheControl: exceptions.every((one) => one === '$http_upgrade'),
+    keyHeaders: [
+      ...new Set(key.map((name) => (name.startsWith('http_') ? name.slice(5).replaceAll('_', '-') : 'cookie'))),
+    ],
+    ...(stale.includes('updating') ? { staleWhileRevalidate: staleTime } : {}),
+    ...(stale.some((one) => one !== 'updating' && one !== 'off') ? { staleIfError: staleTime } : {}),
+  };
+  return { memoryCache };
+}
+
+/** The cache has a single lifetime, taken from the first directive. */
+function lifetimeOf(block: Block): Fields {
+  const codes: string[] = [];
+  let lifetime: number | undefined;
+  for (const directive of block.nearest('proxy_cache_valid')) {
+    const { args } = directive;
+    const ms = block.reader.value({ ...directive, args: args.slice(-1) }, parseTime, 'a time such as `10m`') ?? 0;
+    if (ms === 0) continue;
+    lifetime ??= ms;
+    if (ms >= lifetime) codes.push(...(args.length > 1 ? args.slice(0, -1) : ['200', '301', '302']));
+    if (ms !== lifetime)
+      block.reader.differs(
+        directive,
+        ms < lifetime ? 'caches nothing, because it is shorter than the first' : 'uses the time of the first',
+      );
+  }
+  if (lifetime === undefined) return {};
+  return { expiration: `${lifetime}ms`, ...(codes.includes('any') ? {} : { codes: codes.map(Number) }) };
+}

@@ -1,0 +1,239 @@
+// Reads an Ingress path by path. Manifest files were not checked by an API server, and existing objects may not meet newer
+// rules. An invalid path stays in the routing table and answers 503. An invalid host is ignored.
+
+import { addAll } from '#proxy/common/primitives/add-all.ts';
+import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { hostName } from '#proxy/common/primitives/net/host-name.ts';
+import { mappingOf as mapping } from '#proxy/common/primitives/mapping.ts';
+import { type NginxOptions, noNginxClass } from '../nginx/annotations/options.ts';
+import type { Translation } from '../nginx/annotations/translate.ts';
+import { toIngressBackend } from './backend.ts';
+import { isError, type FieldPath, type Finding, type Reading } from '#operator/resources/validation/finding.ts';
+import { isIssued, legacyClassAnnotation, readIngressAnnotations, type AnnotationReading } from './annotations.ts';
+import { ingressFaults, listOf as list, pathsOfRule } from './bounds.ts';
+import {
+  type ClosedHost,
+  ingressSchema,
+  type IngressPath,
+  type IngressBackend,
+  type IngressRule,
+  type IngressSpec,
+  type IngressTls,
+} from './ingress.ts';
+import { patternInIngress } from '#operator/resources/http-server/literal-pattern.ts';
+import { nginxFindings, readNginx, replacedFindings } from '../nginx/annotations/select.ts';
+import { readFields } from '#operator/resources/validation/read-fields.ts';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export const challengePrefix = '/.well-known/acme-challenge/';
+
+export function readIngress(
+  spec: unknown,
+  annotations: Readonly<Record<string, string>>,
+  options: NginxOptions = noNginxClass,
+): Reading<IngressSpec> {
+  const faults = ingressFaults(spec);
+  const crowded = faults.length > 0 ? readClosed(mapping(spec)['rules']) : null;
+  const readable = crowded === null ? spec : { ...mapping(spec), rules: [], tls: [] };
+  const { cleaned, findings: found } = readFields(ingressSchema, readable, { at: ['spec'] });
+  const fields = mapping(cleaned);
+  const findings: Finding[] = [...faults, ...found];
+  const className = text(fields['ingressClassName']) || null;
+  const legacyClass = annotations[legacyClassAnnotation] ?? null;
+  const nginx = readNginx(annotations, className ?? legacyClass, options);
+  const read: AnnotationReading = readIngressAnnotations(annotations, nginx);
+  addAll(findings, read.findings);
+  addAll(findings, replacedFindings(annotations));
+  if (nginx !== null) addAll(findings, nginxFindings(nginx));
+  const stated = fields['defaultBackend'];
+  const value: IngressSpec = {
+    className,
+    legacyClass,
+    defaultBackend:
+      stated === undefined
+        ? (crowded?.anyHost ?? null)
+        : toIngressBackend(stated, ['spec', 'defaultBackend'], findings),
+    tls: list(fields['tls']).map((entry, index) => readTls(mapping(entry), index, findings)),
+    issued: isIssued(annotations),
+    rules: list(fields['rules']).flatMap((rule, index) => readRule(mapping(rule), { index, nginx }, findings)),
+    closedHosts: crowded?.hosts ?? [],
+    settings: read.settings,
+    nginx,
+    canaryRules: null,
+    closed: read.closed || nginx?.closed === true || crowded !== null,
+  };
+  if (value.rules.length === 0 && stated === undefined && !findings.some(isError)) {
+    findings.push(wrong(['spec'], 'the Ingress has neither `rules` nor `defaultBackend`; set one of them'));
+  }
+  if (nginx !== null && nginx.route.canary !== null)
+    return { value: { ...value, ...nothingClaimed, canaryRules: value.rules }, findings };
+  return { value: read.canary ? { ...value, ...nothingClaimed } : value, findings };
+}
+
+const nothingClaimed = { defaultBackend: null, tls: [], rules: [], closedHosts: [] };
+
+interface Closed {
+  readonly hosts: readonly ClosedHost[];
+  /** Backend for requests that rules without a host would match. */
+  readonly anyHost: IngressBackend | null;
+}
+
+/** Maximum size of the paths of a host, which are a single unit for proxies. */
+const maxClosedPathsSize = 500_000;
+/** Size of a path in the unit, without its text. */
+const aroundPath = 250;
+
+function readClosed(rules: unknown): Closed {
+  const hosts = new Map<string, ClosedHost['paths'][number][]>();
+  const room = new Map<string, number>();
+  let anyHost: IngressBackend | null = null;
+  for (const rule of list(rules)) {
+    const { host: stated = '' } = mapping(rule);
+    if (stated === '') anyHost = { kind: 'unreadable' };
+    if (typeof stated !== 'string' || !isHost(stated.toLowerCase())) continue;
+    const host = stated.toLowerCase();
+    const paths = hosts.get(host) ?? [];
+    hosts.set(host, paths);
+    for (const each of pathsOfRule(rule)) {
+      const { path, pathType } = mapping(each);
+      const type = pathType === 'Exact' ? 'Exact' : 'Prefix';
+      if (typeof path !== 'string' || !path.startsWith('/')) continue;
+      const before = room.get(host) ?? maxClosedPathsSize;
+      const left = before - aroundPath - Buffer.byteLength(JSON.stringify(path));
+      room.set(host, left);
+      if (left >= 0) paths.push({ type, path });
+      // A single path that matches all remaining ones.
+      else if (before >= 0) paths.push({ type: 'Prefix', path: '/' });
+    }
+  }
+  return { hosts: Array.from(hosts, ([host, paths]) => ({ host, paths })), anyHost };
+}
+
+interface Position {
+  readonly index: number;
+  readonly nginx: Translation | null;
+}
+
+function readRule(rule: Fields, { index, nginx }: Position, findings: Finding[]): IngressRule[] {
+  const stated = rule['host'];
+  const at = ['spec', 'rules', index];
+  if (stated !== undefined && typeof stated !== 'string') return [];
+  const host = (stated ?? '').toLowerCase();
+  if (host !== '' && !isHost(host)) {
+    const message = `\`host\` is ${JSON.stringify(host.slice(0, 80))}; expected ${nameFor(host)}`;
+    findings.push(wrong([...at, 'host'], message));
+  }
+  const name = hostName(host);
+  if (host !== '' && !isHost(name)) return [];
+  const { http } = rule;
+  const listed = mapping(http)['paths'];
+  const paths = Array.isArray(listed)
+    ? listed.flatMap((path, i) =>
+        readPath(mapping(path), { index: i, nginx, at: [...at, 'http', 'paths', i] }, findings),
+      )
+    : http === undefined
+      ? []
+      : [everyPath(0)];
+  if (name === host) return [{ index, host, paths }];
+  // The intended host is clear, so no other object may get its requests.
+  return [{ index, host: name, paths: paths.map((path) => ({ ...path, backend: { kind: 'unreadable' } })) }];
+}
+
+function readPath(
+  fields: Fields,
+  { index, nginx, at }: Position & { readonly at: FieldPath },
+  findings: Finding[],
+): IngressPath[] {
+  const { path: stated = '', pathType } = fields;
+  if (typeof stated !== 'string') return [everyPath(index)];
+  const backend = toIngressBackend(fields['backend'], [...at, 'backend'], findings);
+  const type = pathType === 'Exact' ? 'Exact' : 'Prefix';
+  // Kubernetes allows an empty path with ImplementationSpecific; it matches all paths.
+  const path = stated === '' ? '/' : stated;
+  const fault = pathFault(path, pathType === 'ImplementationSpecific');
+  if (fault !== null) {
+    findings.push(wrong([...at, 'path'], `\`path\` is ${JSON.stringify(path.slice(0, 80))}; expected ${fault}`));
+  }
+  const isPattern =
+    nginx !== null && (nginx.route.usesRegexp || nginx.route.rewriteTarget !== '' || nginx.route.canary !== null);
+  if (path.endsWith('/*') && !isPattern) {
+    const meant = path.slice(0, 80).replace(/\/\*$/, '') || '/';
+    const message = `\`path\` is ${JSON.stringify(path.slice(0, 80))}, whose \`*\` only matches a literal star; use \`path: ${meant}\` with \`pathType: Prefix\``;
+    findings.push({ code: 'LiteralStar', path: [...at, 'path'], message });
+  } else if (fault === null && !isPattern) {
+    findings.push(...patternInIngress(path, [...at, 'path']));
+  }
+  // No request can match a path without a leading slash, so it is ignored.
+  if (!path.startsWith('/')) return [];
+  const readable = fault === null && isPathType(pathType);
+  const challenge = pathType !== 'Prefix' && path.startsWith(challengePrefix) && path !== challengePrefix;
+  const read: IngressPath = {
+    index,
+    type,
+    path: unescaped(path),
+    challenge,
+    backend: readable ? backend : { kind: 'unreadable' },
+  };
+  return [nginx !== null && pathType === 'ImplementationSpecific' ? { ...read, specific: true } : read];
+}
+
+/** Decodes a path like the router, for which `/%61` and `/a` are equal. */
+function unescaped(path: string): string {
+  return path.includes('%') ? decodeEscapes(Buffer.from(path, 'utf8').toString('latin1')) : path;
+}
+
+/** Replaces an unreadable path. It matches all requests, because the intended path is unknown. */
+function everyPath(index: number): IngressPath {
+  return { index, type: 'Prefix', path: '/', challenge: false, backend: { kind: 'unreadable' } };
+}
+
+function isPathType(type: unknown): boolean {
+  return type === 'Exact' || type === 'Prefix' || type === 'ImplementationSpecific';
+}
+
+/** The checks of the API server for Exact and Prefix. */
+function pathFault(path: string, any: boolean): string | null {
+  if (!path.startsWith('/')) return 'a path that starts with `/`';
+  if (any) return null;
+  const odd = ['//', '/./', '/../', '%2f', '%2F'].find((each) => path.includes(each));
+  if (odd !== undefined) return `a path without \`${odd}\``;
+  return path.endsWith('/.') || path.endsWith('/..') ? 'a path that does not end with a dot segment' : null;
+}
+
+function readTls(entry: Fields, index: number, findings: Finding[]): IngressTls {
+  const hosts = list(entry['hosts']).flatMap((host, i) => {
+    if (typeof host !== 'string') return [];
+    if (isHost(host.toLowerCase())) return [host.toLowerCase()];
+    const message = `\`hosts[${i}]\` is ${JSON.stringify(host.slice(0, 80))}; expected ${nameFor(host)}`;
+    findings.push(wrong(['spec', 'tls', index, 'hosts', i], message));
+    return [];
+  });
+  const secretName = text(entry['secretName']);
+  if (!secretName.includes('/')) return { index, hosts, secretName };
+  const message = `\`secretName\` is ${JSON.stringify(secretName)}; expected the name of a Secret in the same namespace`;
+  findings.push(wrong(['spec', 'tls', index, 'secretName'], message));
+  return { index, hosts, secretName: '' };
+}
+
+const label = '[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?';
+const hostPattern = new RegExp(`^(\\*\\.)?${label}(\\.${label})*$`);
+const addressPattern = /^[\d.]+$/;
+
+function isHost(host: string): boolean {
+  return host.length <= 253 && hostPattern.test(host) && !addressPattern.test(host);
+}
+
+/** The expected form, which is the one that clients send. */
+function nameFor(host: string): string {
+  const name = hostName(host);
+  return isHost(name) ? `\`${name}\`` : 'a DNS name, or `*.` followed by one';
+}
+
+function wrong(path: FieldPath, message: string): Finding {
+  return { code: 'InvalidField', path, message };
+}
+
+function text(value: unknown): string {
+  return typeof value === 'string' ? value : '';
+}

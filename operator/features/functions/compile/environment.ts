@@ -1,0 +1,91 @@
+// The environment of an inline function, with the current values from Secrets and ConfigMaps. The order is the same as
+// in a Pod: `envFrom`, then `env`, and later entries win.
+
+import type { FunctionTemplate } from '../resources/template.ts';
+import type { TypedObject } from '#operator/resources/typed-object.ts';
+import type { Reader } from '#operator/compile/engine/graph.ts';
+import { find } from '#operator/compile/engine/inputs.ts';
+import { valueIn } from '#operator/compile/pipelines/value-units.ts';
+import { missingRemedies } from '#operator/compile/pipelines/values.ts';
+
+export interface MissingValue {
+  readonly path: string;
+  readonly message: string;
+}
+
+export interface Environment {
+  readonly env: Record<string, string>;
+  /** The variables whose values come from Secrets. */
+  readonly secretEnv: string[];
+  /** Inputs of the objects that it was read from. */
+  readonly inputs: readonly string[];
+  readonly missing: readonly MissingValue[];
+}
+
+type ValueKind = 'Secret' | 'ConfigMap';
+
+export function environmentOf(
+  read: Reader,
+  namespace: string,
+  template: Pick<FunctionTemplate, 'env' | 'envFrom'>,
+): Environment {
+  const env = new Map<string, string>();
+  const secretEnv = new Set<string>();
+  const inputs: string[] = [];
+  const missing: MissingValue[] = [];
+  for (const [index, { prefix = '', secretRef, configMapRef }] of template.envFrom.entries()) {
+    const reference = secretRef ?? configMapRef;
+    if (reference === undefined) continue;
+    const kind = secretRef === undefined ? 'ConfigMap' : 'Secret';
+    const found = find(read, kind, namespace, reference.name);
+    if (found !== null && found.object !== null) {
+      inputs.push(found.source.inputs);
+      for (const key of keysOf(found.object)) env.set(prefix + key, textIn(found.object, key) ?? '');
+      if (kind === 'Secret') for (const key of keysOf(found.object)) secretEnv.add(prefix + key);
+    } else if (reference.optional !== true) {
+      missing.push({ path: `spec.envFrom[${index}]`, message: absent(kind, namespace, reference.name) });
+    }
+  }
+  for (const [index, { name, value = '', valueFrom = {} }] of template.env.entries()) {
+    const reference = valueFrom.secretKeyRef ?? valueFrom.configMapKeyRef;
+    const kind = valueFrom.secretKeyRef === undefined ? 'ConfigMap' : 'Secret';
+    const found =
+      reference === undefined ? { text: value, inputs: '' } : entryOf(read, kind, { ...reference, namespace });
+    if ('text' in found) {
+      inputs.push(found.inputs);
+      env.set(name, found.text);
+      if (kind === 'Secret') secretEnv.add(name);
+    } else if (reference?.optional !== true) {
+      missing.push({ path: `spec.env[${index}].valueFrom`, message: found.fault });
+    }
+  }
+  return { env: Object.fromEntries(env), secretEnv: [...secretEnv].toSorted(), inputs, missing };
+}
+
+/** The text under one key of a Secret or ConfigMap. */
+export function entryOf(
+  read: Reader,
+  kind: ValueKind,
+  { namespace, name, key }: { readonly namespace: string; readonly name: string; readonly key: string },
+): { readonly text: string; readonly inputs: string } | { readonly fault: string } {
+  const found = find(read, kind, namespace, name);
+  if (found === null || found.object === null) return { fault: absent(kind, namespace, name) };
+  const text = textIn(found.object, key);
+  if (text !== null) return { text, inputs: found.source.inputs };
+  return { fault: `${kind} ${namespace}/${name} has no key ${JSON.stringify(key)}; add it or correct the name` };
+}
+
+function absent(kind: ValueKind, namespace: string, name: string): string {
+  return `${kind} ${namespace}/${name} does not exist or is invalid; ${missingRemedies[kind]}`;
+}
+
+function keysOf(object: TypedObject<ValueKind>): string[] {
+  return Object.keys(
+    object.kind === 'Secret' ? { ...object.spec.data, ...object.spec.stringData } : (object.spec.data ?? {}),
+  );
+}
+
+function textIn(object: TypedObject<ValueKind>, key: string): string | null {
+  const base64 = valueIn(object, key);
+  return base64 === null ? null : Buffer.from(base64, 'base64').toString();
+}

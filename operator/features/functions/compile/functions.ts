@@ -1,0 +1,171 @@
+// Units and findings of a FunctionSpec.
+//
+//   FunctionSpec ─┬─▶ member.ts ─▶ host tables ─▶ a rule for each host (here)
+//   revisions ────┼─▶ target.ts ─▶ route-pipeline.ts ─▶ pipeline, and an upstream for each revision      to proxies
+//   Secrets ──────┴─▶ runner-units.ts ─▶ code and environment of each inline revision                    to runners
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { openPath } from '#proxy/common/contract/units/open-path.ts';
+import type { PathContent } from '#proxy/common/contract/units/units.ts';
+import { tagHeader } from '#proxy/filters/schemas.ts';
+import { escapePath } from '#proxy/common/primitives/paths/request-path.ts';
+import { routeHosts, routePath } from '../resources/route.ts';
+import type { TypedObject } from '#operator/resources/typed-object.ts';
+import { type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
+import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import { anyHost } from '#operator/dialects/ingress/compile/claims.ts';
+import type { HostMember } from '#operator/dialects/ingress/compile/hosts.ts';
+import type { IngressPort } from '#operator/dialects/ingress/compile/listeners.ts';
+import type { MemberHost, RouteMember } from '#operator/dialects/ingress/compile/member-claims.ts';
+import { memberId, memberTitle } from '#operator/dialects/ingress/compile/member-id.ts';
+import { memberRules, shareOf } from '#operator/dialects/ingress/compile/member-rules.ts';
+import { lostHosts, secretFindings } from '#operator/dialects/ingress/compile/tls.ts';
+import { objects, type Parsed } from '#operator/compile/engine/inputs.ts';
+import type { CompiledUnit } from '#operator/compile/result.ts';
+import { functionMember } from './member.ts';
+import { functionOptions } from './options.ts';
+import { revisionsOf } from './revisions.ts';
+import { routePipeline } from './route-pipeline.ts';
+import { runnerUnits } from './runner-units.ts';
+import { functionTargetCell } from './target.ts';
+
+type FunctionObject = TypedObject<'FunctionSpec'>;
+
+/** Selects a function by name, as in Easegress. */
+export const nameHeader = 'X-FaaS-Func-Name';
+
+/** Key: the FunctionSpec's object key. */
+export const functionCell: CellKind<Output> = {
+  name: 'function',
+  level: levels.routes,
+  same: sameOutput,
+  compute(key, read) {
+    const parsed = read.get(objects, key) as Parsed<'FunctionSpec'> | null;
+    if (parsed === null || parsed.object === null) return { units: [], diagnostics: parsed?.diagnostics ?? [] };
+    const { object, source } = parsed;
+    const target = read.get(functionTargetCell, key);
+    const pipeline = target === null ? null : routePipeline(read, object.spec.route, target.source);
+    const parts = [
+      pipeline,
+      !object.spec.refused && object.spec.runtime === 'inline' ? runnerUnits(read, object, source) : null,
+      routeUnits(read, object, source, pipeline?.name ?? null),
+    ].filter((part) => part !== null);
+    return {
+      units: parts.flatMap(({ units }) => units),
+      diagnostics: [
+        ...parsed.diagnostics,
+        ...parts.flatMap(({ diagnostics }) => diagnostics),
+        ...trafficFindings(read, object, source),
+      ],
+    };
+  },
+};
+
+function routeUnits(read: Reader, object: FunctionObject, source: Source, pipeline: string | null): Output {
+  const member = functionMember(object);
+  const tags = new Map(routeHosts(object).map(({ host, tag }) => [host, tag]));
+  const units: CompiledUnit[] = [];
+  const diagnostics = certificateFindings(read, member);
+  for (const entry of member.hosts) {
+    const { share, diagnostics: found, taken } = shareOf(read, member, entry);
+    // The function must not look ready while its URL leads elsewhere.
+    const isLost = share === null || taken.includes(portOf(object));
+    diagnostics.push(...(isLost ? found.map(asRouteConflict) : found));
+    if (share === null) continue;
+    const tag = tags.get(entry.host) ?? '';
+    const base = { ...openPath, pipeline, setHeaders: tag === '' ? {} : { [tagHeader]: tag } };
+    const paths = [...ownPath(object, share, base), ...pathByName(read, object, base)];
+    units.push(...memberRules(read, source, { entry, share, paths }));
+    diagnostics.push(...conflicts(object, source, entry, share));
+  }
+  return { units, diagnostics };
+}
+
+function portOf({ spec: { route } }: FunctionObject): IngressPort {
+  if (route.visibility === 'cluster') return 'private';
+  return route.tls === undefined ? 'http' : 'https';
+}
+
+function asRouteConflict(found: Diagnostic): Diagnostic {
+  if (found.code !== 'HostConflict') return found;
+  const message = `${found.message}, or \`visibility: none\` if only pipelines call the function`;
+  return diagnostic('RouteConflict', found.object, found.path, message);
+}
+
+/** Empty if older members own the path for all of the function's methods. */
+function ownPath(object: FunctionObject, { lost }: HostMember, base: PathContent): PathContent[] {
+  const { pathType, stripPrefix, methods: stated } = object.spec.route;
+  const methods = stated.filter((method) => lost[method] === undefined);
+  if (stated.length === 0 ? lost[''] !== undefined : methods.length === 0) return [];
+  const path = routePath(object);
+  const match = pathType === 'Exact' ? { path } : { pathPrefix: path };
+  const rewriteTarget = stripPrefix && path !== '/' ? '/' : '';
+  const prefix = rewriteTarget === '' ? {} : { 'X-Forwarded-Prefix': prefixHeader(path) };
+  const setHeaders = { ...base.setHeaders, ...prefix };
+  return [{ ...base, ...match, rewriteTarget, setHeaders, methods: routedMethods(object, methods) }];
+}
+
+/** The function needs this header to build links and redirects to itself. */
+function prefixHeader(path: string): string {
+  // In `setHeaders`, a dollar sign starts a variable.
+  return escapePath(path.replace(/\/$/, '')).replaceAll('$', '%24');
+}
+
+/**
+ * This path ranks below all other paths of the host. Otherwise a client could put a function's response into a shared
+ * cache under the URL of another application. Empty if the route exposes only some of the function's paths, because
+ * this path would expose all of them.
+ */
+function pathByName(read: Reader, object: FunctionObject, base: PathContent): PathContent[] {
+  const { namespace, name, spec } = object;
+  if (spec.route.pathType === 'Exact' || (!spec.route.stripPrefix && routePath(object) !== '/')) return [];
+  const values = [`${namespace}/${name}`, ...(namespace === read.get(functionOptions, '').homeNamespace ? [name] : [])];
+  const headers = [{ key: nameHeader, values, regexp: '' }];
+  return [{ ...base, headers, methods: routedMethods(object, spec.route.methods) }];
+}
+
+/**
+ * DELETE cancels an asynchronous call. If the adaptor changes the method, the filter cannot distinguish it from a call.
+ */
+function routedMethods({ spec }: FunctionObject, methods: readonly string[]): string[] {
+  const cancels = spec.async.enabled && methods.length > 0 && (spec.route.requestAdaptor?.method ?? '') === '';
+  return [...new Set(cancels ? [...methods, 'DELETE'] : methods)];
+}
+
+function conflicts(
+  object: FunctionObject,
+  { origin }: Source,
+  { host, field }: MemberHost,
+  { lost }: HostMember,
+): Diagnostic[] {
+  const where = `${routePath(object)} of ${host === anyHost ? 'any host' : host}`;
+  return Array.from(
+    Map.groupBy(Object.entries(lost), ([, winner]) => winner),
+    ([winner, places]) => {
+      const methods = places.map(([method]) => method).join(', ');
+      const message = `${memberTitle(winner)} also has ${methods === '' ? '' : `${methods} `}${where} and takes precedence, so this function gets no requests there; use another host or path`;
+      return diagnostic('RouteConflict', origin, field, message);
+    },
+  );
+}
+
+function certificateFindings(read: Reader, { origin, certificates }: RouteMember): Diagnostic[] {
+  return certificates.flatMap(({ secret, hosts }) => {
+    const place = { object: origin, path: 'spec.route.tls.secretName', secret };
+    return [
+      ...secretFindings(read, secret, { hosts, issued: false }, place),
+      ...lostHosts(read, memberId(origin), hosts, place),
+    ];
+  });
+}
+
+/** Without any revision there is nothing to compare with: commands and the webhook compile the object alone. */
+function trafficFindings(read: Reader, object: FunctionObject, { origin }: Source): Diagnostic[] {
+  const names = revisionsOf(read, object).map(({ name }) => name);
+  if (names.length === 0 || object.spec.runtime === 'knative') return [];
+  return object.spec.traffic.flatMap(({ revision }, index) => {
+    if (revision === undefined || names.includes(revision)) return [];
+    const message = `there is no revision ${revision}, so the latest one gets its share; the newest revisions are ${names.slice(-8).join(', ')}`;
+    return [diagnostic('RevisionNotFound', origin, `spec.traffic[${index}].revision`, message)];
+  });
+}

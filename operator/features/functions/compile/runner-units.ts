@@ -1,0 +1,129 @@
+// The units that runners get for an inline function: one for each revision that may be called, with its code and environment.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { type FunctionContent, functionUnitName } from '#proxy/common/contract/units/function-unit.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { codeFault } from '../resources/code.ts';
+import { type FunctionTemplate, maxCodeLength } from '../resources/template.ts';
+import { parseQuantity } from '#operator/resources/builtin/quantity.ts';
+import type { TypedObject } from '#operator/resources/typed-object.ts';
+import { digest, emit, type Output, type Source } from '#operator/compile/engine/emit.ts';
+import type { Reader } from '#operator/compile/engine/graph.ts';
+import { find } from '#operator/compile/engine/inputs.ts';
+import type { CompiledUnit } from '#operator/compile/result.ts';
+import { isStrict } from '#operator/compile/tenancy/hosts.ts';
+import { isTooLarge, sizeFinding } from '#operator/compile/engine/unit-size.ts';
+import { entryOf, environmentOf } from './environment.ts';
+import { revisionsOf, sharesOf } from './revisions.ts';
+
+type InlineFunction = TypedObject<'FunctionSpec'>;
+
+/** A revision whose environment is incomplete has no unit, because it could rely on a missing value to check its callers. */
+export function runnerUnits(read: Reader, object: InlineFunction, { origin, inputs }: Source): Output {
+  const { namespace, spec } = object;
+  const diagnostics = [
+    ...sourceFindings(read, object),
+    ...environmentOf(read, namespace, spec).missing.map(({ path, message }) =>
+      diagnostic('ValueNotFound', origin, path, message),
+    ),
+  ];
+  if (spec.state === 'stopped') return { units: [], diagnostics };
+  const revisions = revisionsOf(read, object);
+  const called = new Set(sharesOf(spec.traffic, revisions).map(({ name }) => name));
+  // The newest revision has to load before it gets requests. Proxies that have not switched yet still call the previous
+  // ready revision.
+  const spare = [...revisions.filter(({ ready }) => ready).slice(-2), ...revisions.slice(-1)];
+  const units: CompiledUnit[] = [];
+  for (const revision of new Set([...called, ...spare.map(({ name }) => name)])) {
+    const template = templateNamed(read, namespace, revision);
+    if (template === undefined) continue;
+    const {
+      env,
+      secretEnv,
+      inputs: values,
+      missing: [lacking],
+    } = environmentOf(read, namespace, template);
+    if (lacking !== undefined) {
+      const isNews = called.has(revision) && !diagnostics.some(({ message }) => message === lacking.message);
+      if (isNews)
+        diagnostics.push(
+          diagnostic('ValueNotFound', origin, 'spec.env', `revision ${revision} cannot run: ${lacking.message}`),
+        );
+      continue;
+    }
+    const content = {
+      ...settingsOf(object, template, called.has(revision)),
+      revision,
+      env,
+      ...(secretEnv.length > 0 ? { secretEnv } : {}),
+      confined: isStrict(read),
+    };
+    const source = { origin, inputs: digest([inputs, template, values, called.has(revision)]) };
+    const made = emit('function', functionUnitName(namespace, revision), content, [source]);
+    const stated = { what: 'the code with its environment', remedy: 'use fewer or shorter variables' };
+    if (isTooLarge(made)) diagnostics.push(sizeFinding(made, { object: origin, path: 'spec.env' }, stated));
+    else units.push(made);
+  }
+  return { units, diagnostics };
+}
+
+/** False if no revision that would be called can run until something is corrected. Requests must not wait for that. */
+export function canRun(read: Reader, object: InlineFunction): boolean {
+  const { namespace, spec } = object;
+  const shares = sharesOf(spec.traffic, revisionsOf(read, object));
+  const isComplete = (template: FunctionTemplate | undefined): boolean =>
+    template !== undefined && environmentOf(read, namespace, template).missing.length === 0;
+  if (shares.length > 0) return shares.some(({ name }) => isComplete(templateNamed(read, namespace, name)));
+  const code = spec.source?.inline;
+  return (
+    (code === undefined || codeFault(code) === '') && sourceFindings(read, object).length === 0 && isComplete(spec)
+  );
+}
+
+function templateNamed(read: Reader, namespace: string, revision: string): FunctionTemplate | undefined {
+  return find(read, 'ControllerRevision', namespace, revision)?.object?.spec.data;
+}
+
+function settingsOf(
+  { namespace, name, spec }: InlineFunction,
+  { source, invoke, resources }: FunctionTemplate,
+  isCalled: boolean,
+): Omit<FunctionContent, 'revision' | 'env' | 'confined'> {
+  const { min, max, metric, target, utilization, idleTimeout } = spec.scale;
+  return {
+    namespace,
+    name,
+    code: source?.inline ?? '',
+    invoke,
+    triggers: spec.triggers.flatMap(({ cloudEvents }) =>
+      cloudEvents === undefined ? [] : [{ path: cloudEvents.path ?? '', filters: cloudEvents.filters }],
+    ),
+    timeout: durationMs(spec.timeout),
+    memory: Math.min(Math.ceil(parseQuantity(resources.limits?.['memory'] ?? 0) ?? 0), Number.MAX_SAFE_INTEGER),
+    concurrency: spec.concurrency,
+    scale: {
+      min: isCalled ? min : 0,
+      max,
+      metric: metric === 'rps' ? 'rps' : 'concurrency',
+      target: (target * utilization) / 100,
+      idleTimeout: durationMs(idleTimeout),
+    },
+  };
+}
+
+/** Code in the object itself is checked when the object is read. */
+function sourceFindings(read: Reader, { kind, namespace, name, spec }: InlineFunction): Diagnostic[] {
+  const reference = spec.source?.configMapRef;
+  if (reference === undefined) return [];
+  const origin = { kind, namespace, name };
+  const path = 'spec.source.configMapRef';
+  const found = entryOf(read, 'ConfigMap', { ...reference, namespace });
+  if ('fault' in found) return [diagnostic('ValueNotFound', origin, path, found.fault)];
+  const { length } = found.text;
+  const fault =
+    length > maxCodeLength
+      ? `the code has ${length} characters; expected at most ${maxCodeLength}`
+      : codeFault(found.text);
+  const title = `key ${JSON.stringify(reference.key)} of ConfigMap ${namespace}/${reference.name}`;
+  return fault === '' ? [] : [diagnostic('InvalidSource', origin, path, `${title}: ${fault}`)];
+}

@@ -1,0 +1,72 @@
+// One call of a cron trigger. It is an ordinary request to the function's route on a proxy, so that it starts instances, is
+// split between revisions and appears in logs and metrics like any other. It only ever connects to the gateway.
+
+import { randomBytes } from 'node:crypto';
+import { request as httpRequest, type OutgoingHttpHeaders } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { isIP } from 'node:net';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { callTargetOf, type Gateway } from './addresses.ts';
+import type { CronCall } from './cron.ts';
+
+/** The proxy enforces the function's limits, and should be the one to report them. */
+const marginMs = 10_000;
+
+/** Resolves with the status once the response has ended. */
+export async function callFunction(call: CronCall, gateway: Gateway, signal: AbortSignal): Promise<number> {
+  // With a predictable host, anyone who claimed it would receive the call and its data instead of the function.
+  const target = callTargetOf(call, gateway, `cron-${randomBytes(8).toString('hex')}`);
+  if (target === null) throw new Error('the operator has no address of the proxies; set --function-gateway');
+  const { route, timeout, coldStart } = call.spec;
+  const [first = 'POST'] = route.methods;
+  const options = {
+    host: target.address,
+    port: target.port,
+    path: target.path.replace(/[^!-~]+/gu, (text) => encodeURIComponent(text)),
+    method: route.methods.includes('POST') ? 'POST' : first,
+    headers: { Host: target.host, ...headersOf(call) },
+    agent: false,
+    signal: AbortSignal.any([
+      signal,
+      AbortSignal.timeout(durationMs(timeout) + durationMs(coldStart.timeout) + marginMs),
+    ]),
+  };
+  // The certificate is the tenant's and may come from any CA. The address is our own, as it is for plain HTTP.
+  const tls = { servername: isIP(target.host) === 0 ? target.host : '', rejectUnauthorized: false };
+  return new Promise((resolve, reject) => {
+    const request = target.tls ? httpsRequest({ ...options, ...tls }) : httpRequest(options);
+    request.on('error', reject).on('response', (response) => {
+      response.on('error', reject).on('end', () => resolve(response.statusCode ?? 0));
+      response.resume();
+    });
+    request.end(call.data);
+  });
+}
+
+function headersOf({ namespace, name, spec, trigger, data, scheduled }: CronCall): OutgoingHttpHeaders {
+  const time = `${new Date(scheduled).toISOString().slice(0, 19)}Z`;
+  const event = {
+    'ce-specversion': '1.0',
+    'ce-type': 'com.megaease.easegress.cron',
+    'ce-source': `/namespaces/${namespace}/functions/${name}`,
+    'ce-id': `${time}-${trigger}`,
+    'ce-time': time,
+  };
+  return {
+    'User-Agent': 'easegress-cron',
+    'X-Trigger': 'cron',
+    'X-Scheduled-Time': time,
+    'Content-Length': Buffer.byteLength(data),
+    ...(data === '' ? {} : { 'Content-Type': isJson(data) ? 'application/json' : 'text/plain; charset=utf-8' }),
+    ...(spec.invoke === 'cloudevent' ? event : {}),
+  };
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}

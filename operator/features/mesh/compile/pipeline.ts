@@ -1,0 +1,49 @@
+// Compiles a pipeline of the mesh from ordinary filters, whose fields the schema of ServiceMesh has already checked.
+
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+import type { FilterEntry } from '#operator/resources/pipeline/pipeline.ts';
+import type { ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
+import type { Output, Source } from '#operator/compile/engine/emit.ts';
+import type { Reader } from '#operator/compile/engine/graph.ts';
+import { compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
+
+export interface MeshFilter {
+  readonly name: string;
+  readonly kind: string;
+  readonly fields: Readonly<Record<string, unknown>>;
+}
+
+interface MeshPipeline {
+  /** The name of the unit after `pipeline/ServiceMesh/`. No namespace can have that name. */
+  readonly key: string;
+  readonly title: string;
+  readonly source: Source;
+  readonly policies?: readonly ResiliencePolicy[];
+}
+
+/** `name` is null if it cannot be served. The diagnostics have no paths. */
+export function compileFilters(
+  read: Reader,
+  filters: readonly MeshFilter[],
+  { key, title, source, policies = [] }: MeshPipeline,
+): Output & { readonly name: string | null } {
+  const entries = filters.map(({ name, kind, fields }): FilterEntry => {
+    const schema = filterSchemas.get(kind);
+    if (schema === undefined) throw new Error(`no schema for filter kind ${kind}`);
+    return { name, kind, filterRef: null, spec: schema.spec.parse(fields) };
+  });
+  const spec = { flow: [], filters: entries, resilience: [...policies], data: {}, refused: false };
+  const made = compilePipeline(read, { spec, key: `ServiceMesh/${key}`, title, source, imported: false, path: '' });
+  // Candidate pools repeat the findings of the main pool.
+  const distinct = new Map(made.diagnostics.map((found) => [found.message, { ...found, path: '' }]));
+  return {
+    name: made.sound ? `pipeline/ServiceMesh/${key}` : null,
+    units: made.units,
+    diagnostics: [...distinct.values()],
+  };
+}
+
+export function answer(code: number, text: string): MeshFilter {
+  const rule = { code, headers: { 'Content-Type': 'text/plain; charset=utf-8' }, body: `${text}\n` };
+  return { name: 'answer', kind: 'Mock', fields: { rules: [rule] } };
+}

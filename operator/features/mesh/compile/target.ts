@@ -1,0 +1,123 @@
+// The pipeline with which a mesh service is called. It exists once, and the views of all callers share it.
+//
+//   colour (MeshAdaptor) ─▶ mock ─▶ proxy ─┬─▶ pool of the request's colour
+//                                          └─▶ main pool
+
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
+import type { MeshCanary, MeshService } from '../resources/service-mesh.ts';
+import { emit, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
+import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import { canariesOf, meshService, type ServiceClaim } from './claims.ts';
+import { membersCell, membersName, selects } from './members.ts';
+import { compileFilters, type MeshFilter } from './pipeline.ts';
+import { connectionTo } from './security.ts';
+
+interface Target extends Output {
+  /** Null if the service does not exist or cannot be called. */
+  readonly pipeline: string | null;
+  /** For the ServiceMesh that has the service. */
+  readonly findings: readonly Diagnostic[];
+}
+
+/** The unit with which to call a service of the mesh, or null. */
+export function meshPipeline(read: Reader, namespace: string, service: string): string | null {
+  return read.get(targetCell, `${namespace}/${service}`).pipeline;
+}
+
+/**
+ * Key: `namespace/service`. With `namespace/service/subset`, the instances come from the Service `subset`, and
+ * everything else from the mesh service.
+ */
+export const targetCell: CellKind<Target> = {
+  name: 'mesh-target',
+  level: levels.pipelines,
+  same: (before, after) => sameOutput(before, after) && sameValue(before.findings, after.findings),
+  compute(key, read) {
+    const [namespace = '', name = '', subset] = key.split('/');
+    const claim = meshService(read, namespace, name);
+    if (claim === null) return { units: [], diagnostics: [], pipeline: null, findings: [] };
+    read.hold(membersCell, key);
+    const { service, source } = claim;
+    const claims = canariesOf(read, namespace);
+    const canaries = claims.map(({ canary }) => canary);
+    const pooled = canaries.filter((canary) => selects(canary, name));
+    const filters = [...colouring(claim, canaries), ...mocking(service), proxying(claim, pooled)];
+    const made = compileFilters(read, filters, {
+      key: `${namespace}/${name}/outgoing${subset === undefined ? '' : `/${subset}`}`,
+      title: `${namespace}/${subset ?? name}`,
+      source,
+      policies: policiesOf(service),
+    });
+    const others = new Map(claims.map((each) => [each.source.origin.name, each.source]));
+    others.delete(source.origin.name);
+    const sources: [Source, ...Source[]] = [source, ...others.values()];
+    // The pipeline comes first, then its pools in order.
+    const units = made.units.map(({ unit }, index) => {
+      if (unit.kind !== 'upstream') return emit(unit.kind, unit.name, unit.content, sources);
+      const canary = pooled[index - 2];
+      const title = canary === undefined ? unit.content.title : `proxy#canary#${canary.name}`;
+      const content = { ...unit.content, title, endpoints: membersName(key, canary), ...connectionTo(claim) };
+      return emit('upstream', unit.name, content, [source]);
+    });
+    return { units, diagnostics: [], pipeline: made.name, findings: made.diagnostics };
+  },
+};
+
+/**
+ * Header rules apply to calls to any service, because the colour propagates to the services behind it. A share is only
+ * drawn for the selected services, since every further hop would draw it again.
+ */
+function colouring({ service, canaryHeader }: ServiceClaim, canaries: readonly MeshCanary[]): MeshFilter[] {
+  const colour = (name: string, filter: object) => ({ header: { set: { [canaryHeader]: name } }, filter });
+  const byHeaders = canaries.flatMap(({ name, trafficRules: { headers } }) =>
+    Object.keys(headers).length === 0 ? [] : [colour(name, { headers, matchAllHeaders: true })],
+  );
+  let left = 1000;
+  const byShare = canaries.flatMap((canary) => {
+    const share = Math.min(left, Math.round(canary.trafficRules.percent * 10));
+    if (share === 0 || !selects(canary, service.name)) return [];
+    // Each entry draws from the requests that earlier entries did not take.
+    const permil = Math.round((1000 * share) / left);
+    left -= share;
+    return [colour(canary.name, { policy: 'random', permil })];
+  });
+  if (byHeaders.length + byShare.length === 0) return [];
+  const keep = { header: {}, filter: { headers: { [canaryHeader]: { regex: '.' } } } };
+  return [{ name: 'colour', kind: 'MeshAdaptor', fields: { serviceCanaries: [keep, ...byHeaders, ...byShare] } }];
+}
+
+function mocking({ mock }: MeshService): MeshFilter[] {
+  return mock?.enabled === true ? [{ name: 'mock', kind: 'Mock', fields: { rules: mock.rules } }] : [];
+}
+
+function proxying({ service, canaryHeader }: ServiceClaim, canaries: readonly MeshCanary[]): MeshFilter {
+  const { protocol, loadBalance, outlierDetection, resilience } = service;
+  const pool = {
+    protocol,
+    loadBalance,
+    outlierDetection,
+    failureCodes: resilience?.failureCodes,
+    ...(resilience?.retry && { retryPolicy: 'retry' }),
+    ...(resilience?.circuitBreaker && { circuitBreakerPolicy: 'circuitBreaker' }),
+    ...(resilience?.timeLimiter && { timeLimiterPolicy: 'timeLimiter' }),
+  };
+  const candidates = canaries.map(({ name }) => ({
+    ...pool,
+    filter: { headers: { [canaryHeader]: { exact: name } } },
+  }));
+  return { name: 'proxy', kind: 'Proxy', fields: { pools: [pool, ...candidates], serverMaxBodySize: -1 } };
+}
+
+function policiesOf({ resilience }: MeshService): ResiliencePolicy[] {
+  const { retry, circuitBreaker, timeLimiter } = resilience ?? {};
+  const policies: ResiliencePolicy[] = [];
+  if (retry !== undefined) policies.push({ ...retry, name: 'retry', kind: 'Retry' });
+  if (circuitBreaker !== undefined)
+    policies.push({ ...circuitBreaker, name: 'circuitBreaker', kind: 'CircuitBreaker' });
+  if (timeLimiter !== undefined) {
+    policies.push({ name: 'timeLimiter', kind: 'TimeLimiter', timeoutDuration: timeLimiter.timeout });
+  }
+  return policies;
+}

@@ -1,0 +1,59 @@
+import { describe, expect, it } from 'vitest';
+import { announcedInstanceLabel } from '#proxy/common/contract/sidecar.ts';
+import { explain } from '#proxy/runtime/explain/explain.ts';
+import { explainCommand } from '#operator/commands/explain/explain.ts';
+
+const objects = `
+apiVersion: easegress.megaease.com/v1alpha1
+kind: ServiceMesh
+metadata: {name: shop, namespace: shop}
+spec:
+  services:
+  - {name: orders, serviceAccounts: [web]}
+  - {name: stock}
+  - {name: rates, tenant: finance, allow: [{from: [orders], pathRegex: /public/.*}]}
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata:
+  name: rates
+  namespace: shop
+  labels: {kubernetes.io/service-name: rates, ${announcedInstanceLabel}: 'true'}
+addressType: IPv4
+ports: [{port: 13001}]
+endpoints: [{addresses: [10.0.0.7]}]
+`;
+
+async function run(...argv: string[]): Promise<[code: number, out: string]> {
+  let out = '';
+  const write = (text: string): void => void (out += text);
+  const terminal = {
+    env: {},
+    stdin: () => Promise.resolve(Buffer.from(objects)),
+    out: write,
+    err: write,
+    now: () => 0,
+  };
+  const code = await explainCommand([...argv, '-f', '-'], terminal, explain);
+  return [code, out];
+}
+
+describe('explain --from', () => {
+  it.each([
+    ['rates/public/a', 'orders', 0, /10\.0\.0\.7:13001[^]*listener\/mesh\/shop\/rates\/incoming/],
+    ['rates.shop/private', 'shop/orders', 1, /403: `allow` of shop\/rates does not let orders/],
+    ['rates/public/a', 'stock', 1, /404: stock does not know shop\/rates/],
+    ['nosuch/', 'stock', 1, /404: the mesh has no service shop\/nosuch/],
+    ['stock/', 'orders', 0, /the instances that sidecars announce; --debug lists them/],
+  ])('explains %s from %s', async (place, from, code, text) => {
+    expect(await run(place, '--from', from)).toEqual([code, expect.stringMatching(text)]);
+  });
+
+  it('lists the services if the caller is not one of them', async () => {
+    await expect(run('stock/', '--from', 'order')).rejects.toThrow('use one of shop/orders, shop/rates, shop/stock');
+  });
+
+  it('is required to explain a call through a sidecar', async () => {
+    expect(await run('rates/public/a')).toEqual([1, expect.stringContaining('nothing listens')]);
+  });
+});

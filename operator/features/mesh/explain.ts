@@ -1,0 +1,77 @@
+// `easegress explain --from SERVICE`: a call in the mesh, as the caller's sidecar and then the receiver's would route it.
+
+import { workloadId } from '#proxy/common/contract/mesh-identity.ts';
+import { type MeshServiceName, sidecarListener } from '#proxy/common/contract/sidecar.ts';
+import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+import { readServiceMesh } from './resources/read-service-mesh.ts';
+import { accountsOf, type MeshService, referredService } from './resources/service-mesh.ts';
+import { type Explain, hostOf, type ListenerAnswer, type Request } from '#operator/admin/explain/request.ts';
+
+type Units = ReadonlyMap<string, AnyUnit>;
+
+interface Call {
+  /** The value of `--from`. */
+  readonly from: string;
+  readonly request: Request;
+  readonly objects: readonly RawObject[];
+}
+
+export function askSidecars(units: Units, { from, request, objects }: Call, explain: Explain): ListenerAnswer[] {
+  const { place, method, ip } = request;
+  const caller = callerOf(units, from);
+  const named = request.headers.find(([name]) => name.toLowerCase() === 'x-mesh-rpc-service')?.[1];
+  const authority = named?.toLowerCase() ?? hostOf(request);
+  const headers = request.headers.filter(([name]) => name.toLowerCase() !== 'host');
+  const question = { method, authority, target: place.target, scheme: 'http', headers, ip } as const;
+  const url = `http://${authority}${place.target}`;
+  const sent = { url, ...explain(units, sidecarListener(caller, 'outgoing'), question) };
+  if (sent.owner === null) return [{ ...sent, answer: `404: ${whyUnknown(units, caller, authority)}` }];
+  const [, namespace, name] =
+    /^pipeline\/ServiceMesh\/([^/]+)\/([^/]+)\/outgoing/.exec(sent.pipeline?.name ?? '') ?? [];
+  if (namespace === undefined || name === undefined) return [sent];
+  const [account = ''] = accountsOf(statedService(objects, caller) ?? { name: caller.name });
+  const seen = asSeenBy(units, `rule/mesh/${namespace}/${name}/incoming`, workloadId(caller.namespace, account));
+  const received = { url, ...explain(seen, sidecarListener({ namespace, name }, 'incoming'), question) };
+  if (received.pipeline?.name.endsWith('/incoming/forbidden') !== true) return [sent, received];
+  const answer = `403: \`allow\` of ${namespace}/${name} does not let ${caller.name} use this method and path`;
+  return [sent, { ...received, status: 403, answer }];
+}
+
+/** The namespace may be left out if only one has a service of that name. */
+function callerOf(units: Units, from: string): MeshServiceName {
+  const all = [...units.keys()].flatMap((unit) => /^listener\/mesh\/(.+)\/outgoing$/.exec(unit)?.[1] ?? []);
+  const [only, ...others] = all.filter((service) => service === from || service.endsWith(`/${from}`));
+  if (only !== undefined && others.length === 0) return referredService(only, '');
+  const choices = (only === undefined ? all : [only, ...others]).toSorted().slice(0, 10).join(', ');
+  const fault = only === undefined ? 'is not a service of a valid ServiceMesh' : 'is in several namespaces';
+  throw new SettingsError(`--from: ${JSON.stringify(from)} ${fault}${choices === '' ? '' : `; use one of ${choices}`}`);
+}
+
+function whyUnknown(units: Units, caller: MeshServiceName, host: string): string {
+  const [name = '', namespace = caller.namespace] = host.split('.');
+  const called = `${namespace}/${name}`;
+  if (!units.has(sidecarListener({ namespace, name }, 'incoming'))) return `the mesh has no service ${called}`;
+  if (called === `${caller.namespace}/${caller.name}`)
+    return `${called} only calls itself if its \`calls\` has its name`;
+  return `${caller.name} does not know ${called}; it must be in the caller's \`calls\` (by default, all of its own namespace), and admit the caller by its \`tenant\` or \`allow\``;
+}
+
+function statedService(objects: readonly RawObject[], { namespace, name }: MeshServiceName): MeshService | undefined {
+  return objects
+    .filter((object) => object.kind === 'ServiceMesh' && object.namespace === namespace)
+    .toSorted((a, b) => (`${a.createdAt} ${a.name}` < `${b.createdAt} ${b.name}` ? -1 : 1))
+    .flatMap(({ spec }) => readServiceMesh(spec).value?.services ?? [])
+    .find((service) => service.name === name);
+}
+
+/**
+ * The router's explanation ignores certificates, so the rule is reduced to the paths that are available to the caller.
+ */
+function asSeenBy(units: Units, name: string, id: string): Units {
+  const rule = units.get(name);
+  if (rule?.kind !== 'rule') return units;
+  const paths = rule.content.paths.flatMap(({ callers, ...path }) => (callers?.includes(id) === false ? [] : [path]));
+  return new Map(units).set(name, { ...rule, content: { ...rule.content, paths } });
+}

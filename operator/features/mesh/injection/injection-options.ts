@@ -1,0 +1,144 @@
+// Reads the settings of a Pod's sidecar from its label, its annotations and its ports.
+
+import { z } from 'zod';
+import { meshServiceLabel } from '../resources/pod.ts';
+import { sidecarPorts } from '#proxy/common/contract/sidecar.ts';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import type { Cause } from '#operator/control/admission/review.ts';
+
+export const annotationPrefix = 'easegress.megaease.com/mesh-';
+
+const texts = z.record(z.string(), z.string());
+const named = z.object({ name: z.string().default('') });
+const amounts = z.record(z.string(), z.unknown()).nullish();
+const containerSchema = named.extend({
+  args: z.array(z.string()).nullish(),
+  env: z.array(named.extend({ value: z.string().optional() })).nullish(),
+  envFrom: z.array(z.unknown()).nullish(),
+  ports: z.array(named.extend({ containerPort: z.int().default(0), protocol: z.string().default('TCP') })).nullish(),
+});
+
+/** The API server validates a Pod only after all webhooks, so nothing is required here. */
+export const podSchema = z.object({
+  metadata: z.object({ labels: texts.nullish(), annotations: texts.nullish() }),
+  spec: z.object({
+    hostNetwork: z.boolean().default(false),
+    os: named.nullish(),
+    resources: z.object({ requests: amounts, limits: amounts }).nullish(),
+    containers: z.array(containerSchema).nullish(),
+    initContainers: z.array(containerSchema).nullish(),
+    volumes: z.array(named).nullish(),
+    imagePullSecrets: z.array(named).nullish(),
+  }),
+});
+export type Pod = z.infer<typeof podSchema>;
+
+export const sidecarName = 'easegress-sidecar';
+
+export interface InjectionOptions {
+  readonly service: string;
+  /** 0 if the application accepts no calls. */
+  readonly port: number;
+  /** Valid annotations, without their prefix. */
+  readonly stated: Readonly<Partial<Record<keyof typeof annotations, string>>>;
+  /** The resources for which the Pod has a budget that all of its containers share. */
+  readonly shared: readonly string[];
+  readonly errors: readonly Cause[];
+  readonly warnings: readonly string[];
+}
+
+const cpu = [/^(\d+(\.\d+)?|\.\d+|\d+m)$/, 'a number of cores such as `0.5` or `500m`'] as const;
+// Without a unit the value would mean bytes, and with `m` thousandths of a byte.
+const memory = [/^\d+(\.\d+)?[MG]i?$/, 'an amount of memory such as `256Mi`'] as const;
+
+const annotations = {
+  port: [/^[-a-z0-9]+$/, 'the number or name of a port, or `none`'],
+  'application-host': [
+    /^(pod-ip|::1|127(\.(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)){3})$/,
+    '`pod-ip`, or a loopback address such as `127.0.0.1` or `::1`',
+  ],
+  class: [/^.+$/, 'the className of a release'],
+  'http-proxy': [/^(true|false)$/, '`"true"` or `"false"`'],
+  'log-level': [/^(error|warn|info|debug)$/, '`error`, `warn`, `info` or `debug`'],
+  'cpu-request': cpu,
+  'cpu-limit': cpu,
+  'memory-request': memory,
+  'memory-limit': memory,
+} as const;
+
+export function readInjectionOptions(pod: Pod): InjectionOptions {
+  const errors: Cause[] = [];
+  const warnings: string[] = [];
+  const stated: Partial<Record<string, string>> = {};
+  const service = pod.metadata.labels?.[meshServiceLabel] ?? '';
+  if (!/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(service)) {
+    const message = `is ${quoted(service)}; expected the name of a service of a ServiceMesh, such as \`orders\``;
+    errors.push(cause(`metadata.labels["${meshServiceLabel}"]`, message));
+  }
+  for (const [name, value] of Object.entries(pod.metadata.annotations ?? {})) {
+    if (!name.startsWith(annotationPrefix)) continue;
+    const short = name.slice(annotationPrefix.length);
+    const [, rule] = Object.entries(annotations).find(([known]) => known === short) ?? [];
+    if (rule === undefined) warnings.push(unknownAnnotation(short));
+    else if (rule[0].test(value)) stated[short] = value;
+    else errors.push(cause(annotationField(short), `is ${quoted(value)}; expected ${rule[1]}`));
+  }
+  const port = errors.length > 0 ? 0 : applicationPort(pod, stated['port']);
+  if (typeof port !== 'number') errors.push(port);
+  errors.push(...takenPorts(pod));
+  const shared = Object.keys({ ...pod.spec.resources?.requests, ...pod.spec.resources?.limits });
+  return { service, port: typeof port === 'number' ? port : 0, stated, shared, errors, warnings };
+}
+
+function unknownAnnotation(short: string): string {
+  const near = nearest(short, Object.keys(annotations));
+  const hint = near === null ? 'remove it' : `did you mean ${annotationPrefix}${near}?`;
+  return `the annotation ${annotationPrefix}${short} has no effect; ${short === 'service' ? 'make it a label' : hint}`;
+}
+
+/** Nacos clients look for gRPC 1,000 ports above the registry. */
+const ownPorts: readonly number[] = [...Object.values(sidecarPorts), sidecarPorts.registry + 1000];
+const keptFree = `the sidecar listens on ${ownPorts.join(', ')}; move the application to another port`;
+
+function applicationPort({ spec }: Pod, stated: string | undefined): number | Cause {
+  const field = annotationField('port');
+  const declared = (spec.containers ?? []).flatMap(({ ports }) => ports ?? []).filter((at) => at.protocol === 'TCP');
+  const called = (wanted: string) => declared.find(({ name }) => name === wanted)?.containerPort;
+  if (stated === undefined) {
+    const message = `the Pod declares no TCP port; add a containerPort, or set this annotation to the port of the application, or to \`none\` if it only makes calls`;
+    return called('http') ?? declared[0]?.containerPort ?? cause(field, message);
+  }
+  if (stated === 'none') return 0;
+  if (!/^\d+$/.test(stated)) {
+    return called(stated) ?? cause(field, `is ${quoted(stated)}, but no TCP port has this name; use its number`);
+  }
+  const port = Number(stated);
+  if (port > 65_535) return cause(field, `is ${quoted(stated)}; expected a port up to 65535`);
+  return ownPorts.includes(port) ? cause(field, `is ${port}, but ${keptFree}`) : port;
+}
+
+function takenPorts({ spec }: Pod): Cause[] {
+  return (['containers', 'initContainers'] as const).flatMap((list) =>
+    (spec[list] ?? []).flatMap(({ name, ports }, index) => {
+      if (list === 'initContainers' && name === sidecarName) return [];
+      const field = `spec.${list}[${index}]`;
+      if (name === sidecarName)
+        return [cause(`${field}.name`, `is ${name}, which is the name of the sidecar; rename it`)];
+      return (ports ?? [])
+        .filter(({ containerPort, protocol }) => protocol === 'TCP' && ownPorts.includes(containerPort))
+        .map(({ containerPort }) => cause(`${field}.ports`, `has ${containerPort}, but ${keptFree}`));
+    }),
+  );
+}
+
+function annotationField(short: string): string {
+  return `metadata.annotations["${annotationPrefix}${short}"]`;
+}
+
+function cause(field: string, message: string): Cause {
+  return { field, message, reason: 'FieldValueInvalid' };
+}
+
+function quoted(value: string): string {
+  return JSON.stringify(value.slice(0, 80));
+}

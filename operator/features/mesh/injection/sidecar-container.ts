@@ -1,0 +1,106 @@
+// The container and the volumes of an injected sidecar. It is a native sidecar: it starts before the application, which
+// waits for its startup probe, and it gets SIGTERM after the application has ended, so a Job can complete.
+
+import { parseQuantity } from '#operator/resources/builtin/quantity.ts';
+import { sidecarTokenAudience } from '#proxy/common/contract/mesh-identity.ts';
+import { sidecarPorts } from '#proxy/common/contract/sidecar.ts';
+import type { SidecarOptions } from './options.ts';
+import { sidecarName, type InjectionOptions } from './injection-options.ts';
+
+const token = { name: 'easegress-mesh-token', mountPath: '/var/run/easegress/mesh' };
+const state = { name: 'easegress-mesh-state', mountPath: '/var/lib/easegress' };
+
+export const caVariable = 'EASEGRESS_CA';
+
+export const sidecarVolumes = [
+  {
+    name: token.name,
+    projected: {
+      sources: [{ serviceAccountToken: { audience: sidecarTokenAudience, expirationSeconds: 3600, path: 'token' } }],
+    },
+  },
+  // It holds the private key, which must not reach the disk of the node.
+  { name: state.name, emptyDir: { medium: 'Memory', sizeLimit: '64Mi' } },
+] as const;
+
+export interface SidecarPlace {
+  readonly namespace: string;
+  /** The operator's CAs, as PEM. */
+  readonly ca: string;
+}
+
+export function sidecarContainer(
+  injectionOptions: InjectionOptions,
+  options: SidecarOptions,
+  { namespace, ca }: SidecarPlace,
+) {
+  const probe = (path: string) => ({ httpGet: { path, port: sidecarPorts.admin }, timeoutSeconds: 5 });
+  const host = injectionOptions.stated['application-host'];
+  return {
+    name: sidecarName,
+    image: options.image,
+    imagePullPolicy: options.imagePullPolicy,
+    restartPolicy: 'Always',
+    args: [
+      'sidecar',
+      `--service=${injectionOptions.service}`,
+      `--namespace=${namespace}`,
+      `--port=${injectionOptions.port}`,
+      ...(host === undefined ? [] : [`--application-host=${host === 'pod-ip' ? '$(POD_IP)' : host}`]),
+      '--name=$(POD_NAME)',
+      `--operator=${options.operator}`,
+      `--token-file=${token.mountPath}/token`,
+      `--state-dir=${state.mountPath}`,
+      // The application has exited by then, so there is no reason to keep accepting connections.
+      '--grace=0s',
+      '--deadline=5s',
+      `--log-level=${injectionOptions.stated['log-level'] ?? options.logLevel}`,
+      ...options.args,
+    ],
+    env: [
+      podField('POD_NAME', 'metadata.name'),
+      ...(host === 'pod-ip' ? [podField('POD_IP', 'status.podIP')] : []),
+      { name: caVariable, value: ca },
+      ...options.env,
+    ],
+    ports: (['incoming', 'outgoing', 'registry', 'admin'] as const).map((side) => ({
+      name: `mesh-${side}`,
+      containerPort: sidecarPorts[side],
+      protocol: 'TCP',
+    })),
+    resources: resourcesOf(injectionOptions, options),
+    securityContext: options.securityContext,
+    volumeMounts: [{ ...token, readOnly: true }, state],
+    // A restart does not help a sidecar that waits for its operator or its ServiceMesh, so it gets an hour.
+    startupProbe: { ...probe('/readyz'), periodSeconds: 1, failureThreshold: 3600 },
+    readinessProbe: { ...probe('/readyz'), periodSeconds: 5, failureThreshold: 3 },
+    livenessProbe: { ...probe('/healthz'), periodSeconds: 10, failureThreshold: 6 },
+  };
+}
+
+function podField(name: string, fieldPath: string) {
+  return { name, valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath } } };
+}
+
+/**
+ * Kubernetes rejects a request above its limit, so a default yields to the value that the Pod specifies. It also
+ * rejects containers that exceed the Pod's own `resources`, so in such a Pod the sidecar has no defaults and shares
+ * that budget.
+ */
+function resourcesOf({ stated, shared }: InjectionOptions, { resources }: SidecarOptions) {
+  const unshared = (amounts: typeof resources.limits) =>
+    Object.fromEntries(Object.entries(amounts ?? {}).filter(([name]) => !shared.includes(name)));
+  const requests = unshared(resources.requests);
+  const limits = unshared(resources.limits);
+  for (const name of ['cpu', 'memory'] as const) {
+    const [request, limit] = [stated[`${name}-request`], stated[`${name}-limit`]];
+    if (request !== undefined) requests[name] = request;
+    if (limit !== undefined) limits[name] = limit;
+    // Without a request, Kubernetes would take the whole limit from the budget.
+    if (limit !== undefined && shared.includes(name)) requests[name] ??= '0';
+    const exceeds = (parseQuantity(requests[name]) ?? 0) > (parseQuantity(limits[name]) ?? Infinity);
+    if (exceeds && request === undefined) requests[name] = limits[name];
+    else if (exceeds && limit === undefined) limits[name] = request;
+  }
+  return { ...resources, requests, limits };
+}

@@ -1,0 +1,152 @@
+// Compiles an MQTTProxy to its broker and its port. Fails closed: a rule stays if its pipeline is missing, so that such
+// packets are refused. An object with errors keeps a broker that serves no clients, so that a bad edit loses no
+// sessions.
+
+import { type BrokerService, brokerUnitName } from '#proxy/common/contract/units/broker-unit.ts';
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { type MqttProxySpec, storeAddress } from '../resources/mqtt-proxy.ts';
+import { emit, type Output, sameOutput } from '#operator/compile/engine/emit.ts';
+import { fleetInput } from '#operator/compile/listeners/fleet.ts';
+import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import type { PathBackend } from '#operator/compile/hooks.ts';
+import { find, objects, type Parsed, type Place } from '#operator/compile/engine/inputs.ts';
+import { compileMqttPort } from './mqtt-port.ts';
+import { pipelineCell, pipelineStateCell } from '#operator/compile/pipelines/pipelines.ts';
+import { hasErrors } from '#operator/compile/tenancy/references.ts';
+import { shortNameWarning } from '#operator/compile/upstreams/short-names.ts';
+import { reachOf } from '#operator/compile/tenancy/servers.ts';
+import { optionalText } from '#operator/compile/pipelines/values.ts';
+
+/** Key: the object key. */
+export const mqttProxyCell: CellKind<Output> = {
+  name: 'mqtt-proxy',
+  level: levels.servers,
+  same: sameOutput,
+  compute(key, read) {
+    const parsed = read.get(objects, key) as Parsed<'MQTTProxy'> | null;
+    // An object without a value and without findings belongs to another class.
+    if (parsed === null || (parsed.object === null && parsed.diagnostics.length === 0)) {
+      return { units: [], diagnostics: [] };
+    }
+    const { source } = parsed;
+    const { origin } = source;
+    const spec = parsed.object?.spec;
+    const diagnostics = [...parsed.diagnostics];
+    const service = spec === undefined ? null : serviceOf(read, spec, origin, diagnostics);
+    const name = brokerUnitName(origin.namespace, origin.name);
+    const broker = emit('broker', name, { audience: 'default', service }, [source]);
+    if (spec === undefined) return { units: [broker], diagnostics };
+    const port = compileMqttPort(read, spec, source);
+    return {
+      units: [broker, ...port.units],
+      diagnostics: [...diagnostics, ...port.diagnostics, ...inlineKeys(read, spec, origin)],
+    };
+  },
+};
+
+/** The backend of a path with `mqttProxy`. Only brokers of the path's own namespace can be named. */
+export function mqttBackend(read: Reader, name: string, { object, path }: Place): PathBackend {
+  const parsed = find(read, 'MQTTProxy', object.namespace, name);
+  if (parsed !== null && parsed.object !== null) {
+    return { pipeline: brokerUnitName(object.namespace, name), diagnostics: [] };
+  }
+  const enable = read.get(fleetInput, '') === null ? '' : ', and set `mqtt.enabled: true` in the values of the chart';
+  const fault =
+    parsed === null
+      ? `does not exist; create it or correct the name${enable}`
+      : parsed.diagnostics.length === 0
+        ? 'has another class; correct it'
+        : hasErrors(parsed.diagnostics);
+  const message = `MQTTProxy ${object.namespace}/${name} ${fault}`;
+  return { pipeline: null, diagnostics: [diagnostic('MQTTProxyNotFound', object, path, message)] };
+}
+
+/** Null if the store cannot be used. Adds its findings to `found`. */
+function serviceOf(read: Reader, spec: MqttProxySpec, origin: Origin, found: Diagnostic[]): BrokerService | null {
+  const { sessions, retained } = spec;
+  const service: BrokerService = {
+    anonymous: spec.anonymous,
+    brokerMode: spec.brokerMode,
+    ...(spec.usernameClaim !== undefined && { usernameClaim: spec.usernameClaim }),
+    ...(sessions.takeover === 'sameUser' && { protectsSessions: true }),
+    ...(spec.whenForbidden === 'disconnect' && { closesOnForbidden: true }),
+    maxConnections: spec.maxAllowedConnection,
+    maxPacketBytes: spec.maxPacketSize,
+    retryIntervalMs: durationMs(spec.retryInterval),
+    limits: {
+      maxSessions: sessions.maxCount,
+      maxSessionBytes: sessions.maxBytes,
+      maxSessionExpirySeconds: Math.ceil(durationMs(sessions.maxExpiry) / 1000),
+      maxSubscriptions: sessions.maxSubscriptions,
+      maxQueuedMessages: sessions.maxQueuedMessages,
+      maxQueuedBytes: sessions.maxQueuedBytes,
+      ...(sessions.whenQueueFull === 'skipAbsent'
+        ? { whenQueueFull: 'refuse', skipsAbsent: true }
+        : { whenQueueFull: sessions.whenQueueFull }),
+      maxRetainedMessages: retained.maxCount,
+      maxRetainedBytes: retained.maxBytes,
+    },
+    pipelines: {},
+  };
+  for (const field of ['connectionLimit', 'clientPublishLimit'] as const) {
+    const limit = spec[field];
+    if (limit === undefined) continue;
+    const periodMs = Math.max(1, limit.timePeriod) * 1000;
+    service[field] = { requests: limit.requestRate, bytes: limit.bytesRate, periodMs };
+  }
+  for (const [index, { when, pipeline }] of spec.rules.entries()) {
+    const key = `${origin.namespace}/${pipeline}`;
+    service.pipelines[when.packetType] = `pipeline/${key}`;
+    const state = read.get(pipelineStateCell, `Pipeline/${key}`);
+    if (state === 'sound') continue;
+    const effect = `, so ${when.packetType} packets are refused`;
+    const [code, fault] =
+      state === 'missing'
+        ? (['PipelineNotFound', `does not exist${effect}; create it or correct the name`] as const)
+        : (['PipelineInvalid', hasErrors(read.get(pipelineCell, `Pipeline/${key}`).diagnostics, effect)] as const);
+    const message = `Pipeline ${key} ${fault}`;
+    found.push(diagnostic(code, origin, `spec.rules[${index}].pipeline`, message));
+  }
+  if (spec.store === undefined) return service;
+  const redis = redisOf(read, spec.store.redis, origin, found);
+  return redis === null ? null : { ...service, redis };
+}
+
+type Redis = NonNullable<BrokerService['redis']>;
+
+function redisOf(
+  read: Reader,
+  fields: NonNullable<MqttProxySpec['store']>['redis'],
+  origin: Origin,
+  found: Diagnostic[],
+): Redis | null {
+  const address = storeAddress(fields.address);
+  if (address === null) return null;
+  const redis: Redis = { ...address, database: fields.database, tls: fields.tls };
+  const faults: Diagnostic[] = [];
+  for (const field of ['username', 'password', 'ca'] as const) {
+    const value = fields[field];
+    if (value === undefined) continue;
+    const text = optionalText(read, value, origin);
+    // A value from a file usually ends with a line break.
+    if (typeof text === 'string') redis[field] = text.replace(/\r?\n$/, '');
+    else faults.push(diagnostic('ValueNotFound', origin, `spec.store.redis.${field}.valueFrom`, text.missing));
+  }
+  const place = { object: origin, path: 'spec.store.redis.address' };
+  found.push(...shortNameWarning(read, address.host, origin, place));
+  const reach = reachOf(read, address.host, origin, place);
+  if ('refused' in reach) faults.push(reach.refused);
+  else if (reach.outside === true) redis.outside = true;
+  found.push(...faults);
+  return faults.length === 0 ? redis : null;
+}
+
+/** Not for folders of manifests, which have no better place for keys. */
+function inlineKeys(read: Reader, { certificate }: MqttProxySpec, origin: Origin): Diagnostic[] {
+  if (certificate.length === 0 || read.get(fleetInput, '') === null) return [];
+  const message =
+    'everyone who may read this object can read the keys in `certificate`; put each key and its certificate into a Secret, and refer to it in `certificateRefs`';
+  return [diagnostic('InlineKey', origin, 'spec.certificate', message)];
+}

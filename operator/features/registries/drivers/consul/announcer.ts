@@ -1,0 +1,72 @@
+// Announcements in Consul are services of an external node in the catalog. No agent owns that node, so nothing checks
+// or removes them while the operator is away.
+
+import type { Announcement, Announcer } from '#operator/features/registries/discovery/driver.ts';
+import { expectSuccess, jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
+import {
+  announcementOf,
+  fieldsOf,
+  isFields,
+  itemsOf,
+  markedMetadata,
+  safeName,
+  textOf,
+  unexpected,
+} from '#operator/features/registries/discovery/metadata.ts';
+import { request } from './api.ts';
+
+const maxWeight = 65_535;
+
+export const announcer: Announcer = {
+  async list(link, owner) {
+    const json = jsonOf(await request(link, { path: `/v1/catalog/node/${safeName(owner)}` }));
+    if (json === null) return [];
+    if (!isFields(json) || !('Node' in json)) throw unexpected('Consul');
+    const services = Object.values(fieldsOf(json['Services'])).map(fieldsOf);
+    return services.flatMap((service) => {
+      const metadata = { ...fieldsOf(service['Meta']), tags: itemsOf(service['Tags']).map(textOf).join(',') };
+      const target = { address: textOf(service['Address']), port: Number(service['Port']) };
+      return announcementOf(owner, metadata, target) ?? [];
+    });
+  },
+
+  put(link, owner, announcement) {
+    const { service, address, port, weight = 1, tags = [] } = announcement;
+    return write(link, 'register', {
+      Node: safeName(owner),
+      // A node needs an address, but each service has its own.
+      Address: '0.0.0.0',
+      NodeMeta: { 'external-node': 'true', 'external-probe': 'false' },
+      Service: {
+        ID: idOf(announcement),
+        Service: service,
+        Address: address,
+        Port: port,
+        Tags: tags,
+        Meta: markedMetadata(owner, { ...announcement, tags: [] }),
+        Weights: { Passing: Math.min(Math.max(Math.round(weight), 1), maxWeight), Warning: 1 },
+      },
+    });
+  },
+
+  async remove(link, owner, announcement) {
+    try {
+      await write(link, 'deregister', { Node: safeName(owner), ServiceID: idOf(announcement) });
+    } catch (error) {
+      // With ACLs, Consul refuses to remove a service that it does not know.
+      const left = await announcer.list(link, owner);
+      if (left.some((each) => idOf(each) === idOf(announcement))) throw error;
+    }
+  },
+};
+
+function idOf({ service, id }: Announcement): string {
+  return safeName(id, service);
+}
+
+async function write(link: Link, verb: string, body: object): Promise<void> {
+  const json = { Datacenter: link.spec.consul.datacenter, ...body };
+  const answer = await request(link, { method: 'PUT', path: `/v1/catalog/${verb}`, json });
+  expectSuccess(answer);
+  if (answer.text.trim() !== 'true') throw unexpected('Consul');
+}

@@ -1,0 +1,65 @@
+// Announcements in Eureka have a lease of a week, so that they outlive an outage of the operator.
+
+import type { Announcement, Announcer } from '#operator/features/registries/discovery/driver.ts';
+import { expectSuccess } from '#operator/features/registries/discovery/link.ts';
+import {
+  announcementOf,
+  fieldsOf,
+  inBatches,
+  leaseSeconds,
+  markedMetadata,
+  safeName,
+  textOf,
+  unexpected,
+} from '#operator/features/registries/discovery/metadata.ts';
+import { appPath, fullListing, portOf, request } from './api.ts';
+
+export const announcer: Announcer = {
+  // Listing also renews. Eureka stops evicting dead instances of all services when too few leases are renewed, and only
+  // a renewal shows whether an instance in the cached list still exists.
+  async list(link, owner) {
+    const { entries } = await fullListing(link);
+    const listed = entries.flatMap(({ fields }) => {
+      const target = { address: textOf(fields['ipAddr']), port: portOf(fields).port };
+      return announcementOf(owner, fieldsOf(fields['metadata']), target) ?? [];
+    });
+    const renewed = await inBatches(listed, async (announcement) => {
+      const answer = await request(link, { method: 'PUT', path: pathOf(owner, announcement) });
+      if (answer.status === 404) return [];
+      expectSuccess(answer);
+      return [announcement];
+    });
+    return renewed.flat();
+  },
+
+  async put(link, owner, announcement) {
+    const { service, id, address, port, scheme } = announcement;
+    const secure = scheme === 'https';
+    const instance = {
+      instanceId: safeName(id, owner),
+      app: service.toUpperCase(),
+      hostName: address,
+      ipAddr: address,
+      vipAddress: service,
+      secureVipAddress: service,
+      status: 'UP',
+      port: { $: port, '@enabled': String(!secure) },
+      securePort: { $: port, '@enabled': String(secure) },
+      dataCenterInfo: { '@class': 'com.netflix.appinfo.InstanceInfo$DefaultDataCenterInfo', name: 'MyOwn' },
+      leaseInfo: { renewalIntervalInSecs: 30, durationInSecs: leaseSeconds },
+      metadata: markedMetadata(owner, announcement),
+    };
+    const answer = await request(link, { path: appPath(service), json: { instance } });
+    expectSuccess(answer);
+    if (answer.status !== 204) throw unexpected('Eureka');
+  },
+
+  async remove(link, owner, announcement) {
+    const answer = await request(link, { method: 'DELETE', path: pathOf(owner, announcement) });
+    if (answer.status !== 404) expectSuccess(answer);
+  },
+};
+
+function pathOf(owner: string, { service, id }: Announcement): string {
+  return `${appPath(service)}/${safeName(id, owner)}`;
+}

@@ -1,0 +1,112 @@
+// Sends requests to Eureka and reads the instances in its responses.
+
+import type { Instance } from '#operator/features/registries/discovery/driver.ts';
+import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
+import { type Answer, type Call, jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
+import {
+  type Fields,
+  fieldsOf,
+  isFields,
+  tagsOf,
+  textOf,
+  unexpected,
+  weightOf,
+} from '#operator/features/registries/discovery/metadata.ts';
+
+/** One instance in any status. */
+export interface Entry {
+  /** In upper case. */
+  readonly app: string;
+  readonly id: string;
+  readonly status: string;
+  readonly fields: Fields;
+  /** When Eureka responded, by its own clock. NaN if unknown. */
+  readonly listedAt: number;
+}
+
+export interface Listing {
+  readonly hash: string;
+  readonly entries: readonly Entry[];
+}
+
+export function request(link: Link, call: Call): Promise<Answer> {
+  return link.request({
+    ...call,
+    path: (link.endpoint.path === '' ? '/eureka' : '') + call.path,
+    headers: link.basicAuthorization(),
+  });
+}
+
+export function appPath(service: string): string {
+  return `/apps/${encodeURIComponent(service.toUpperCase().toWellFormed())}`;
+}
+
+export async function fullListing(link: Link): Promise<Listing> {
+  const answer = await request(link, { path: '/apps/' });
+  if (answer.status === 403) {
+    const message = 'Eureka answered 403: it is still starting, or `auth` lacks the permission to read';
+    throw new RegistryError('Unauthorized', message);
+  }
+  return listingOf(answer);
+}
+
+export function listingOf(answer: Answer): Listing {
+  const { applications } = fieldsOf(jsonOf(answer));
+  if (!isFields(applications)) throw unexpected('Eureka');
+  const entries = oneOrMany(applications['application']).flatMap((each) => entriesOf(each, answer));
+  return { hash: textOf(applications['apps__hashcode']), entries };
+}
+
+export function entriesOf(application: unknown, { headers }: Answer): Entry[] {
+  if (!isFields(application)) throw unexpected('Eureka');
+  const app = textOf(application['name']).toUpperCase();
+  const listedAt = Date.parse(headers.date ?? '');
+  return oneOrMany(application['instance']).map((fields) => ({
+    app,
+    // Clients from before Eureka 1.2 have no id of their own.
+    id: textOf(fields['instanceId']) || textOf(fields['hostName']),
+    status: textOf(fields['status']),
+    fields,
+    listedAt,
+  }));
+}
+
+/** Returns null unless the instance is routable. */
+export function instanceOf(link: Link, { id, status, fields, listedAt }: Entry): Instance | null {
+  if (status !== 'UP') return null;
+  const metadata = fieldsOf(fields['metadata']);
+  const { port, secure } = portOf(fields);
+  const [ip, name] = [textOf(fields['ipAddr']), textOf(fields['hostName'])];
+  return {
+    id,
+    address: link.spec.eureka.preferIpAddress ? ip || name : name || ip,
+    port,
+    scheme: secure ? 'https' : 'http',
+    weight: weightOf(metadata['weight']),
+    tags: tagsOf(metadata),
+    ...(hasExpired(fieldsOf(fields['leaseInfo']), listedAt) && { expired: true }),
+  };
+}
+
+/** Eureka's caches are up to 210 s old, and it looks for expired leases once a minute. */
+const evictionSlackMs = 270_000;
+
+/**
+ * In self-preservation Eureka evicts nothing, and its API does not report that mode. Only the age of the leases shows
+ * it.
+ */
+function hasExpired(lease: Fields, now: number): boolean {
+  const renewedAt = Number(lease['lastRenewalTimestamp']);
+  return renewedAt > 0 && renewedAt + Number(lease['durationInSecs']) * 1000 + evictionSlackMs < now;
+}
+
+export function portOf(fields: Fields): { readonly port: number; readonly secure: boolean } {
+  const secure = textOf(fieldsOf(fields['securePort'])['@enabled']) === 'true';
+  const port = fields[secure ? 'securePort' : 'port'];
+  return { port: Number(textOf(isFields(port) ? port['$'] : port)), secure };
+}
+
+/** Older encoders write a single-element list as the bare element. */
+function oneOrMany(value: unknown): Fields[] {
+  return [value].flat().filter(isFields);
+}

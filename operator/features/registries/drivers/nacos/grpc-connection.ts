@@ -1,0 +1,148 @@
+// One gRPC connection to Nacos. The client sends requests as unary calls. The server sends its requests over one
+// stream, which also registers the connection, and repeats each until it gets a response.
+
+import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
+import { encodeFrame, FrameReader, type Payload } from '#proxy/common/primitives/nacos-payload.ts';
+import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
+import { type Link, maxResponseBytes } from '#operator/features/registries/discovery/link.ts';
+import { type Fields, fieldsOf, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { httpApi, illegalName } from './http-api.ts';
+
+const portOffset = 1000;
+const maxCalls = 32;
+const codes = { illegal: 400, denied: 403, unregistered: 301 } as const;
+
+/** Nacos has refused one request. The connection still works. */
+export class RefusedError extends RegistryError {}
+
+export class GrpcConnection {
+  /** Resolves when the server asks its clients to reconnect, and rejects when the connection fails. */
+  readonly ended: Promise<void>;
+  onPush: (serviceInfo: Fields) => void = () => {};
+  private readonly link: Link;
+  private readonly session: ClientHttp2Session;
+  private readonly end = Promise.withResolvers<void>();
+  private readonly waiting: (() => void)[] = [];
+  private calls = 0;
+  private requestId = 0;
+
+  static async open(link: Link): Promise<GrpcConnection> {
+    const port = link.spec.nacos.grpcPort ?? link.endpoint.port + portOffset;
+    const socket = await link.connect({ port, alpn: 'h2' });
+    const origin = `${link.endpoint.secure ? 'https' : 'http'}://${link.authority.replace(/\d+$/, String(port))}`;
+    const connection = new GrpcConnection(link, connect(origin, { createConnection: () => socket }));
+    try {
+      await connection.register();
+      return connection;
+    } catch (error) {
+      connection.close();
+      throw error;
+    }
+  }
+
+  private constructor(link: Link, session: ClientHttp2Session) {
+    this.link = link;
+    this.session = session;
+    this.ended = this.end.promise;
+    // While the connection is being opened, its failure also fails the call that is in flight.
+    this.ended.catch(() => {});
+    session.on('error', (error) => this.end.reject(link.failure(error)));
+  }
+
+  /** Returns the body of a successful response. */
+  async call(type: string, body: Fields = {}): Promise<Fields> {
+    if (this.calls < maxCalls) this.calls++;
+    else await new Promise<void>((resolve) => this.waiting.push(resolve));
+    try {
+      const answer = await httpApi(this.link).authorized(
+        (accessToken) => this.unary({ type, body, headers: accessToken === undefined ? {} : { accessToken } }),
+        ({ errorCode }) => errorCode === codes.denied,
+      );
+      return successful(answer);
+    } finally {
+      const next = this.waiting.shift();
+      if (next === undefined) this.calls--;
+      else next();
+    }
+  }
+
+  close(): void {
+    this.session.destroy();
+  }
+
+  private async register(): Promise<void> {
+    successful(await this.unary({ type: 'ServerCheckRequest', body: {} }));
+    const stream = this.stream('/BiRequestStream/requestBiStream', this.end.reject, (payload) => {
+      this.answer(stream, payload);
+    });
+    stream.on('end', () => this.end.reject(this.closed()));
+    const labels = { source: 'sdk', module: 'naming', AppName: 'easegress' };
+    // Nacos pushes over gRPC only to clients whose version it recognizes.
+    const body = { clientVersion: 'Nacos-Java-Client:v2.0.0', tenant: this.link.spec.nacos.namespace, labels };
+    stream.write(encodeFrame({ type: 'ConnectionSetupRequest', body }));
+
+    // Servers before 2.3 do not confirm the setup, but all refuse calls until it is done.
+    const deadline = this.link.clock.now() + this.link.timeoutMs;
+    for (let ms = 10; ; ms *= 2) {
+      const answer = await this.unary({ type: 'HealthCheckRequest', body: {} });
+      if (answer['errorCode'] !== codes.unregistered || this.link.clock.now() + ms > deadline) {
+        successful(answer);
+        return;
+      }
+      await this.link.pause(ms);
+    }
+  }
+
+  private answer(stream: ClientHttp2Stream, { type, body }: Payload): void {
+    const { requestId, serviceInfo } = fieldsOf(body);
+    if (type === 'NotifySubscriberRequest') this.onPush(fieldsOf(serviceInfo));
+    if (!/^(?:NotifySubscriber|ClientDetection|ConnectReset)Request$/.test(type)) return;
+    if (stream.writableLength > maxResponseBytes) throw new Error('the server does not read the answers');
+    stream.write(encodeFrame({ type: type.replace('Request', 'Response'), body: { requestId, resultCode: 200 } }));
+    // The request may name another server. Only those in `endpoints` are used.
+    if (type === 'ConnectResetRequest') this.end.resolve();
+  }
+
+  private unary(payload: Payload & { readonly body: Fields }): Promise<Fields> {
+    const { clock, timeoutMs, authority } = this.link;
+    return new Promise((resolve, reject) => {
+      const stream = this.stream('/Request/request', reject, ({ body }) => resolve(fieldsOf(body)));
+      const cancel = clock.timer(timeoutMs, () => {
+        reject(new RegistryError('Unreachable', `${authority} has not answered within ${timeoutMs} ms`));
+        stream.close(constants.NGHTTP2_CANCEL);
+      });
+      stream.on('close', cancel);
+      stream.end(encodeFrame({ ...payload, body: { ...payload.body, requestId: String(++this.requestId) } }));
+    });
+  }
+
+  private stream(path: string, fail: (error: unknown) => void, take: (payload: Payload) => void): ClientHttp2Stream {
+    if (this.session.closed || this.session.destroyed) throw this.closed();
+    const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' };
+    const stream = this.session.request(headers);
+    const reader = new FrameReader(maxResponseBytes);
+    stream.on('data', (chunk: Buffer) => {
+      try {
+        for (const payload of reader.push(chunk)) take(payload);
+      } catch (error) {
+        fail(new RegistryError('BadResponse', 'the gRPC port of Nacos sent an invalid message', { cause: error }));
+        stream.close(constants.NGHTTP2_CANCEL);
+      }
+    });
+    stream.on('error', (error) => fail(this.link.failure(error)));
+    return stream.on('close', () => fail(this.closed()));
+  }
+
+  private closed(): RegistryError {
+    return new RegistryError('Unreachable', `the gRPC connection to ${this.link.authority} was closed`);
+  }
+}
+
+function successful(answer: Fields): Fields {
+  if (answer['resultCode'] === 200) return answer;
+  const code = Number(textOf(answer['errorCode']));
+  if (code === codes.unregistered) throw new RegistryError('Unreachable', 'Nacos has dropped the connection');
+  if (code === codes.illegal) throw new RefusedError('BadResponse', illegalName);
+  if (code !== codes.denied) throw new RefusedError('BadResponse', `Nacos answered with error ${code}`);
+  throw new RefusedError('Unauthorized', 'Nacos answered 403; check `auth` and its permissions');
+}

@@ -1,0 +1,4 @@
+import { registryContract } from '#test/support/servers/registries/contract.ts';
+import { startFakeZooKeeper } from '#test/support/servers/registries/zookeeper-fake.ts';
+
+registryContract('the driver for ZooKeeper, with a fake', { start: startFakeZooKeeper });

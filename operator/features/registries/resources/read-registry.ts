@@ -1,0 +1,49 @@
+// Reads a ServiceRegistry, and checks that its fields fit its type.
+
+import { type Finding, isError, type Reading } from '#operator/resources/validation/finding.ts';
+import { readFields } from '#operator/resources/validation/read-fields.ts';
+import { registryTypes, serviceRegistrySchema, type ServiceRegistrySpec } from './service-registry.ts';
+
+export function readRegistry(stated: Readonly<Record<string, unknown>>): Reading<ServiceRegistrySpec> {
+  const { value, findings } = readFields(serviceRegistrySchema, stated, { at: ['spec'] });
+  const all = value === null ? findings : [...findings, ...misfits(value, stated)];
+  return { value: value === null || all.some(isError) ? null : withNacosDefaults(value), findings: all };
+}
+
+/**
+ * The Nacos 2 console shows an empty ID for the namespace `public`, but its gRPC API treats an empty ID as a different
+ * namespace.
+ */
+function withNacosDefaults(spec: ServiceRegistrySpec): ServiceRegistrySpec {
+  const { namespace, group } = spec.nacos;
+  return { ...spec, nacos: { ...spec.nacos, namespace: namespace || 'public', group: group || 'DEFAULT_GROUP' } };
+}
+
+function misfits({ type, auth, tls, endpoints }: ServiceRegistrySpec, stated: Readonly<Record<string, unknown>>) {
+  const found: Finding[] = [];
+  const add = (message: string, ...path: (string | number)[]): void => {
+    found.push({ code: 'InvalidField', path: ['spec', ...path], message });
+  };
+  for (const other of registryTypes) {
+    if (other === type || (stated[other] ?? null) === null) continue;
+    add(`\`${other}\` has no effect with \`type: ${type}\`; remove it or correct \`type\``, other);
+  }
+  if (auth?.token !== undefined && type !== 'consul') {
+    add(`\`type: ${type}\` takes no token; use \`username\` and \`password\``, 'auth', 'token');
+  }
+  if ((auth?.username === undefined) !== (auth?.password === undefined)) {
+    add('only one of `username` and `password` is set; set both', 'auth');
+  }
+  if ((tls?.certificate === undefined) !== (tls?.key === undefined)) {
+    add('only one of `certificate` and `key` is set; set both', 'tls');
+  }
+  const plain = endpoints.findIndex((endpoint) => /^http:\/\//i.test(endpoint));
+  if (tls !== undefined && plain !== -1) {
+    add(`${endpoints[plain]} does not use TLS, although \`tls\` is set; use \`https://\``, 'endpoints', plain);
+  }
+  if (tls?.insecureSkipVerify === true) {
+    const message = 'the certificate of the registry is not verified; remove `insecureSkipVerify`, and set `ca`';
+    found.push({ code: 'TlsNotVerified', path: ['spec', 'tls', 'insecureSkipVerify'], message });
+  }
+  return found;
+}

@@ -1,0 +1,120 @@
+// ServiceRegistry: a Consul, etcd, Eureka, Nacos or ZooKeeper registry whose instances are used as the servers of
+// pools.
+
+import { z } from 'zod';
+import { durationField, parseDuration } from '#proxy/common/primitives/schema/duration.ts';
+import { flag, integer, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { defaultClassName } from '#operator/resources/class-name.ts';
+import type { ResourceKind } from '#operator/resources/kind.ts';
+import { announcerIdSetting, announceSettings } from './announce-settings.ts';
+import { consulSettings, eurekaSettings, nacosSettings } from './http-settings.ts';
+import { etcdSettings, zookeeperSettings } from './key-value-settings.ts';
+
+export const registryTypes = ['consul', 'etcd', 'eureka', 'nacos', 'zookeeper'] as const;
+export type RegistryType = (typeof registryTypes)[number];
+
+/** One server of a registry. */
+export interface RegistryEndpoint {
+  readonly secure: boolean;
+  /** A name, or an address without brackets. */
+  readonly host: string;
+  readonly port: number;
+  /** Starts with a slash and does not end with one; '' if there is none. */
+  readonly path: string;
+}
+
+/** Parses `host:port` or a URL. Returns null if it is neither, or has credentials, a query or a fragment. */
+export function registryEndpoint(written: string): RegistryEndpoint | null {
+  const hasScheme = written.includes('://');
+  if (/[\s\\?#@]/.test(written) || (!hasScheme && !/:\d+(?:\/|$)/.test(written))) return null;
+  // Spring and ZooKeeper separate servers with commas. A second server must not be mistaken for part of the path.
+  if (/,[\w.-]+:[\d/]/.test(written)) return null;
+  const url = URL.parse(hasScheme ? written : `http://${written}`);
+  if (url === null || !/^https?:$/.test(url.protocol) || url.port === '0') return null;
+  const secure = url.protocol === 'https:';
+  const port = url.port === '' ? (secure ? 443 : 80) : Number(url.port);
+  return { secure, host: url.hostname.replace(/^\[(.*)\]$/, '$1'), port, path: url.pathname.replace(/\/+$/, '') };
+}
+
+const endpointField = text('A URL or `host:port`.', 2048).refine((written) => registryEndpoint(written) !== null, {
+  error: 'one `host:port` or URL, such as `http://consul:8500`, without a query; put user and password into `auth`',
+});
+
+const secretText = (description: string, max = 8192) => sourced(text(description, max).meta({ secret: true }));
+const openText = (description: string, max: number) => sourced(text(description, max), { secrets: true });
+const pemSize = 262_144;
+
+const interval = (description: string) =>
+  durationField(description).refine(
+    (written) => {
+      const ms = parseDuration(written);
+      return ms === null || ms < 0 || (ms >= 50 && ms <= 3_600_000);
+    },
+    { error: 'a duration from `50ms` to `1h`' },
+  );
+
+const only = (name: string) => ({ description: `Settings for \`type: ${name}\`.` });
+
+export const serviceRegistrySchema = z.strictObject({
+  className: requiredText('Class of the gateway that uses this registry.', 253).default(defaultClassName),
+  type: z.enum(registryTypes).meta({ description: 'Product that the registry runs.' }),
+  endpoints: list(endpointField, 32, 'Servers of the registry. One is used at a time, and the next if it fails.').min(
+    1,
+  ),
+  syncInterval: interval('Interval between requests to a registry that does not push its changes.').default('10s'),
+  timeout: interval('Timeout for connecting, and for a response that is due at once.').default('10s'),
+  auth: z
+    .strictObject({
+      username: openText('User name. For Consul, that of a proxy with Basic authentication.', 1024).optional(),
+      password: secretText('Password of that user.').optional(),
+      token: secretText('ACL token, for Consul.').optional(),
+    })
+    .meta({ description: 'Credentials for the registry.' })
+    .optional(),
+  tls: z
+    .strictObject({
+      ca: openText('Certificates to trust, as PEM. Default: those of the system.', pemSize).optional(),
+      certificate: openText('Client certificate, as PEM.', pemSize).optional(),
+      key: secretText('Private key of the client certificate, as PEM.', pemSize).optional(),
+      serverName: text('Name that the certificate of the registry must have. Default: its host.', 253).optional(),
+      insecureSkipVerify: flag('Accepts any certificate from the registry.').default(false),
+    })
+    .meta({ description: 'Turns on TLS for endpoints without a scheme, and configures it.', protects: true })
+    .optional(),
+  consul: consulSettings.meta(only('consul')).prefault({}),
+  etcd: etcdSettings.meta(only('etcd')).prefault({}),
+  eureka: eurekaSettings.meta(only('eureka')).prefault({}),
+  nacos: nacosSettings.meta(only('nacos')).prefault({}),
+  zookeeper: zookeeperSettings.meta(only('zookeeper')).prefault({}),
+  announce: announceSettings.default([]).meta({ restricts: true }),
+  announcerId: announcerIdSetting.optional(),
+});
+
+export type ServiceRegistrySpec = z.infer<typeof serviceRegistrySchema>;
+
+export const serviceRegistryKind = {
+  kind: 'ServiceRegistry',
+  group: 'easegress.megaease.com',
+  version: 'v1alpha1',
+  plural: 'serviceregistries',
+  singular: 'serviceregistry',
+  shortNames: ['egsr'],
+  body: 'spec',
+  optional: 'pools get no servers from registries',
+  feature: 'registries',
+  status: 'conditions',
+  statusSchema: z
+    .strictObject({
+      state: text('`syncing`, `live` or `stale`.', 32),
+      services: integer('Services that pools use.', 0, 2_147_483_647),
+    })
+    .partial(),
+  description: 'A Consul, etcd, Eureka, Nacos or ZooKeeper whose instances are servers of pools.',
+  schema: serviceRegistrySchema,
+  columns: [
+    { name: 'Type', type: 'string', jsonPath: '.spec.type' },
+    { name: 'Ready', type: 'string', jsonPath: '.status.conditions[?(@.type=="Ready")].status' },
+    { name: 'Reason', type: 'string', jsonPath: '.status.conditions[?(@.type=="Ready")].reason' },
+  ],
+} as const satisfies ResourceKind;

@@ -1,0 +1,89 @@
+// A unit as publish keeps it, and the tables of all units that the views share.
+
+import type { CompiledUnit } from '#operator/compile/result.ts';
+import { allFunctions, isRunner, runnerAudience } from '#proxy/common/contract/units/function-unit.ts';
+import { measureUnit } from '#proxy/common/contract/units/hash.ts';
+import { contentFor, withoutNewer } from '#proxy/common/contract/units/older-units.ts';
+import { unitKinds, unitReferences, type AnyUnit, type UnitKind } from '#proxy/common/contract/units/units.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+
+/** A unit with the precomputed data that views need. */
+export interface KnownUnit extends CompiledUnit {
+  readonly live: boolean;
+  /** The names that the unit refers to. An owner's listener is in `hangsOn`, because that edge points the other way. */
+  readonly references: readonly string[];
+  /** The listener through which an owner is reached, null for all other kinds. */
+  readonly hangsOn: string | null;
+}
+
+/** A change to one unit: its previous and its current state. */
+export interface UnitStep {
+  readonly name: string;
+  readonly before: KnownUnit | undefined;
+  readonly after: KnownUnit | undefined;
+}
+
+/** The tables that a view may read. */
+export interface UnitTables {
+  readonly units: ReadonlyMap<string, KnownUnit>;
+  readonly ownersOf: ReadonlyMap<string, ReadonlySet<string>>;
+  /** Listeners, brokers and functions: the units that an audience selects. */
+  roots(): Iterable<KnownUnit>;
+}
+
+/** A runner gets functions and never a listener, whatever the listener's audience is called. */
+export function isRootFor(unit: AnyUnit, audiences: readonly string[]): boolean {
+  if (unit.kind === 'listener' || unit.kind === 'broker') {
+    return audiences.includes(unit.content.audience) && !isRunner(audiences);
+  }
+  if (unit.kind !== 'function') return false;
+  return audiences.includes(runnerAudience(unit.content.namespace)) || audiences.includes(allFunctions);
+}
+
+/** The first minor version of the protocol whose proxies need no substitutes. */
+const withoutSubstitutes = 12;
+
+/** The unit as sent to a proxy with an older protocol. Returns the same object if the unit uses no newer fields. */
+export function reducedUnit(known: KnownUnit, minor: number): KnownUnit {
+  const { kind, name, origins, content } = known.unit;
+  const usable = minor < withoutSubstitutes ? (known.substitute ?? content) : content;
+  const kept = contentFor(kind, withOlderFilters(usable, minor), minor);
+  if (kept === content) return known;
+  const { hash, bytes } = measureUnit(kind, name, kept, origins);
+  // Only the content differs, and it is still valid for the kind.
+  return knownUnit({ unit: { ...known.unit, hash, content: kept } as AnyUnit, inputs: known.inputs, bytes });
+}
+
+/** The schema of a pipeline unit does not describe the specs of its filters. */
+function withOlderFilters(content: AnyUnit['content'], minor: number): AnyUnit['content'] {
+  if (!('flow' in content)) return content;
+  const filters = content.filters.map((filter) => {
+    const schema = filterSchemas.get(filter.kind);
+    if (schema === undefined) return filter;
+    // Only optional fields are removed, so the spec is still valid.
+    const spec = withoutNewer((schema.expandsTo ?? schema).spec, filter.spec, minor) as typeof filter.spec;
+    return spec === filter.spec ? filter : { ...filter, spec };
+  });
+  return filters.every((filter, index) => filter === content.filters[index]) ? content : { ...content, filters };
+}
+
+export function knownUnit({ unit, inputs, bytes, substitute }: CompiledUnit): KnownUnit {
+  return {
+    unit,
+    inputs,
+    bytes,
+    live: unitKinds[unit.kind].live,
+    references: unitReferences(unit),
+    hangsOn: unit.kind === 'owner' ? unit.content.listener : null,
+    ...(substitute === undefined ? {} : { substitute }),
+  };
+}
+
+/**
+ * Decides by name alone, because a proxy's table may list units that no longer exist. A unit's name begins with its
+ * kind.
+ */
+export function namesLiveUnit(name: string): boolean {
+  const kind = name.slice(0, Math.max(0, name.indexOf('/')));
+  return Object.hasOwn(unitKinds, kind) && unitKinds[kind as UnitKind].live;
+}

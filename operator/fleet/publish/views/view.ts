@@ -1,0 +1,225 @@
+// The units that one audience may see, and their recent changes. The view is the closure of what the audience's
+// listeners reach, maintained by reference counting. Nothing outside it is ever sent to a session of the view.
+//
+//   audience ──▶ listener ──▶ owner ──▶ rule ──▶ pipeline ──▶ upstream ──▶ endpoints (live)
+//   audience of a runner ──▶ function
+//
+// A unit is a member while it exists and is referenced, either by the audience (a listener) or by another member. Units
+// form an acyclic graph (units.ts), so counting is exact. Every change of the closure is one step in a bounded history.
+// A session whose position in the history is known gets the difference.
+//
+// Proxies with an older protocol have their own views, whose units omit the fields that those proxies do not know.
+
+import { hasEndpoints } from '#operator/compile/result.ts';
+import { ViewVersion } from '#proxy/common/contract/units/hash.ts';
+import { History, type Changed } from './history.ts';
+import { isRootFor, namesLiveUnit, reducedUnit, type KnownUnit, type UnitStep, type UnitTables } from './known-unit.ts';
+
+interface Member {
+  /** The references that this view counted for the unit, so that removal releases exactly those. */
+  readonly references: readonly string[];
+  readonly hash: string;
+  readonly live: boolean;
+  /** True for endpoints that have had a usable address since they were added. */
+  readonly filled: boolean;
+  /** See since(). */
+  since: number;
+}
+
+export class View {
+  readonly audiences: readonly string[];
+  /** Sessions that use it. */
+  users = 0;
+  /** The last step with which some endpoints got their first addresses. */
+  filledSeq = 0;
+  private readonly tables: UnitTables;
+  /** The protocol version whose fields the view's proxies know; null = all fields. */
+  private readonly fields: number | null;
+  /** Members that this view's proxies get in a reduced form. */
+  private readonly reduced = new Map<string, KnownUnit>();
+  private readonly counts = new Map<string, number>();
+  private readonly members = new Map<string, Member>();
+  private readonly roots = new Set<string>();
+  /** Owner → the listener that counted it. */
+  private readonly hanging = new Map<string, string>();
+  /** The state before the current update, for each name that the update touched. */
+  private readonly touched = new Map<string, Member | undefined>();
+  /** Separate sums for live and versioned units, so that each unit is hashed once. */
+  private readonly sums = { live: new ViewVersion(), versioned: new ViewVersion() };
+  private readonly history = new History();
+
+  constructor(audiences: readonly string[], tables: UnitTables, fields: number | null = null) {
+    this.audiences = audiences;
+    this.tables = tables;
+    this.fields = fields;
+    for (const root of tables.roots()) this.root(root.unit.name, root);
+    this.commit();
+  }
+
+  /** Hash of the members that are not live. */
+  get version(): string {
+    return this.sums.versioned.toString();
+  }
+
+  /** The latest step. Incremented by every update that changes something. */
+  get seq(): number {
+    return this.history.last;
+  }
+
+  get size(): number {
+    return this.members.size;
+  }
+
+  unit(name: string): KnownUnit | undefined {
+    return this.members.has(name) ? (this.reduced.get(name) ?? this.tables.units.get(name)) : undefined;
+  }
+
+  /** Hash of the specs that the unit comes from. */
+  inputs(name: string): string | undefined {
+    return this.members.has(name) ? this.tables.units.get(name)?.inputs : undefined;
+  }
+
+  has(name: string): boolean {
+    return this.members.has(name);
+  }
+
+  names(): IterableIterator<string> {
+    return this.members.keys();
+  }
+
+  /**
+   * The step at which the unit got its content, or -1 if it is not a member. For endpoints it is the step of their first
+   * addresses, because proxies do not acknowledge later ones.
+   */
+  since(name: string): number {
+    return this.members.get(name)?.since ?? -1;
+  }
+
+  /** Names that changed after `seq`, or null if the history does not reach back that far. */
+  changedAfter(seq: number): Changed | null {
+    return this.history.after(seq);
+  }
+
+  /** The step after which the whole view, including live units, had this digest; null if it is not in the history. */
+  stepOf(digest: string): number | null {
+    return this.history.stepOf(digest);
+  }
+
+  /** What differs from a proxy's table. */
+  differs(table: ReadonlyMap<string, string>): Changed {
+    const versioned = new Set<string>();
+    const live = new Set<string>();
+    for (const [name, member] of this.members) {
+      if (table.get(name) !== member.hash) (member.live ? live : versioned).add(name);
+    }
+    for (const name of table.keys()) {
+      if (!this.members.has(name)) (namesLiveUnit(name) ? live : versioned).add(name);
+    }
+    return { versioned, live };
+  }
+
+  /** Catches up with the shared tables, which already reflect `steps`. Returns whether anything changed. */
+  update(steps: readonly UnitStep[]): boolean {
+    for (const { name, before, after } of steps) {
+      this.root(name, after);
+      if (before?.hangsOn != null || after?.hangsOn != null) this.hang(name);
+      this.refresh(name, after);
+    }
+    return this.commit();
+  }
+
+  private root(name: string, known: KnownUnit | undefined): void {
+    const selected = known !== undefined && isRootFor(known.unit, this.audiences);
+    if (selected === this.roots.has(name)) return;
+    if (selected) {
+      this.roots.add(name);
+      this.count(name);
+    } else {
+      this.roots.delete(name);
+      this.uncount(name);
+    }
+  }
+
+  /** An owner is referenced by its listener while the listener is a member. */
+  private hang(owner: string): void {
+    const listener = this.tables.units.get(owner)?.hangsOn ?? null;
+    const wanted = listener !== null && this.members.has(listener) ? listener : undefined;
+    const counted = this.hanging.get(owner);
+    if (wanted === counted) return;
+    if (wanted === undefined) this.hanging.delete(owner);
+    else this.hanging.set(owner, wanted);
+    if (wanted !== undefined) this.count(owner);
+    if (counted !== undefined) this.uncount(owner);
+  }
+
+  private count(name: string): void {
+    const counted = this.counts.get(name) ?? 0;
+    this.counts.set(name, counted + 1);
+    if (counted === 0) this.refresh(name, this.tables.units.get(name));
+  }
+
+  private uncount(name: string): void {
+    const left = (this.counts.get(name) ?? 0) - 1;
+    if (left > 0) {
+      this.counts.set(name, left);
+      return;
+    }
+    this.counts.delete(name);
+    this.refresh(name, this.tables.units.get(name));
+  }
+
+  /** Updates the membership of one name from its existence and its reference count. */
+  private refresh(name: string, stated: KnownUnit | undefined): void {
+    const before = this.members.get(name);
+    const unit = this.counts.has(name) ? this.formOf(name, stated) : undefined;
+    const wanted = unit !== undefined;
+    if (!wanted) this.reduced.delete(name);
+    if (!wanted && before === undefined) return;
+    if (wanted && before?.hash === unit.unit.hash) return;
+    if (!this.touched.has(name)) this.touched.set(name, before);
+    if (wanted) {
+      const { references, live } = unit;
+      const filled = before?.filled === true || hasEndpoints(unit.unit);
+      this.members.set(name, { references, live, filled, hash: unit.unit.hash, since: 0 });
+      // Count the new references before releasing the old ones, so that shared units never leave the view.
+      for (const reference of references) this.count(reference);
+    } else {
+      this.members.delete(name);
+    }
+    for (const reference of before?.references ?? []) this.uncount(reference);
+    // `steps` covers the owners that changed themselves. This handles the rest.
+    if (wanted !== (before !== undefined)) for (const owner of this.tables.ownersOf.get(name) ?? []) this.hang(owner);
+  }
+
+  /** The unit in the form that this view's proxies get. */
+  private formOf(name: string, stated: KnownUnit | undefined): KnownUnit | undefined {
+    if (this.fields === null || stated === undefined) return stated;
+    const unit = reducedUnit(stated, this.fields);
+    if (unit === stated) this.reduced.delete(name);
+    else this.reduced.set(name, unit);
+    return unit;
+  }
+
+  private commit(): boolean {
+    const versioned: string[] = [];
+    const live: string[] = [];
+    for (const [name, before] of this.touched) {
+      const now = this.members.get(name);
+      if (now?.hash === before?.hash) {
+        if (now !== undefined && before !== undefined) now.since = before.since;
+        continue;
+      }
+      const isLive = (now ?? before)?.live === true;
+      (isLive ? live : versioned).push(name);
+      const sum = isLive ? this.sums.live : this.sums.versioned;
+      if (before !== undefined) sum.remove(name, before.hash);
+      if (now !== undefined) sum.add(name, now.hash);
+      if (now !== undefined) now.since = before?.filled === true ? before.since : this.history.last + 1;
+      if (now?.filled === true && before?.filled !== true) this.filledSeq = this.history.last + 1;
+    }
+    this.touched.clear();
+    if (versioned.length + live.length === 0) return false;
+    this.history.add({ versioned, live, digest: this.sums.versioned.with(this.sums.live).toString() });
+    return true;
+  }
+}

@@ -1,0 +1,112 @@
+// All compiled units, and the views derived from them. Passes each CompileDelta to every view, so the cost depends on
+// the size of the delta and not on the number of units. A view is created when the first session needs it. A few unused
+// views are kept for a while, because proxies reconnect.
+//
+// Views are defined in view.ts. This file only keeps the tables that they share.
+
+import type { CompileDelta } from '#operator/compile/result.ts';
+import { protocolVersion } from '#proxy/common/contract/messages.ts';
+import { fieldsKnownTo } from '#proxy/common/contract/units/older-units.ts';
+import { knownUnit, type KnownUnit, type UnitStep, type UnitTables } from './known-unit.ts';
+import { View } from './view.ts';
+
+const idleViews = 8;
+
+export class Views {
+  private readonly units = new Map<string, KnownUnit>();
+  /** Listener → the owners attached to it. */
+  private readonly ownersOf = new Map<string, Set<string>>();
+  private readonly rootNames = new Set<string>();
+  /** In order of last use, so that the first without sessions is the one to drop. */
+  private readonly views = new Map<string, View>();
+  private readonly tables: UnitTables;
+
+  constructor() {
+    this.tables = {
+      units: this.units,
+      ownersOf: this.ownersOf,
+      roots: () => this.rootUnits(),
+    };
+  }
+
+  /**
+   * The view for these audiences, with the fields that this minor protocol version supports. The caller counts itself
+   * in `view.users`.
+   */
+  of(audiences: readonly string[], minor: number = protocolVersion.minor): View {
+    const wanted = [...new Set(audiences)].toSorted();
+    const fields = fieldsKnownTo(minor);
+    const key = JSON.stringify([fields, ...wanted]);
+    const view = this.views.get(key) ?? new View(wanted, this.tables, fields);
+    this.views.delete(key);
+    this.views.set(key, view);
+    this.dropIdle();
+    return view;
+  }
+
+  /** Returns the views that changed. */
+  update(delta: CompileDelta): View[] {
+    const steps = this.take(delta);
+    return [...this.views.values()].filter((view) => view.update(steps));
+  }
+
+  /** Every unit, for debug pages. */
+  all(): IterableIterator<KnownUnit> {
+    return this.units.values();
+  }
+
+  find(name: string): KnownUnit | undefined {
+    return this.units.get(name);
+  }
+
+  list(): IterableIterator<View> {
+    return this.views.values();
+  }
+
+  /** Removals go first, so a name that is both removed and upserted in one delta exists afterwards. */
+  private take(delta: CompileDelta): UnitStep[] {
+    const steps = new Map<string, UnitStep>();
+    const step = (name: string, after: KnownUnit | undefined): void => {
+      const before = this.units.get(name);
+      const first = steps.get(name);
+      steps.set(name, { name, before: first === undefined ? before : first.before, after });
+      this.index(before, after);
+    };
+    for (const name of delta.removes) if (this.units.has(name)) step(name, undefined);
+    for (const compiled of delta.upserts) step(compiled.unit.name, knownUnit(compiled));
+    return [...steps.values()];
+  }
+
+  private index(before: KnownUnit | undefined, after: KnownUnit | undefined): void {
+    if (before !== undefined) {
+      this.units.delete(before.unit.name);
+      this.rootNames.delete(before.unit.name);
+      if (before.hangsOn !== null) this.ownersOf.get(before.hangsOn)?.delete(before.unit.name);
+    }
+    if (after !== undefined) {
+      this.units.set(after.unit.name, after);
+      const { kind } = after.unit;
+      if (kind === 'listener' || kind === 'broker' || kind === 'function') this.rootNames.add(after.unit.name);
+      if (after.hangsOn !== null) {
+        const owners = this.ownersOf.get(after.hangsOn);
+        if (owners === undefined) this.ownersOf.set(after.hangsOn, new Set([after.unit.name]));
+        else owners.add(after.unit.name);
+      }
+    }
+    const left = before?.hangsOn ?? null;
+    if (left !== null && this.ownersOf.get(left)?.size === 0) this.ownersOf.delete(left);
+  }
+
+  private *rootUnits(): Iterable<KnownUnit> {
+    for (const name of this.rootNames) {
+      const root = this.units.get(name);
+      if (root !== undefined) yield root;
+    }
+  }
+
+  private dropIdle(): void {
+    const idle = [...this.views].filter(([, view]) => view.users === 0);
+    // The last entry is the view that is being returned.
+    for (const [key] of idle.slice(0, Math.max(0, idle.length - 1 - idleViews))) this.views.delete(key);
+  }
+}

@@ -1,0 +1,119 @@
+import { describe, expect, it } from 'vitest';
+import { FakeClock } from '#test/support/harness/fake-clock.ts';
+import { ApiError } from '../client/client.ts';
+import { createReach } from '../client/reach.ts';
+import { ReferencedObjects } from './referenced-objects.ts';
+
+type Fetch = ReturnType<typeof Promise.withResolvers<{ version: string; value: string }>>;
+
+/** Fetches complete when the test resolves them. */
+function world() {
+  const fetches: { key: string; result: Fetch }[] = [];
+  const told: string[] = [];
+  const failures: string[] = [];
+  const clock = new FakeClock();
+  const reach = createReach(clock);
+  const objects = new ReferencedObjects<string>({
+    fetch: (key) => {
+      const result: Fetch = Promise.withResolvers();
+      fetches.push({ key, result });
+      return result.promise;
+    },
+    tell: (key, value) => void told.push(`${key}=${value}`),
+    settled: (key) => void told.push(`${key} settled`),
+    failed: (key) => void failures.push(key),
+    clock,
+    random: () => 0,
+    reach,
+  });
+  const answer = async (index: number, version: string): Promise<void> => {
+    fetches[index]?.result.resolve({ version, value: version });
+    await new Promise(setImmediate);
+  };
+  const refuse = async (index: number, error: Error): Promise<void> => {
+    fetches[index]?.result.reject(error);
+    await new Promise(setImmediate);
+  };
+  return { fetches, told, failures, clock, reach, objects, answer, refuse };
+}
+
+describe('referenced objects', () => {
+  it('are fetched 16 at a time', async () => {
+    const { objects, fetches, answer } = world();
+    const keys = Array.from({ length: 20 }, (_, n) => `a/${n}`);
+    objects.refer('owner', keys);
+    expect(fetches).toHaveLength(16);
+    await answer(3, '1');
+    expect(fetches).toHaveLength(17);
+    expect([objects.isSettled('owner'), objects.allSettled]).toEqual([false, false]);
+    for (let n = 0; n < 20; n++) await answer(n, '1');
+    expect([fetches.length, objects.isSettled('owner'), objects.allSettled]).toEqual([20, true, true]);
+  });
+
+  it('are fetched again when they change, even during a fetch, but not for a known version', async () => {
+    const { objects, fetches, told, answer } = world();
+    objects.refer('owner', ['a/x']);
+    objects.changed('a/x', '1');
+    await answer(0, '1');
+    objects.changed('a/x', '1');
+    objects.changed('a/unknown', '1');
+    expect(fetches).toHaveLength(1);
+    objects.changed('a/x', '2');
+    objects.changed('a/x', '3');
+    await answer(1, '2');
+    await answer(2, '3');
+    expect([fetches.length, told]).toEqual([
+      3,
+      ['a/x=1', 'a/x settled', 'a/x=2', 'a/x settled', 'a/x=3', 'a/x settled'],
+    ]);
+  });
+
+  it('are reported as deleted when they are removed, even during a fetch', async () => {
+    const { objects, told, answer, refuse } = world();
+    objects.refer('owner', ['a/x']);
+    objects.changed('a/x', null);
+    await answer(0, '1');
+    await refuse(1, new ApiError(404, {}));
+    expect(told).toEqual(['a/x=1', 'a/x settled', 'a/x=null', 'a/x settled']);
+  });
+
+  it('are retried with back-off while they cannot be read', async () => {
+    const { objects, fetches, told, failures, clock, answer, refuse } = world();
+    objects.refer('owner', ['a/x']);
+    await refuse(0, new Error('cut off'));
+    clock.advance(99);
+    expect(fetches).toHaveLength(1);
+    clock.advance(1);
+    await refuse(1, new Error('cut off'));
+    clock.advance(199);
+    expect(fetches).toHaveLength(2);
+    clock.advance(1);
+    await answer(2, '1');
+    expect([told, failures]).toEqual([['a/x=1', 'a/x settled'], ['a/x']]);
+  });
+
+  it('are awaited only briefly if they cannot be read', async () => {
+    const { objects, fetches, told, clock, refuse } = world();
+    objects.refer('owner', ['a/x']);
+    await refuse(0, new ApiError(429, {}));
+    expect([objects.isSettled('owner'), objects.allSettled, told]).toEqual([false, false, []]);
+    const begun = clock.now();
+    for (let n = 1; !objects.allSettled; n++) {
+      while (fetches.length === n) clock.advance(100);
+      await refuse(n, new ApiError(429, {}));
+    }
+    expect([clock.now() - begun, told]).toEqual([3_100, ['a/x settled']]);
+  });
+
+  it('are dropped with their last reference, and a fetch in flight is discarded', async () => {
+    const { objects, told, answer } = world();
+    objects.refer('one', ['a/x', 'a/y']);
+    objects.refer('two', ['a/x']);
+    await answer(0, '1');
+    objects.refer('one', []);
+    await answer(1, '1');
+    expect([told, [...objects.keys]]).toEqual([['a/x=1', 'a/x settled'], ['a/x']]);
+    objects.refer('two', ['a/z']);
+    expect([told.at(-1), [...objects.keys]]).toEqual(['a/x=null', ['a/z']]);
+  });
+});

@@ -1,0 +1,216 @@
+// Reads only the Secrets and ConfigMaps that other objects refer to. A metadata watch signals changes. Contents are
+// fetched (16 at a time) while an object is referenced and dropped with the last reference. Whether a reference is
+// allowed is checked elsewhere.
+
+import type { Clock } from '#proxy/common/process/clock.ts';
+import { backOffMs, onceBack } from '../back-off.ts';
+import { ApiError } from '../client/client.ts';
+import type { Reach } from '../client/reach.ts';
+
+export interface ReferencedOptions<T> {
+  /** Key is `kind/namespace/name`. Rejects with ApiError 404 when there is none. */
+  readonly fetch: (key: string, signal: AbortSignal) => Promise<{ version: string; value: T }>;
+  readonly tell: (key: string, value: T | null) => void;
+  /** Called when a key settles: its object was reported, or is currently unavailable. */
+  readonly settled: (key: string) => void;
+  /** Called on the first failure for a key. The fetch is retried until it succeeds. */
+  readonly failed: (key: string, error: unknown) => void;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly reach: Pick<Reach, 'onBack'>;
+}
+
+interface Entry<T> {
+  readonly owners: Set<string>;
+  /** The last reported value; null = the object does not exist. */
+  value: T | null;
+  /** Version of `value`; `` when there is none. */
+  version: string;
+  state: 'waiting' | 'fetching' | 'settled';
+  /** What the watch reported during the fetch: a version, `` = deleted, null = nothing. */
+  said: string | null;
+  failures: number;
+  /** When the object was first requested, and whether the wait for it has timed out. */
+  readonly since: number;
+  givenUp: boolean;
+  cancelRetry: (() => void) | null;
+}
+
+const atOnce = 16;
+/**
+ * Milliseconds that a referring object waits for an object that cannot be read. A busy API server refuses one request
+ * in a thousand, and a host without its certificate would be served with a different certificate.
+ */
+const timeoutMs = 3_000;
+
+export class ReferencedObjects<T> implements Disposable {
+  private readonly options: ReferencedOptions<T>;
+  private readonly entries = new Map<string, Entry<T>>();
+  private readonly byOwner = new Map<string, readonly string[]>();
+  private readonly queue = new Set<string>();
+  private readonly ended = new AbortController();
+  private readonly stop: () => void;
+  private running = 0;
+  fetches = 0;
+
+  constructor(options: ReferencedOptions<T>) {
+    this.options = options;
+    this.stop = onceBack(() => this.retryAll(), options);
+  }
+
+  get keys(): Iterable<string> {
+    return this.entries.keys();
+  }
+
+  /** Replaces the references of `owner`. */
+  refer(owner: string, keys: readonly string[]): void {
+    const before = this.byOwner.get(owner) ?? [];
+    if (keys.length === 0) this.byOwner.delete(owner);
+    else this.byOwner.set(owner, keys);
+    for (const key of keys) this.add(key, owner);
+    for (const key of before) if (!keys.includes(key)) this.drop(key, owner);
+  }
+
+  /** False while the first fetch of any object that `owner` refers to is pending. */
+  isSettled(owner: string): boolean {
+    return (this.byOwner.get(owner) ?? []).every((key) => isSettled(this.entries.get(key)));
+  }
+
+  /** True when no first fetch is pending. */
+  get allSettled(): boolean {
+    return [...this.entries.values()].every(isSettled);
+  }
+
+  owners(key: string): Iterable<string> {
+    return this.entries.get(key)?.owners ?? [];
+  }
+
+  /** Called when the watch reports a new version, or null for a deletion. */
+  changed(key: string, version: string | null): void {
+    const entry = this.entries.get(key);
+    if (entry === undefined) return;
+    if (entry.state === 'fetching') {
+      entry.said = version ?? '';
+    } else if (version === null) {
+      this.queue.delete(key);
+      this.settle(key, entry, null);
+    } else if (version !== entry.version) {
+      this.want(key, entry);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.ended.abort();
+    this.stop();
+    this.queue.clear();
+    for (const entry of this.entries.values()) entry.cancelRetry?.();
+  }
+
+  private add(key: string, owner: string): void {
+    let entry = this.entries.get(key);
+    if (entry === undefined) {
+      entry = {
+        owners: new Set(),
+        value: null,
+        version: '',
+        state: 'waiting',
+        said: null,
+        failures: 0,
+        since: this.options.clock.now(),
+        givenUp: false,
+        cancelRetry: null,
+      };
+      this.entries.set(key, entry);
+      this.want(key, entry);
+    }
+    entry.owners.add(owner);
+  }
+
+  private drop(key: string, owner: string): void {
+    const entry = this.entries.get(key);
+    if (entry === undefined) return;
+    entry.owners.delete(owner);
+    if (entry.owners.size > 0) return;
+    entry.cancelRetry?.();
+    this.queue.delete(key);
+    this.entries.delete(key);
+    if (entry.value !== null) this.options.tell(key, null);
+  }
+
+  private want(key: string, entry: Entry<T>): void {
+    entry.cancelRetry?.();
+    entry.cancelRetry = null;
+    this.queue.add(key);
+    this.next();
+  }
+
+  private next(): void {
+    for (const key of this.queue) {
+      if (this.running >= atOnce || this.ended.signal.aborted) return;
+      this.queue.delete(key);
+      const entry = this.entries.get(key);
+      if (entry !== undefined) void this.fetch(key, entry);
+    }
+  }
+
+  private async fetch(key: string, entry: Entry<T>): Promise<void> {
+    const { signal } = this.ended;
+    const wasSettled = isSettled(entry);
+    this.running++;
+    this.fetches++;
+    entry.state = 'fetching';
+    entry.said = null;
+    try {
+      const { version, value } = await this.options.fetch(key, signal);
+      if (this.isCurrent(key, entry)) this.settle(key, entry, { version, value });
+    } catch (error) {
+      if (!this.isCurrent(key, entry)) return;
+      if (error instanceof ApiError && error.status === 404) this.settle(key, entry, null);
+      else this.retry(key, entry, { error, wasSettled });
+    } finally {
+      this.running--;
+      this.next();
+    }
+  }
+
+  private settle(key: string, entry: Entry<T>, found: { version: string; value: T } | null): void {
+    entry.cancelRetry?.();
+    entry.cancelRetry = null;
+    entry.state = 'settled';
+    entry.failures = 0;
+    entry.version = found?.version ?? '';
+    const told = entry.value !== null;
+    entry.value = found?.value ?? null;
+    if (found !== null || told) this.options.tell(key, entry.value);
+    this.options.settled(key);
+    // The object changed during the fetch, and the result does not include that change.
+    if (entry.said !== null && entry.said !== entry.version) this.want(key, entry);
+    entry.said = null;
+  }
+
+  /** The previous value stays in effect, and referring objects wait briefly. */
+  private retry(key: string, entry: Entry<T>, { error, wasSettled }: { error: unknown; wasSettled: boolean }): void {
+    const { clock, random, failed } = this.options;
+    entry.state = 'waiting';
+    entry.failures++;
+    entry.givenUp = clock.now() - entry.since >= timeoutMs;
+    if (entry.failures === 1) failed(key, error);
+    entry.cancelRetry = clock.timer(backOffMs(entry.failures, random), () => this.want(key, entry));
+    if (!wasSettled && entry.givenUp) this.options.settled(key);
+  }
+
+  /** Retries the fetches that failed during an outage, without waiting for their backoff. */
+  private retryAll(): void {
+    for (const [key, entry] of this.entries) if (entry.cancelRetry !== null) this.want(key, entry);
+  }
+
+  private isCurrent(key: string, entry: Entry<T>): boolean {
+    return !this.ended.signal.aborted && this.entries.get(key) === entry;
+  }
+}
+
+function isSettled(
+  entry: { readonly state: string; readonly version: string; readonly givenUp: boolean } | undefined,
+): boolean {
+  return entry === undefined || entry.state === 'settled' || entry.version !== '' || entry.givenUp;
+}

@@ -1,0 +1,247 @@
+// Reads the certificates of an HTTPServer. An invalid certificate is reported, and only its label is kept. Proxies then
+// continue to serve the previous one, or the default certificate if there was none, so that a failed renewal does not
+// take a host down. A server without certificates uses its port's certificate. If the settings for client certificates
+// are invalid, the server is refused.
+
+import {
+  authorityFault,
+  readKeyPair,
+  revocationFault,
+  unknownCiphers,
+  unknownCurves,
+  type KeyPairFault,
+  type ReadCertificate,
+} from '#proxy/common/primitives/crypto/key-pair.ts';
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import type { FieldPath, Finding } from '../validation/finding.ts';
+import type { HttpServerFields } from './http-server.ts';
+import type { TlsFields, UsableCertificate } from './tls.ts';
+
+export interface CertificateReading {
+  readonly certificates: readonly UsableCertificate[];
+  /** Labels of invalid certificates. */
+  readonly unusable: readonly string[];
+  readonly clientCa: string;
+  readonly clientCrl: string;
+  readonly findings: readonly Finding[];
+  /** The whole server must be refused. */
+  readonly refused: boolean;
+}
+
+type Fields = Pick<
+  HttpServerFields,
+  'https' | 'certBase64' | 'keyBase64' | 'certs' | 'keys' | 'caCertBase64' | 'tls' | 'autoCert' | 'certificateRefs'
+>;
+
+/**
+ * `unreadable`: names of invalid fields, which need no further findings.
+ * `defaultCertificate`: the ports of the fleet have a default certificate, so a server may have none.
+ */
+export function readCertificates(
+  fields: Fields,
+  unreadable: ReadonlySet<string>,
+  defaultCertificate = false,
+): CertificateReading {
+  if (!fields.https) return withoutTls(fields, unreadable);
+  const findings: Finding[] = [];
+  const { pairs, labels } = pairsOf(fields, unreadable, findings);
+  const certificates = pairs.flatMap((pair) => usable(pair, findings));
+  const unusable = labels.filter((label) => !certificates.some((certificate) => certificate.label === label));
+  const { clientCa, clientCrl, findings: aboutClients } = readClientPolicy(fields, unreadable);
+  findings.push(...aboutClients);
+  // compile checks the Secrets, because that needs all objects.
+  const referred = fields.certificateRefs.length > 0;
+  // An invalid field may have been a certificate, and autoCert has its own error.
+  const statesNone = labels.length === 0 && !referred && !fields.autoCert && unreadable.size === 0;
+  const lacks = labels.length === 0 && !referred && !statesNone;
+  const refused = aboutClients.length > 0 || lacks;
+  if (statesNone && !defaultCertificate && findings.length === 0) {
+    const message =
+      'no certificate is configured, so clients get a default one that they do not trust; set `certificateRefs`, `certBase64` and `keyBase64`, or `certs` and `keys`';
+    findings.push({ code: 'CertificateMissing', path: ['spec', 'https'], message });
+  }
+  return { certificates, unusable, clientCa, clientCrl, findings, refused };
+}
+
+/** Configuring certificates implies TLS. Serving cleartext would be less secure than intended. */
+function withoutTls(fields: Fields, unreadable: ReadonlySet<string>): CertificateReading {
+  const { certBase64 = '', keyBase64 = '', certs, keys, caCertBase64 = '', tls } = fields;
+  const stated = {
+    certBase64: certBase64 !== '',
+    keyBase64: keyBase64 !== '',
+    certs: Object.keys(certs).length > 0,
+    keys: Object.keys(keys).length > 0,
+    certificateRefs: fields.certificateRefs.length > 0,
+    caCertBase64: caCertBase64 !== '',
+    tls: tls !== undefined,
+  };
+  const field = Object.entries(stated).find(([, is]) => is)?.[0];
+  const without = { certificates: [], unusable: [], clientCa: '', clientCrl: '', findings: [], refused: false };
+  if (field === undefined || unreadable.has('https')) return without;
+  const finding = wrong(['spec', field], `\`${field}\` requires TLS; set \`https: true\``);
+  return { ...without, findings: [finding], refused: true };
+}
+
+interface Pair {
+  readonly label: string;
+  readonly certificate: string;
+  readonly key: string;
+  readonly certificateAt: FieldPath;
+  readonly keyAt: FieldPath;
+}
+
+interface Pairs {
+  readonly pairs: readonly Pair[];
+  /** In order, including certificates and keys without a counterpart. */
+  readonly labels: readonly string[];
+}
+
+function pairsOf(fields: Fields, unreadable: ReadonlySet<string>, findings: Finding[]): Pairs {
+  const { certBase64 = '', keyBase64 = '', certs, keys } = fields;
+  const pairs: Pair[] = [];
+  const certificateAt = ['spec', 'certBase64'];
+  const keyAt = ['spec', 'keyBase64'];
+  if (certBase64 !== '' && keyBase64 !== '') {
+    const pair = { label: 'certBase64', certificate: decode(certBase64), key: decode(keyBase64) };
+    pairs.push({ ...pair, certificateAt, keyAt });
+  } else if (certBase64 !== '' && !unreadable.has('keyBase64')) {
+    findings.push(lacking(certificateAt, '`certBase64` has no private key; set `keyBase64`'));
+  } else if (keyBase64 !== '' && !unreadable.has('certBase64')) {
+    findings.push(lacking(keyAt, '`keyBase64` has no certificate; set `certBase64`'));
+  }
+  for (const label of Object.keys(certs).toSorted()) {
+    const [at, certificate, key] = [['spec', 'certs', label], certs[label] ?? '', keys[label]];
+    if (key !== undefined) {
+      const pair = { label: `certs/${label}`, certificate: plain(certificate), key: plain(key) };
+      pairs.push({ ...pair, certificateAt: at, keyAt: ['spec', 'keys', label] });
+    } else if (!unreadable.has('keys')) {
+      findings.push(lacking(at, 'the certificate has no private key; add it to `keys` under the same label'));
+    }
+  }
+  for (const label of Object.keys(keys).toSorted()) {
+    if (Object.hasOwn(certs, label) || unreadable.has('certs')) continue;
+    const message = 'the private key has no certificate; add it to `certs` under the same label';
+    findings.push(lacking(['spec', 'keys', label], message));
+  }
+  const inMaps = new Set([...Object.keys(certs), ...Object.keys(keys)]);
+  const single = certBase64 !== '' || keyBase64 !== '' || unreadable.has('certBase64') || unreadable.has('keyBase64');
+  const labels = [...(single ? ['certBase64'] : []), ...[...inMaps].toSorted().map((label) => `certs/${label}`)];
+  return { pairs, labels };
+}
+
+function lacking(path: FieldPath, message: string): Finding {
+  return { code: 'CertificateInvalid', path, message };
+}
+
+function usable({ label, certificate, key, certificateAt, keyAt }: Pair, findings: Finding[]): UsableCertificate[] {
+  const read = validateKeyPair(certificate, key);
+  if (!('part' in read)) return [{ label, key, ...read }];
+  const path = read.part === 'key' ? keyAt : certificateAt;
+  const field = String(path[1]);
+  findings.push({ code: 'CertificateInvalid', path, message: `\`${field}\` ${read.message}` });
+  return [];
+}
+
+/** Cached results by hash of certificate and key, so that an edit of a server does not parse all of its keys again. */
+const validatedPairs = new Map<string, ReadCertificate | KeyPairFault>();
+const maxValidatedPairs = 16_384;
+
+/**
+ * Parses each pair once, even if several objects have it. The chain in `certificate` is in the order in which it is served.
+ */
+export function validateKeyPair(
+  certificate: string,
+  key: string,
+): (ReadCertificate & { readonly certificate: string }) | KeyPairFault {
+  const id = sha256(`${certificate}\0${key}`).toString('base64');
+  const read = validatedPairs.get(id) ?? readKeyPair(certificate, key);
+  if ('part' in read || read.ordered === undefined) remember(id, read);
+  if ('part' in read) return read;
+  const { ordered = certificate, ...rest } = read;
+  return { ...rest, certificate: ordered };
+}
+
+/** Reordered chains are not cached, because they are long. */
+function remember(id: string, read: ReadCertificate | KeyPairFault): void {
+  if (validatedPairs.has(id)) return;
+  const [oldest] = validatedPairs.keys();
+  if (validatedPairs.size >= maxValidatedPairs && oldest !== undefined) validatedPairs.delete(oldest);
+  validatedPairs.set(id, read);
+}
+
+/** Reads the TLS policy of a port, including client certificates. */
+export function readClientPolicy(
+  fields: Pick<Fields, 'caCertBase64' | 'tls'>,
+  unreadable: ReadonlySet<string> = new Set(),
+): Pick<CertificateReading, 'clientCa' | 'clientCrl' | 'findings'> {
+  const findings: Finding[] = [];
+  const clients = clientsOf(fields, unreadable, findings);
+  if (fields.tls !== undefined) findings.push(...policyFindings(fields.tls));
+  return { ...clients, findings };
+}
+
+/** Reads the settings for client certificates. */
+function clientsOf(
+  { caCertBase64, tls }: Pick<Fields, 'caCertBase64' | 'tls'>,
+  unreadable: ReadonlySet<string>,
+  findings: Finding[],
+): Pick<CertificateReading, 'clientCa' | 'clientCrl'> {
+  const clientCa = decode(caCertBase64 ?? '');
+  const clientCrl = decode(tls?.crlBase64 ?? '');
+  const check = (path: FieldPath, text: string, fault: string | null): string => {
+    if (text === '' || fault === null) return text;
+    findings.push({ code: 'CertificateInvalid', path, message: `\`${String(path.at(-1))}\` ${fault}` });
+    return '';
+  };
+  const ca = check(['spec', 'caCertBase64'], clientCa, clientCa === '' ? null : authorityFault(clientCa));
+  const crl = check(['spec', 'tls', 'crlBase64'], clientCrl, clientCrl === '' ? null : revocationFault(clientCrl));
+  const asks = tls?.clientAuth;
+  const at = ['spec', 'tls', 'clientAuth'];
+  if (clientCa === '' && !unreadable.has('caCertBase64')) {
+    if (asks === 'optional' || asks === 'required') {
+      findings.push(
+        wrong(at, `\`clientAuth\` is ${asks}, but there is no CA to verify client certificates; set \`caCertBase64\``),
+      );
+    }
+    if (clientCrl !== '') {
+      findings.push(
+        wrong(['spec', 'tls', 'crlBase64'], '`crlBase64` requires the CA that issued it; set `caCertBase64`'),
+      );
+    }
+  } else if (asks === 'none' && clientCa !== '') {
+    findings.push(wrong(at, '`clientAuth` is none, but `caCertBase64` is set; expected `optional` or `required`'));
+  }
+  return { clientCa: ca, clientCrl: crl };
+}
+
+function policyFindings({ minVersion, maxVersion, ciphers, curves }: TlsFields): Finding[] {
+  const found: Finding[] = [];
+  const at = (field: string): FieldPath => ['spec', 'tls', field];
+  if (minVersion > maxVersion) {
+    found.push(wrong(at('minVersion'), `\`minVersion\` is ${minVersion}; expected at most \`maxVersion\``));
+  }
+  for (const name of unknownCiphers(ciphers)) {
+    found.push(wrong(at('ciphers'), `\`ciphers\` has ${name}; expected one OpenSSL name per entry`));
+  }
+  const ofOldVersion = ciphers.some((name) => !name.startsWith('TLS_'));
+  if (ciphers.length > 0 && maxVersion === 'TLSv1.2' && !ofOldVersion) {
+    found.push(wrong(at('ciphers'), '`ciphers` has none for TLSv1.2; add one, such as `ECDHE-RSA-AES128-GCM-SHA256`'));
+  }
+  for (const name of unknownCurves(curves)) {
+    found.push(wrong(at('curves'), `\`curves\` has ${name}; expected OpenSSL names, such as \`X25519\``));
+  }
+  return found;
+}
+
+function wrong(path: FieldPath, message: string): Finding {
+  return { code: 'InvalidField', path, message };
+}
+
+function decode(base64: string): string {
+  return Buffer.from(base64, 'base64').toString('latin1');
+}
+
+/** Easegress accepts both plain and base64-encoded PEM in these maps. */
+function plain(value: string): string {
+  return value.includes('-----BEGIN') ? value : decode(value);
+}

@@ -1,0 +1,58 @@
+// Checks the fields of a filter with the schema of its kind, from the list that the data plane exports.
+
+import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { isError, splitPath, type FieldPath, type Finding } from '../validation/finding.ts';
+import { readFields } from '../validation/read-fields.ts';
+
+export interface FilterReading {
+  /** The fields with their defaults. Null if the filter is refused. */
+  readonly spec: Readonly<Record<string, unknown>> | null;
+  readonly findings: readonly Finding[];
+}
+
+/** `fields` excludes `name` and `kind`. `at` is the path of the filter. */
+export function readFilter(kind: unknown, fields: Readonly<Record<string, unknown>>, at: FieldPath): FilterReading {
+  const refuse = (code: Finding['code'], message: string): FilterReading => ({
+    spec: null,
+    findings: [{ code, path: [...at, 'kind'], message }],
+  });
+  if (typeof kind !== 'string' || kind === '') {
+    return refuse('InvalidField', '`kind` is missing; expected a filter kind, such as `Proxy`');
+  }
+  const schema = filterSchemas.get(kind);
+  if (schema === undefined) {
+    const near = nearest(kind, filterSchemas.keys());
+    const meant = near === null ? undefined : filterSchemas.get(near);
+    const hint =
+      meant === undefined
+        ? 'proxy/filters/README.md lists all kinds'
+        : meant.status === 'planned'
+          ? `the similar \`${meant.kind}\` is not supported yet; ${insteadOf(meant)}`
+          : `did you mean \`${near}\`?`;
+    return refuse('UnknownFilterKind', `there is no filter kind ${JSON.stringify(kind.slice(0, 80))}; ${hint}`);
+  }
+  if (schema.status === 'planned') {
+    const message = `filter kind \`${kind}\` is not supported yet, so the pipeline answers 503; ${insteadOf(schema)}`;
+    return refuse('FilterNotYetActive', message);
+  }
+  return readKnown(schema, fields, at);
+}
+
+/** The remedy. Never suggests removing the filter, because it may restrict access. */
+function insteadOf({ instead }: FilterSchema): string {
+  return instead === undefined ? 'let a server behind a `Proxy` do this' : `use ${instead}`;
+}
+
+function readKnown(schema: FilterSchema, fields: Readonly<Record<string, unknown>>, at: FieldPath): FilterReading {
+  const { value, findings } = readFields(schema.spec, fields, { at, inactive: schema.inactive });
+  if (value === null) return { spec: null, findings };
+  const checked = (schema.check?.(value) ?? []).map(([path, message, code]): Finding => ({
+    code: code ?? 'InvalidField',
+    path: [...at, ...splitPath(path)],
+    message,
+  }));
+  const all = [...findings, ...checked];
+  return { spec: all.some(isError) ? null : value, findings: all };
+}

@@ -1,0 +1,52 @@
+// GlobalFilter: pipelines that run before and after the pipeline of each route of an HTTPServer.
+
+import { z } from 'zod';
+import { flag } from '#proxy/common/primitives/schema/fields.ts';
+import type { ResourceKind } from '../kind.ts';
+import { pipelineSchema, type PipelineSpec } from './pipeline.ts';
+import { celRules } from '../validation/rule.ts';
+
+export const globalFilterSchema = z
+  .strictObject({
+    beforePipeline: pipelineSchema
+      .meta({ description: "Pipeline that runs before the route's pipeline.", protects: true })
+      .optional(),
+    afterPipeline: pipelineSchema.meta({ description: "Pipeline that runs after the route's pipeline." }).optional(),
+    fallthrough: z
+      .strictObject({
+        beforePipeline: flag("Runs the route's pipeline even if `beforePipeline` has ended the flow.").default(false),
+        pipeline: flag("Runs `afterPipeline` even if the route's pipeline has ended the flow.").default(false),
+      })
+      .meta({ description: 'Whether a pipeline runs although the one before it has ended the flow.' })
+      .default({ beforePipeline: false, pipeline: false }),
+  })
+  .meta(
+    celRules({
+      rule: 'has(self.beforePipeline) || has(self.afterPipeline)',
+      message: 'set `beforePipeline`, `afterPipeline` or both',
+    }),
+  )
+  .refine((spec) => spec.beforePipeline !== undefined || spec.afterPipeline !== undefined, {
+    error: '`beforePipeline`, `afterPipeline` or both',
+  });
+
+export interface GlobalFilterSpec {
+  readonly beforePipeline: PipelineSpec | null;
+  readonly afterPipeline: PipelineSpec | null;
+  readonly fallthrough: { readonly beforePipeline: boolean; readonly pipeline: boolean };
+}
+
+export const globalFilterKind = {
+  kind: 'GlobalFilter',
+  group: 'easegress.megaease.com',
+  version: 'v1alpha1',
+  plural: 'globalfilters',
+  singular: 'globalfilter',
+  shortNames: ['eggf'],
+  body: 'spec',
+  filterFields: 'open',
+  status: 'classes',
+  description: 'Pipelines that run before and after the pipeline of each route.',
+  schema: globalFilterSchema,
+  columns: [],
+} as const satisfies ResourceKind;

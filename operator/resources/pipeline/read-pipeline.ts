@@ -1,0 +1,75 @@
+// Reads a Pipeline, a Filter or one side of a GlobalFilter. An invalid filter refuses the whole pipeline, because without it
+// more requests could be accepted than intended. compile checks the flow, because that needs the referenced Filter objects.
+
+import { filterSchema, type FilterSpec } from './filter.ts';
+import { readFilter } from './filter-entry.ts';
+import { isError, type FieldPath, type Finding, type Reading } from '../validation/finding.ts';
+import { globalFilterSchema, type GlobalFilterSpec } from './global-filter.ts';
+import { pipelineSchema, type FilterEntry, type PipelineSpec } from './pipeline.ts';
+import { readFields } from '../validation/read-fields.ts';
+
+export function readPipeline(raw: unknown, at: FieldPath): Reading<PipelineSpec> {
+  const { value, cleaned, findings } = readFields(pipelineSchema, raw, { at });
+  // Checks the filters even if other fields are invalid, so that users see all errors at once.
+  const entries = entriesOf(value?.filters ?? (cleaned as { filters?: unknown } | null)?.filters);
+  const read = entries.map((entry, index) => readEntry(entry, [...at, 'filters', index]));
+  const all = [...findings, ...read.flatMap((entry) => entry.findings)];
+  if (value === null) return { value: null, findings: all };
+  return { value: { ...value, filters: read.map((entry) => entry.value), refused: all.some(isError) }, findings: all };
+}
+
+export function readFilterObject(raw: Readonly<Record<string, unknown>>, at: FieldPath): Reading<FilterSpec> {
+  const { value, findings } = readFields(filterSchema, raw, { at });
+  if (value === null) return { value: null, findings };
+  const { kind, ...fields } = value;
+  const read = readFilter(kind, fields, at);
+  const all = [...findings, ...read.findings];
+  return { value: read.spec === null || all.some(isError) ? null : { kind, spec: read.spec }, findings: all };
+}
+
+export function readGlobalFilter(raw: unknown, at: FieldPath): Reading<GlobalFilterSpec> {
+  const { value, cleaned, findings } = readFields(globalFilterSchema, raw, { at });
+  // Reads both sides again as pipelines, which only adds findings about their filters.
+  const sides = (['beforePipeline', 'afterPipeline'] as const).map((side): Reading<PipelineSpec> | null => {
+    const stated = (cleaned as Record<string, unknown> | null)?.[side];
+    return stated === undefined ? null : readPipeline(stated, [...at, side]);
+  });
+  const known = new Set(findings.map((finding) => `${finding.code} ${finding.path.join('/')}`));
+  const all = [
+    ...findings,
+    ...sides.flatMap((side) => side?.findings ?? []).filter((one) => !known.has(`${one.code} ${one.path.join('/')}`)),
+  ];
+  if (value === null || sides.some((side) => side?.value === null)) return { value: null, findings: all };
+  const refused = all.some(isError);
+  const [before = null, after = null] = sides.map((side) => (side?.value ? { ...side.value, refused } : null));
+  return {
+    value: { beforePipeline: before, afterPipeline: after, fallthrough: value.fallthrough },
+    findings: all,
+  };
+}
+
+function entriesOf(filters: unknown): readonly Readonly<Record<string, unknown>>[] {
+  if (!Array.isArray(filters)) return [];
+  return filters.filter((entry): entry is Record<string, unknown> => typeof entry === 'object' && entry !== null);
+}
+
+interface EntryReading {
+  readonly value: FilterEntry;
+  readonly findings: readonly Finding[];
+}
+
+function readEntry(entry: Readonly<Record<string, unknown>>, at: FieldPath): EntryReading {
+  const { name, kind, filterRef, ...fields } = entry;
+  if (filterRef === undefined) {
+    const { spec, findings } = readFilter(kind, fields, at);
+    return { value: { name: String(name), kind: String(kind), filterRef: null, spec }, findings };
+  }
+  const extra = [...(kind === undefined || kind === '' ? [] : ['kind']), ...Object.keys(fields)];
+  if (extra.length > 0) {
+    const message = `\`filterRef\` cannot be combined with ${extra.map((field) => `\`${field}\``).join(', ')}; use either the reference or a filter of its own`;
+    const value = { name: String(name), kind: '', filterRef: null, spec: null };
+    return { value, findings: [{ code: 'InvalidField', path: [...at, 'filterRef'], message }] };
+  }
+  const reference = (filterRef as { name?: unknown } | null)?.name;
+  return { value: { name: String(name), kind: '', filterRef: { name: String(reference) }, spec: {} }, findings: [] };
+}

@@ -1,0 +1,129 @@
+// Findings, which become diagnostics later. Their path is a list, so that it can be prefixed. Also formats paths and values
+// for messages.
+
+import {
+  diagnostic,
+  diagnosticCodes,
+  type Diagnostic,
+  type DiagnosticCode,
+} from '#proxy/common/contract/diagnostics.ts';
+import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
+import type { ObjectKey } from '../object.ts';
+
+export type FieldPath = readonly (string | number)[];
+
+export interface Finding {
+  readonly code: DiagnosticCode;
+  readonly path: FieldPath;
+  readonly message: string;
+}
+
+/** Maximum number per object. The last one contains the number of further findings. */
+const maxFindings = 64;
+
+export function toDiagnostics(object: ObjectKey, findings: readonly Finding[]): Diagnostic[] {
+  const { kind, namespace, name } = object;
+  const origin = { kind, namespace, name };
+  const shown = findings
+    .slice(0, maxFindings)
+    .map(({ code, path, message }) => diagnostic(code, origin, formatPath(path), message));
+  const rest = findings.slice(maxFindings);
+  // Prefer an error from the remaining findings, because it decides whether the object is served. Otherwise prefer a
+  // finding that fails `validate`.
+  const worst =
+    rest.find((finding) => isError(finding)) ?? rest.find(({ code }) => code === 'MisspeltRestriction') ?? rest[0];
+  if (worst !== undefined) {
+    shown.push(
+      diagnostic(worst.code, origin, formatPath(worst.path), `${worst.message} (and ${rest.length - 1} more)`),
+    );
+  }
+  return shown;
+}
+
+/** Kinds that other objects refer to, each before those that can refer to it. */
+const referredKinds = [
+  'Secret',
+  'ConfigMap',
+  'Service',
+  'EndpointSlice',
+  'ReferenceGrant',
+  'ServiceRegistry',
+  'Filter',
+  'Pipeline',
+  'GlobalFilter',
+  'FunctionSpec',
+  'MQTTProxy',
+  'ServiceMesh',
+  'BackendTLSPolicy',
+  'IngressClass',
+  'GatewayClass',
+  'Gateway',
+  'ListenerSet',
+].toReversed();
+
+/** Orders objects so that the findings of a cause come before those of its consequences. */
+export function causesFirst(a: Pick<ObjectKey, 'kind'>, b: Pick<ObjectKey, 'kind'>): number {
+  return referredKinds.indexOf(b.kind) - referredKinds.indexOf(a.kind);
+}
+
+/** Texts for the effect of an error on a new object. */
+export const closes = {
+  hosts: ', so all of its hosts answer 503',
+  paths: ', so the paths answer 503',
+  unit: ', so it answers 503',
+};
+
+/** Removes these texts for a refused edit, because the previous version is still served. */
+export function withoutEffect(message: string): string {
+  return Object.values(closes).reduce((text, effect) => text.replace(effect, ''), message);
+}
+
+export function isError(finding: Finding): boolean {
+  return diagnosticCodes[finding.code].severity === 'error';
+}
+
+/** `spec.rules[0].setHeaders["a.b"]`. */
+export function formatPath(path: FieldPath): string {
+  let text = '';
+  for (const step of path) {
+    if (typeof step === 'number') text += `[${step}]`;
+    else if (/^[\w$-]{1,128}$/.test(step)) text += text === '' ? step : `.${step}`;
+    else text += `[${JSON.stringify(cut(step, 64))}]`;
+  }
+  return text;
+}
+
+/** The reverse of `formatPath`, except that a long key stays truncated. */
+export function parsePath(text: string): FieldPath {
+  return Array.from(text.matchAll(/\[("(?:[^"\\]|\\["\\bfnrt]|\\u[\da-f]{4})*")\]|[^.[\]]+/g), ([step, quoted]) =>
+    quoted === undefined || /\p{Cc}/u.test(quoted) ? step : String(JSON.parse(quoted)),
+  );
+}
+
+/** Converts `spec.rules[0].host` to a list, for paths from the checks of filters. */
+export function splitPath(path: string): (string | number)[] {
+  return path
+    .split(/[.[\]]+/)
+    .filter((step) => step !== '')
+    .map((step) => (/^\d+$/.test(step) ? Number(step) : step));
+}
+
+/** Formats a value for a message. Never shows mappings or secrets. */
+export function showValue(value: unknown, secret: boolean): string {
+  if (value === undefined) return 'is missing';
+  if (value === null) return 'has no value';
+  if (Array.isArray(value)) return `is a list of ${value.length}`;
+  if (typeof value === 'object') return 'is a mapping';
+  if (secret) return 'has a value (not shown)';
+  const shown = typeof value === 'string' ? withoutSecrets(value) : value;
+  return `is ${cut(JSON.stringify(shown) ?? typeof value, 80)}`;
+}
+
+function cut(text: string, maxLength: number): string {
+  return text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;
+}
+
+export interface Reading<T> {
+  readonly value: T | null;
+  readonly findings: readonly Finding[];
+}

@@ -1,0 +1,275 @@
+// Compares an object with the schema of its kind before zod parses it. Finds unknown fields and suggests similar ones, finds
+// fields that are not supported yet, and removes unknown and empty fields. read-fields.ts checks the types.
+
+import type { z } from 'zod';
+import { getOrInsert } from '#proxy/common/primitives/get-or-insert.ts';
+import { isMapping } from '#proxy/common/primitives/mapping.ts';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { metaOf, shapeOf, walkFields, type FieldMeta } from '#proxy/common/primitives/schema/shape.ts';
+import { formatPath, type FieldPath, type Finding } from './finding.ts';
+
+export interface InspectOptions {
+  /** Schema in which to search for misplaced fields. */
+  readonly root: z.ZodType;
+  /** Whether the field restricts access, by path with `[]` and `.*`. */
+  readonly inactive: ReadonlyMap<string, boolean>;
+  /** Path of the value in its object. */
+  readonly at: FieldPath;
+}
+
+export function inspect(
+  schema: z.ZodType,
+  value: unknown,
+  options: InspectOptions,
+): { value: unknown; findings: Finding[] } {
+  const walk: Walk = { root: options.root, inactive: options.inactive, findings: [], unknown: 0 };
+  return {
+    value: inspectNode(walk, schema, value, { path: options.at, pattern: '', restricts: false }),
+    findings: walk.findings,
+  };
+}
+
+interface Walk {
+  readonly root: z.ZodType;
+  readonly inactive: ReadonlyMap<string, boolean>;
+  readonly findings: Finding[];
+  /** Number of unknown fields so far. */
+  unknown: number;
+}
+
+/** Finding a similar field takes some 30 µs, so an object with very many unknown fields could block the operator. */
+const maxSuggestionSearches = 1000;
+
+const withoutValue = 'has no value, but restricts access; set its value';
+
+interface Place {
+  readonly path: FieldPath;
+  readonly pattern: string;
+  /** The field restricts access, or is inside a field that does. */
+  readonly restricts: boolean;
+}
+
+function inspectNode(walk: Walk, schema: z.ZodType, value: unknown, place: Place): unknown {
+  const shape = shapeOf(schema);
+  switch (shape.type) {
+    case 'object':
+      return isMapping(value) ? inspectMembers(walk, shape, value, place) : value;
+    case 'choice': {
+      const option = isMapping(value) ? shape.options.get(String(value[shape.key])) : undefined;
+      return option === undefined ? value : inspectNode(walk, option, value, place);
+    }
+    case 'list':
+      if (!Array.isArray(value)) return value;
+      return value.map((item: unknown, index) =>
+        inspectNode(walk, shape.item, item, { ...place, path: [...place.path, index], pattern: `${place.pattern}[]` }),
+      );
+    case 'map':
+      if (!isMapping(value)) return value;
+      return Object.fromEntries(
+        Object.entries(value).map(([key, member]) => [
+          key,
+          inspectNode(walk, shape.value, member, {
+            ...place,
+            path: [...place.path, key],
+            pattern: `${place.pattern}.*`,
+          }),
+        ]),
+      );
+    case 'leaf':
+      return value;
+    default:
+      return shape satisfies never;
+  }
+}
+
+type ObjectShape = Extract<ReturnType<typeof shapeOf>, { type: 'object' }>;
+
+function inspectMembers(
+  walk: Walk,
+  shape: ObjectShape,
+  value: Readonly<Record<string, unknown>>,
+  place: Place,
+): unknown {
+  const kept: [string, unknown][] = [];
+  for (const [name, member] of Object.entries(value)) {
+    if (member === undefined) continue;
+    const path = [...place.path, name];
+    const field = Object.hasOwn(shape.fields, name) ? shape.fields[name] : undefined;
+    if (field === undefined) {
+      if (shape.unknown === 'keep') kept.push([name, member]);
+      if (shape.unknown === 'refuse') walk.findings.push(unknownField(walk, shape, name, place));
+      continue;
+    }
+    const meta = metaOf(field);
+    if (member === null) {
+      // As in Go, an empty field counts as absent. If it restricts access, it is probably incomplete, so it is an error.
+      if (meta.protects) {
+        walk.findings.push({
+          code: 'InvalidField',
+          path,
+          message: `\`${name}\` ${withoutValue}`,
+        });
+      }
+      continue;
+    }
+    const pattern = place.pattern === '' ? name : `${place.pattern}.${name}`;
+    const inner = { path, pattern, restricts: meta.restricts ?? place.restricts };
+    if (!isOff(field, member)) {
+      const finding = inactiveField(walk, meta, member, inner);
+      if (finding !== null) walk.findings.push(finding);
+    }
+    kept.push([name, inspectNode(walk, field, member, inner)]);
+  }
+  const stated = Object.fromEntries(kept);
+  for (const [name, field] of fieldsWithWeakDefault(shape)) {
+    const message = Object.hasOwn(stated, name) ? null : (metaOf(field).whenAbsent?.(stated) ?? null);
+    if (message !== null) walk.findings.push({ code: 'WeakDefault', path: place.path, message });
+  }
+  return stated;
+}
+
+const weakDefaults = new WeakMap<ObjectShape, readonly [string, z.ZodType][]>();
+
+function fieldsWithWeakDefault(shape: ObjectShape): readonly [string, z.ZodType][] {
+  return getOrInsert(weakDefaults, shape, () =>
+    Object.entries(shape.fields).filter(([, field]) => metaOf(field).whenAbsent !== undefined),
+  );
+}
+
+function inactiveField(walk: Walk, meta: FieldMeta, value: unknown, place: Place): Finding | null {
+  const name = String(place.path.at(-1));
+  if (meta.inactiveValues.includes(value)) {
+    return {
+      code: 'NotYetActive',
+      path: place.path,
+      message: `\`${name}: ${String(value)}\` is not supported yet and has no effect`,
+    };
+  }
+  const protects = walk.inactive.get(place.pattern);
+  if (protects === undefined) return null;
+  return protects
+    ? {
+        code: 'ProtectionNotActive',
+        path: place.path,
+        message: `\`${name}\` is not supported yet, and without it more requests could be accepted than intended; ${meta.instead || 'protect the server behind the gateway itself'}`,
+      }
+    : { code: 'NotYetActive', path: place.path, message: `\`${name}\` is not supported yet and has no effect` };
+}
+
+/** Values that disable a field. */
+function isOff(schema: z.ZodType, value: unknown): boolean {
+  if (value === false || value === 0 || value === '' || (Array.isArray(value) && value.length === 0)) return true;
+  return isMapping(value) && Object.keys(value).length === 0 && shapeOf(schema).type === 'map';
+}
+
+function unknownField(walk: Walk, shape: ObjectShape, name: string, place: Place): Finding {
+  const path = [...place.path, name];
+  const shown = formatPath([name]);
+  if (++walk.unknown > maxSuggestionSearches) {
+    const message = `there is no field \`${shown}\` here, and there are ${maxSuggestionSearches} more unknown fields; remove them all, because one of them could be meant to restrict access`;
+    return { code: 'UnknownProtectingField', path, message };
+  }
+  const reference = `${name}Ref`;
+  const isReference = Object.hasOwn(shape.fields, reference) && metaOf(shape.fields[reference] as z.ZodType).protects;
+  const near = isReference ? reference : nearest(name, Object.keys(shape.fields));
+  const { protects: nearProtects, inactive } =
+    near === null ? { protects: false, inactive: false } : metaOf(shape.fields[near] as z.ZodType);
+  const elsewhere = near !== null && sameLetters(near, name) ? [] : fieldsCalled(walk.root, name);
+  const protects = nearProtects || elsewhere.some((field) => field.protects);
+  const known = Object.keys(shape.fields);
+  const longer = near === null && !protects ? longerName(shape, name) : null;
+  const restrictsHere = (field: string): boolean =>
+    metaOf(shape.fields[field] as z.ZodType).restricts ?? place.restricts;
+  let restricts = near !== null && !inactive && restrictsHere(near);
+  let hint: string;
+  if (longer !== null) {
+    hint = meant(longer);
+    restricts = restrictsHere(longer);
+  } else if (elsewhere[0] !== undefined && !nearProtects) {
+    hint = `\`${elsewhere[0].name}\` belongs in ${elsewhere[0].place}`;
+    restricts ||= elsewhere[0].restricts;
+  } else if (near !== null) {
+    hint = inactive ? `the similar \`${near}\` is not supported yet` : meant(near);
+  } else {
+    hint = known.length > 16 ? 'remove it' : `possible fields are ${known.map((field) => `\`${field}\``).join(', ')}`;
+  }
+  return protects
+    ? {
+        code: 'UnknownProtectingField',
+        path,
+        message: `there is no field \`${shown}\` here, and a similar one restricts access; ${hint}`,
+      }
+    : {
+        code: restricts ? 'MisspeltRestriction' : 'UnknownField',
+        path,
+        message: `there is no field \`${shown}\` here, so it has no effect; ${hint}`,
+      };
+}
+
+function meant(name: string): string {
+  return `did you mean \`${name}\`?`;
+}
+
+/** Whether the finding is about an unknown field that is ignored when the object is served. */
+export function isIgnoredField(code: string): boolean {
+  return code === 'UnknownField' || code === 'MisspeltRestriction';
+}
+
+export function isUnknownField(code: string): boolean {
+  return isIgnoredField(code) || code === 'UnknownProtectingField';
+}
+
+/**
+ * Whether the field is a misspelling, which can be harmful: with `pathPrefx`, a path has no condition and matches
+ * everything.
+ */
+export function isMisspelt({ code, message }: Pick<Finding, 'code' | 'message'>): boolean {
+  return isIgnoredField(code) && message.endsWith('`?') && message.includes(' did you mean `');
+}
+
+/** Whether the finding is about a field that restricts access and is null. */
+export function isWithoutValue({ code, message }: Pick<Finding, 'code' | 'message'>): boolean {
+  return code === 'InvalidField' && message.endsWith(withoutValue);
+}
+
+/** Suggests `pathPrefix` for `prefix`: the only field here with this ending is more likely than one in another object. */
+function longerName({ fields }: ObjectShape, name: string): string | null {
+  const word = name.slice(0, 1).toUpperCase() + name.slice(1);
+  const [one, ...others] = Object.entries(fields).filter(([known]) => known.endsWith(word));
+  return one === undefined || others.length > 0 || metaOf(one[1]).protects ? null : one[0];
+}
+
+function sameLetters(a: string, b: string): boolean {
+  return a.toLowerCase() === b.toLowerCase();
+}
+
+interface Elsewhere {
+  readonly name: string;
+  readonly place: string;
+  readonly protects: boolean;
+  readonly restricts: boolean;
+}
+
+const elsewhereBySchema = new WeakMap<z.ZodType, ReadonlyMap<string, readonly Elsewhere[]>>();
+
+/** Fields with this name anywhere in the schema, case-insensitive. */
+function fieldsCalled(root: z.ZodType, name: string): readonly Elsewhere[] {
+  let fields = elsewhereBySchema.get(root);
+  if (fields === undefined) {
+    const found = new Map<string, Elsewhere[]>();
+    const restricting = new Set<string>();
+    for (const field of walkFields(root)) {
+      const above = field.path.slice(0, -field.name.length).replace(/\.$/, '');
+      const place = above === '' ? 'the top level' : `\`${above}\``;
+      const lower = field.name.toLowerCase();
+      const others = found.get(lower) ?? [];
+      const restricts = field.meta.restricts ?? restricting.has(above.replace(/(?:\[\]|\.\*)+$/, ''));
+      if (restricts) restricting.add(field.path);
+      others.push({ name: field.name, place, protects: field.meta.protects, restricts });
+      found.set(lower, others);
+    }
+    fields = found;
+    elsewhereBySchema.set(root, fields);
+  }
+  return fields.get(name.toLowerCase()) ?? [];
+}

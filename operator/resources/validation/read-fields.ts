@@ -1,0 +1,228 @@
+// Validates a value with a schema. Returns the findings of inspect.ts, and the issues of zod as messages with the field, its
+// value and the expected format.
+
+import { z } from 'zod';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { isSourced, openFormat, sourcedFormat } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { absenceOf, inactiveFields, metaOf, shapeOf, unwrap } from '#proxy/common/primitives/schema/shape.ts';
+import { showValue, type FieldPath, type Finding } from './finding.ts';
+import { inspect } from './inspect.ts';
+
+export interface ReadOptions {
+  /** Path of the value in its object. */
+  readonly at: FieldPath;
+  /** Schema of the whole object if `schema` is only a part, to find the right place of misplaced fields. */
+  readonly root?: z.ZodType;
+  /** Unsupported fields. Defaults to those marked in the schema. */
+  readonly inactive?: readonly { readonly path: string; readonly protects: boolean }[];
+}
+
+export interface Read<T> {
+  /** Null if a field is invalid. There may be errors even with a value, such as unsupported access restrictions. */
+  readonly value: T | null;
+  /** The input without unknown and empty fields. */
+  readonly cleaned: unknown;
+  readonly findings: readonly Finding[];
+}
+
+const inactiveBySchema = new WeakMap<z.ZodType, ReadonlyMap<string, boolean>>();
+
+export function readFields<S extends z.ZodType>(schema: S, value: unknown, options: ReadOptions): Read<z.infer<S>> {
+  const { at, root = schema } = options;
+  const inspected = inspect(schema, value, { at, root, inactive: inactiveOf(schema, options) });
+  const parsed = schema.safeParse(inspected.value);
+  if (parsed.success) return { value: parsed.data, cleaned: inspected.value, findings: inspected.findings };
+  const issues = wholeIssues(schema, inspected.value, parsed.error.issues);
+  const found = issues.map((issue) => issueFinding(schema, inspected.value, issue, options.at));
+  return { value: null, cleaned: inspected.value, findings: [...inspected.findings, ...found] };
+}
+
+/** Reports errors inside a reference once, on the field that contains it. */
+function wholeIssues(root: z.ZodType, value: unknown, issues: readonly Issue[]): Issue[] {
+  const told = new Set<string>();
+  return issues.flatMap((issue): Issue[] => {
+    const field = issue.path.findIndex((_, end) => isSourced(locate(root, value, issue.path.slice(0, end)).schema));
+    if (field === -1) return [issue];
+    const path = issue.path.slice(0, field);
+    const id = path.join('/');
+    if (told.has(id)) return [];
+    told.add(id);
+    return [{ code: 'invalid_union', errors: [], path, message: '' }];
+  });
+}
+
+function inactiveOf(schema: z.ZodType, options: ReadOptions): ReadonlyMap<string, boolean> {
+  if (options.inactive !== undefined) return asMap(options.inactive);
+  let known = inactiveBySchema.get(schema);
+  if (known === undefined) {
+    known = asMap(inactiveFields(schema));
+    inactiveBySchema.set(schema, known);
+  }
+  return known;
+}
+
+function asMap(fields: readonly { readonly path: string; readonly protects: boolean }[]): ReadonlyMap<string, boolean> {
+  return new Map(fields.map(({ path, protects }) => [path, protects]));
+}
+
+type Issue = z.core.$ZodIssue;
+
+function issueFinding(root: z.ZodType, value: unknown, issue: Issue, at: FieldPath): Finding {
+  const steps = issue.path.map((step) => (typeof step === 'number' ? step : String(step)));
+  const place = locate(root, value, issue.path);
+  const name = fieldName(steps.length === 0 ? at : steps);
+  const path = [...at, ...steps];
+  const say = (is: string, expected: string): Finding => ({
+    code: 'InvalidField',
+    path,
+    message: `\`${name}\` ${is}; expected ${expected}`,
+  });
+  if (issue.code === 'invalid_key') return say('is too long', 'a name of at most 1024 characters');
+  const shown = showValue(place.value, place.secret);
+  if (issue.code === 'custom') {
+    const maxEntries: unknown = issue.params?.['mostEntries'];
+    if (typeof maxEntries !== 'number') return say(shown, issue.message);
+    return say(`has ${Object.keys(place.value as object).length} entries`, `at most ${maxEntries}`);
+  }
+  if ((issue.code === 'too_big' || issue.code === 'too_small') && Array.isArray(place.value)) {
+    const maxEntries = issue.code === 'too_big' ? `at most ${issue.maximum}` : `at least ${issue.minimum}`;
+    return say(`has ${place.value.length} entries`, maxEntries);
+  }
+  if (issue.code === 'too_big' && typeof place.value === 'string') {
+    return say(`has ${place.value.length} characters`, `at most ${issue.maximum}`);
+  }
+  return say(shown, expectedForm(place.schema) + quotesHint(place) + bracketsHint(place) + enumHint(place));
+}
+
+/** The last name in the path, with its index: `paths[2]`. */
+function fieldName(steps: FieldPath): string {
+  let name = '';
+  for (const step of steps) name = typeof step === 'number' ? `${name}[${step}]` : step;
+  return name.slice(0, 128);
+}
+
+interface Located {
+  readonly schema: z.ZodType;
+  readonly value: unknown;
+  readonly secret: boolean;
+}
+
+function locate(root: z.ZodType, value: unknown, path: Issue['path']): Located {
+  let schema = root;
+  let current = value;
+  let secret = metaOf(schema).secret;
+  for (const each of path) {
+    const step = typeof each === 'number' ? each : String(each);
+    const shape = shapeOf(schema);
+    if (shape.type === 'object') schema = shape.fields[step] ?? z.unknown();
+    else if (shape.type === 'list') schema = shape.item;
+    else if (shape.type === 'map') schema = shape.value;
+    else if (shape.type === 'choice') schema = chosenField(shape, current, step);
+    else schema = z.unknown();
+    current = memberOf(current, step);
+    secret ||= metaOf(schema).secret;
+  }
+  return { schema, value: current, secret };
+}
+
+function chosenField(
+  shape: Extract<ReturnType<typeof shapeOf>, { type: 'choice' }>,
+  value: unknown,
+  step: string | number,
+): z.ZodType {
+  if (step === shape.key) return z.enum([...shape.options.keys()]);
+  const option = shape.options.get(String(memberOf(value, shape.key)));
+  const inner = option === undefined ? null : shapeOf(option);
+  return (inner?.type === 'object' ? inner.fields[step] : undefined) ?? z.unknown();
+}
+
+function memberOf(value: unknown, step: string | number): unknown {
+  if (typeof value !== 'object' || value === null || !Object.hasOwn(value, step)) return undefined;
+  return (value as Record<string | number, unknown>)[step];
+}
+
+const formats: Readonly<Record<string, string>> = {
+  duration: 'a duration such as `500ms`, `30s` or `1m30s`',
+  regexp: 'a regular expression in RE2 syntax',
+  base64: 'base64 text',
+  cidr: 'an IP address or network, such as `10.0.0.0/8`',
+  url: 'a URL',
+  [sourcedFormat]:
+    'a string, or `{valueFrom: …}` with one of `secretKeyRef: {name: …, key: …}`, `configMapKeyRef: {name: …, key: …}` and `file: …`',
+  [openFormat]:
+    'a string, or `{valueFrom: …}` with `configMapKeyRef: {name: …, key: …}` or `file: …`; it cannot come from a Secret, because others can see it',
+};
+
+/** The expected format, as the end of a sentence. */
+function expectedForm(schema: z.ZodType): string {
+  const format = formats[metaOf(schema).format];
+  if (format !== undefined) return format;
+  const bare = unwrap(schema);
+  if (bare instanceof z.ZodString) {
+    const least = (bare.minLength ?? 0) > 0 ? ' that is not empty' : '';
+    return `a string${least}`;
+  }
+  if (bare instanceof z.ZodNumber) {
+    const whole = bare.format === 'safeint' ? 'a whole number' : 'a number';
+    const { minValue, maxValue } = bare;
+    if (maxValue === null || maxValue >= Number.MAX_SAFE_INTEGER) {
+      return minValue === null || minValue <= Number.MIN_SAFE_INTEGER ? whole : `${whole} of at least ${minValue}`;
+    }
+    return `${whole} from ${minValue ?? 0} to ${maxValue}`;
+  }
+  if (bare instanceof z.ZodBoolean) return '`true` or `false`';
+  if (bare instanceof z.ZodEnum) return `one of ${quoted(activeOptions(schema, bare))}`;
+  if (bare instanceof z.ZodLiteral) {
+    return `${bare.values.size > 1 ? 'one of ' : ''}${quoted([...bare.values].map(String))}`;
+  }
+  if (bare instanceof z.ZodArray) return 'a list';
+  if (bare instanceof z.ZodObject) return mappingForm(bare);
+  if (bare instanceof z.ZodRecord || bare instanceof z.ZodDiscriminatedUnion) return 'a mapping';
+  if (bare instanceof z.ZodUnion) return (bare.options as z.ZodType[]).map(expectedForm).join(' or ');
+  return 'another value';
+}
+
+/** Lists the required fields, or else the optional ones, because users often write a plain value instead of a mapping. */
+function mappingForm({ shape }: z.ZodObject): string {
+  const names = Object.keys(shape);
+  const needed = names.filter((name) => !absenceOf(shape[name] as z.ZodType).optional);
+  if (needed.length > 0) return `a mapping such as \`{${needed.map((name) => `${name}: …`).join(', ')}}\``;
+  return names.length > 8 ? 'a mapping' : `a mapping of ${quoted(names)}`;
+}
+
+/** In YAML, `"80"` is a string and `80` a number. */
+function quotesHint({ schema, value }: Located): string {
+  const bare = unwrap(schema);
+  if (formats[metaOf(schema).format] !== undefined) return '';
+  if (bare instanceof z.ZodString && (typeof value === 'number' || typeof value === 'boolean')) {
+    return '; put it in quotes';
+  }
+  if (typeof value !== 'string') return '';
+  if (bare instanceof z.ZodLiteral) return bare.values.has(Number(value)) ? '; remove the quotes' : '';
+  const meant =
+    bare instanceof z.ZodNumber ? /^-?\d+(?:\.\d+)?$/ : bare instanceof z.ZodBoolean ? /^(?:true|false)$/ : null;
+  return meant?.test(value) === true ? '; remove the quotes' : '';
+}
+
+/** For a single value that would be a valid entry. */
+function bracketsHint({ schema, value }: Located): string {
+  const shape = shapeOf(schema);
+  if (shape.type !== 'list' || (typeof value !== 'string' && typeof value !== 'number')) return '';
+  return shape.item.safeParse(value).success ? '; put it in square brackets' : '';
+}
+
+function enumHint(place: Located): string {
+  const bare = unwrap(place.schema);
+  if (!(bare instanceof z.ZodEnum) || typeof place.value !== 'string') return '';
+  const near = nearest(place.value, activeOptions(place.schema, bare));
+  return near === null || near === '' ? '' : `; did you mean \`${near}\`?`;
+}
+
+function activeOptions(schema: z.ZodType, { options }: z.ZodEnum): string[] {
+  const { inactiveValues } = metaOf(schema);
+  return options.filter((option) => !inactiveValues.includes(option)).map(String);
+}
+
+function quoted(values: readonly string[]): string {
+  return values.map((value) => (value === '' ? '``' : `\`${value}\``)).join(', ');
+}

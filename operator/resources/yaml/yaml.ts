@@ -1,0 +1,190 @@
+// Parses YAML and JSON into plain values, one document at a time, so that a broken document does not affect the rest of
+// its file. This is the only entry point to the parser. Nesting is limited to 100 levels, aliases may not expand to
+// more than a file may hold, and a recursive alias is refused. Errors come with their line. documents.ts interprets the
+// documents.
+
+import {
+  CORE_SCHEMA,
+  dump,
+  loadAll,
+  mergeTag,
+  YAMLException,
+  DEFAULT_SCALAR_STYLE_RULES,
+  SCALAR_STYLE,
+  type ScalarStyleRule,
+} from 'js-yaml';
+import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
+import { pastedInto, toldOf, type Told } from './yaml-reasons.ts';
+
+export const maxFileBytes = 8 * 1024 * 1024;
+
+export interface YamlDocument {
+  /** The one-based line of its first content. */
+  readonly line: number;
+  readonly value: unknown;
+  readonly source: YamlSource;
+}
+
+/** The text between two `---` markers, starting at `line`. With `...`, it can hold several documents. */
+export interface YamlSource {
+  readonly text: string;
+  readonly line: number;
+  readonly index: number;
+}
+
+export interface YamlProblem {
+  readonly code: 'InvalidYaml' | 'FileTooLarge' | 'PastedCharacter';
+  readonly line: number;
+  readonly message: string;
+}
+
+/** A document's text, parsed. Equal texts give the same object, so a caller may keep it. */
+export type YamlPart =
+  /** `offset`: lines before its first content. */
+  | {
+      readonly values: readonly unknown[];
+      readonly offset: number;
+      readonly problem: null;
+      readonly doubt: YamlProblem | null;
+    }
+  | { readonly values: null; readonly problem: YamlProblem };
+
+export interface YamlText {
+  readonly documents: readonly YamlDocument[];
+  readonly problems: readonly YamlProblem[];
+  /** Text that parses but may not mean what was intended. */
+  readonly doubts: readonly YamlProblem[];
+  /** Keyed by text. Pass it to the next call, so that only changed parts are parsed again. */
+  readonly parts: ReadonlyMap<string, YamlPart>;
+}
+
+export function readYaml(text: string, known: ReadonlyMap<string, YamlPart> = new Map()): YamlText {
+  const documents: YamlDocument[] = [];
+  const problems: YamlProblem[] = [];
+  const doubts: YamlProblem[] = [];
+  const parts = new Map<string, YamlPart>();
+  for (const { text: source, line } of split(plainLines(text))) {
+    const part = known.get(source) ?? parts.get(source) ?? parsePart(source);
+    parts.set(source, part);
+    const placed = (problem: YamlProblem): YamlProblem => ({ ...problem, line: problem.line + line - 1 });
+    if (part.problem !== null) {
+      problems.push(placed(part.problem));
+      continue;
+    }
+    if (part.doubt !== null) doubts.push(placed(part.doubt));
+    for (const [index, value] of part.values.entries()) {
+      if (value !== null) documents.push({ line: line + part.offset, value, source: { text: source, line, index } });
+    }
+  }
+  return { documents, problems, doubts, parts };
+}
+
+/** The text of each document with its marker and comments. Joined, they are the whole text with LF line ends. */
+export function documentTexts(text: string): string[] {
+  return [...split(plainLines(text))].map((part) => part.text);
+}
+
+/** CR LF, CR and LF are equivalent line endings. Concatenated files can contain byte order marks in the middle. */
+function plainLines(text: string): string {
+  const lines = text.includes('\r') ? text.replace(/\r\n?/g, '\n') : text;
+  return lines.includes('\ufeff') ? lines.replace(/^\ufeff/gm, '') : lines;
+}
+
+/** The library leaves direction marks as they are, and only double quotes allow escapes. */
+const quoteControls: ScalarStyleRule = (layout) => {
+  const { value } = layout.node;
+  if (escapeControlsInLines(value) !== value) layout.style = SCALAR_STYLE.DOUBLE_QUOTED;
+};
+const scalarStyleRules = [...Object.values(DEFAULT_SCALAR_STYLE_RULES), quoteControls];
+
+/** Writes one human-readable document, without line folding, aliases or raw control characters. */
+export function writeYaml(value: unknown): string {
+  return escapeControlsInLines(dump(value, { lineWidth: -1, noRefs: true, scalarStyleRules }));
+}
+
+/** Splits at every line that begins with `---`. No scalar may contain such a line (YAML 1.2.2, 9.1.2). */
+function* split(text: string): Generator<{ text: string; line: number }> {
+  const marker = /^---(?=[ \t\n]|$)/gm;
+  let start = 0;
+  let line = 1;
+  for (let match = marker.exec(text); match !== null; match = marker.exec(text)) {
+    if (match.index > start) {
+      const part = text.slice(start, match.index);
+      if (!isDirectives(part)) {
+        yield { text: part, line };
+        line += newlines(part);
+        start = match.index;
+      }
+    }
+  }
+  if (start < text.length) yield { text: text.slice(start), line };
+}
+
+/** `%YAML 1.2` and comments precede the marker of the document that they belong to. */
+function isDirectives(part: string): boolean {
+  return part.startsWith('%') || /^(?:\s*(?:#[^\n]*)?\n)+%/.test(part.slice(0, 4096)) ? !/^[^%#\s]/m.test(part) : false;
+}
+
+function newlines(text: string): number {
+  let count = 0;
+  for (let at = text.indexOf('\n'); at !== -1; at = text.indexOf('\n', at + 1)) count++;
+  return count;
+}
+
+/** The number of leading lines that are empty, comments or bare markers. */
+function contentOffset(source: string): number {
+  let offset = 0;
+  for (const line of source.split('\n', 1000)) {
+    if (!/^(?:---)?\s*(?:#.*)?$/.test(line)) return offset;
+    offset++;
+  }
+  return 0;
+}
+
+function parsePart(source: string): YamlPart {
+  let values: unknown[];
+  try {
+    values = loadAll(source, { schema: CORE_SCHEMA.withTags(mergeTag), maxDepth: 100, maxAliases: 10_000 });
+  } catch (error) {
+    return { values: null, problem: { code: 'InvalidYaml', ...whatIsWrong(error, source) } };
+  }
+  const found = values.filter((value) => value !== null);
+  const problem = source.includes('*') ? expansionProblem(found) : null;
+  if (problem !== null) return { values: null, problem };
+  const { wrong, doubtful } = pastedInto(found, source);
+  if (wrong !== null) return { values: null, problem: { code: 'InvalidYaml', ...wrong } };
+  const doubt: YamlProblem | null = doubtful === null ? null : { code: 'PastedCharacter', ...doubtful };
+  return { values, offset: contentOffset(source), problem, doubt };
+}
+
+function whatIsWrong(error: unknown, source: string): Told {
+  if (error instanceof YAMLException) {
+    const reason = typeof error.reason === 'string' ? error.reason : 'not readable';
+    return toldOf(reason, (error.mark?.line ?? 0) + 1, source);
+  }
+  // The parser's documentation says to catch every error. A range error on hostile input is a finding, not a crash.
+  return { line: 1, message: error instanceof Error ? error.message : 'not readable' };
+}
+
+function expansionProblem(values: readonly unknown[]): YamlProblem | null {
+  const sizes = new Map<object, number>();
+  const size = (value: unknown): number => {
+    if (typeof value === 'string') return value.length + 2;
+    if (typeof value !== 'object' || value === null) return 4;
+    const known = sizes.get(value);
+    if (known !== undefined) return known;
+    sizes.set(value, Infinity); // met again below itself: an alias into itself has no end
+    let total = 2;
+    for (const [key, member] of Object.entries(value))
+      total += (Array.isArray(value) ? 1 : key.length + 3) + size(member);
+    sizes.set(value, total);
+    return total;
+  };
+  const total = values.reduce<number>((sum, value) => sum + size(value), 0);
+  if (total <= maxFileBytes) return null;
+  const message =
+    total === Infinity
+      ? 'an alias contains itself; write the value out'
+      : `the aliases expand to more than ${maxFileBytes / 1024 / 1024} MiB; write out what they repeat`;
+  return { code: 'FileTooLarge', line: 1, message };
+}

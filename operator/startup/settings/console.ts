@@ -1,0 +1,20 @@
+// The flag of the web console, for `easegress operator` and `easegress run`.
+
+import { isLoopback } from '#operator/admin/console/access/local-guard.ts';
+import type { FlagFault } from '#operator/extension.ts';
+import { optionalAddress, type Address } from '#proxy/common/process/optional-address.ts';
+
+export const consoleFields = {
+  console: optionalAddress(0, '127.0.0.1:9092').describe(
+    'port or address of the web console; without a value, a free port on loopback; default: off',
+  ),
+};
+
+/** Without a cluster, there is no way to authenticate a user on another machine. */
+export function consoleFault(settings: {
+  readonly kubernetes?: boolean;
+  readonly console: Address | null;
+}): FlagFault | null {
+  if (settings.kubernetes === true || settings.console === null || isLoopback(settings.console.host)) return null;
+  return { path: ['console'], message: 'a loopback address such as 127.0.0.1:9092; others need --kubernetes' };
+}

@@ -1,0 +1,499 @@
+// The catalogue of diagnostics: findings about objects, which are values and never exceptions. Each code has a title, a
+// cause and a remedy, from which the reference page is generated. The proxy uses the catalogue too, because its rejections
+// end up in the same conditions as findings of the operator.
+
+import { mqttDiagnostics } from './diagnostics/mqtt.ts';
+import { poolDiagnostics } from './diagnostics/pool.ts';
+import { portDiagnostics } from './diagnostics/port.ts';
+import { backendDiagnostics } from './diagnostics/backend.ts';
+import { filterDiagnostics } from './diagnostics/filter.ts';
+import { functionDiagnostics } from './diagnostics/function.ts';
+import { gatewayDiagnostics } from './diagnostics/gateway.ts';
+import { knativeDiagnostics } from './diagnostics/knative.ts';
+import { meshDiagnostics } from './diagnostics/mesh.ts';
+import { nginxDiagnostics } from './diagnostics/nginx.ts';
+import { protectionDiagnostics } from './diagnostics/protection.ts';
+import { resilienceDiagnostics } from './diagnostics/resilience.ts';
+import { tenancyDiagnostics } from './diagnostics/tenancy.ts';
+import { valueDiagnostics } from './diagnostics/value.ts';
+import type { Origin } from './units/units.ts';
+import { tracingDiagnostics } from './diagnostics/tracing.ts';
+
+export type Severity = 'error' | 'warning' | 'info';
+
+interface CatalogueEntry {
+  readonly severity: Severity;
+  readonly title: string;
+  readonly cause: string;
+  readonly remedy: string;
+}
+
+export const diagnosticCodes = {
+  // ── reading ──
+  InvalidYaml: {
+    severity: 'error',
+    title: 'Invalid YAML',
+    cause: 'The document is not valid YAML, has the same key twice, or was cut off.',
+    remedy:
+      'Correct the line that the message names. The last readable version of the file is served until the process restarts.',
+  },
+  ...valueDiagnostics,
+  ...tracingDiagnostics,
+  FileTooLarge: {
+    severity: 'error',
+    title: 'File too large',
+    cause: 'A manifest file is larger than 8 MiB, or becomes so once its aliases are expanded.',
+    remedy: 'Split the file, or write out what the aliases repeat.',
+  },
+  FileUnreadable: {
+    severity: 'error',
+    title: 'File cannot be read',
+    cause:
+      'The file is a link that points outside the folder, is not a regular file, or may not be read. Commands also report this when a path does not exist or a file contains no object.',
+    remedy: 'Put the file itself into the folder and let the process read it, or correct the path.',
+  },
+  NotAnObject: {
+    severity: 'error',
+    title: 'Not an object',
+    cause: 'The document is not a mapping with `kind` and a name.',
+    remedy: "Add `kind` and `metadata.name` (or Easegress's top-level `name`).",
+  },
+  UnknownKind: {
+    severity: 'error',
+    title: 'Unknown kind',
+    cause: 'There is no kind of this name.',
+    remedy:
+      'Use the kind that the message suggests. If the document is for another program, keep it in another folder.',
+  },
+  ForeignKind: {
+    severity: 'warning',
+    title: 'Kind belongs to another program',
+    cause:
+      'The document belongs to another API group, such as a Deployment next to its Ingress, or to an Easegress server and is not needed here. It is ignored.',
+    remedy: 'No action is needed. To avoid the warning, move the document to another folder.',
+  },
+  DuplicateObject: {
+    severity: 'error',
+    title: 'Duplicate object',
+    cause: 'Two documents have the same kind, namespace and name.',
+    remedy: 'Rename one of them. Until then the first one is used, in order of file name and position.',
+  },
+  InvalidName: {
+    severity: 'error',
+    title: 'Invalid name',
+    cause: 'The name is too long or has characters that are not allowed.',
+    remedy: 'Use at most 253 letters, digits, `-`, `_`, `.` and `~`.',
+  },
+  // ── fields ──
+  UnknownField: {
+    severity: 'warning',
+    title: 'Unknown field',
+    cause: 'There is no such field, so it has no effect.',
+    remedy: 'Use the field that the message suggests, or delete this one.',
+  },
+  UnknownProtectingField: {
+    severity: 'error',
+    title: 'Unknown field that may restrict access',
+    cause:
+      'There is no such field, but its name resembles one that restricts access. Ignoring it could allow more access than intended, so the object, rule or path is refused.',
+    remedy: 'Correct the spelling.',
+  },
+  InvalidField: {
+    severity: 'error',
+    title: 'Invalid value',
+    cause: 'The value has the wrong type or is outside the allowed range.',
+    remedy: 'Use a value that the message describes.',
+  },
+  AccessLogSettingIgnored: {
+    severity: 'warning',
+    title: 'Access log setting has no effect',
+    cause:
+      'A template of the access log has an unknown variable, or a setting of the log is invalid. Requests are served.',
+    remedy: 'Use a variable or value that the message describes.',
+  },
+  NotYetActive: {
+    severity: 'warning',
+    title: 'Field has no effect yet',
+    cause: 'The field is known from Easegress or Kubernetes, but this version does not implement it.',
+    remedy: 'Do not rely on the field. It may stay in the object.',
+  },
+  ProtectionNotActive: {
+    severity: 'error',
+    title: 'Access restriction is not supported yet',
+    cause:
+      'The field restricts access, and this version does not implement it. The object, rule or path is refused rather than served without protection.',
+    remedy:
+      'Use the alternative that the message names. Remove the field only if something else protects the same requests.',
+  },
+  EarlierVersionServed: {
+    severity: 'error',
+    title: 'Previous version is served',
+    cause: 'The last edit in a folder of manifests made an object invalid or its file unreadable, so it is refused.',
+    remedy:
+      'Correct the other errors of the object. Until then the version before the edit is served, but not after a restart. To stop serving it, delete the object.',
+  },
+  // ── certificates ──
+  CertificateInvalid: {
+    severity: 'error',
+    title: 'Certificate or key cannot be used',
+    cause:
+      'The text is not PEM, cannot be read, is encrypted, is weaker than OpenSSL accepts, or the key belongs to another certificate.',
+    remedy:
+      'Provide the certificate with its chain, and the unencrypted key that belongs to it. Until then proxies serve the previous certificate as long as it is valid.',
+  },
+  CertificateMissing: {
+    severity: 'warning',
+    title: 'No certificate for https',
+    cause:
+      '`https` is enabled, but no certificate is configured. Clients get the default certificate of the port, which they do not trust.',
+    remedy: 'Set `certificateRefs`, `certBase64` and `keyBase64`, or `certs` and `keys`.',
+  },
+  InlineKey: {
+    severity: 'warning',
+    title: 'Private key is in the object itself',
+    cause: 'Everyone who may read HTTPServers in the cluster can read the key.',
+    remedy:
+      'Put the certificate and its key into a Secret of type kubernetes.io/tls, and name it in `certificateRefs`.',
+  },
+  CertificateExpiring: {
+    severity: 'warning',
+    title: 'Certificate expires soon',
+    cause: 'The certificate is valid for less than 21 days.',
+    remedy: 'Renew it. Proxies use the new one without a restart.',
+  },
+  CertificateExpired: {
+    severity: 'warning',
+    title: 'Certificate is not valid now',
+    cause: 'The certificate has expired or is not valid yet. It is served, but clients reject it.',
+    remedy: 'Renew it, or correct the clock of the machine.',
+  },
+  TlsNotVerified: {
+    severity: 'warning',
+    title: 'Upstream certificates are not verified',
+    cause:
+      "Anyone between the gateway and the server can read and change requests. `insecureSkipVerify` is set, the server is a Service of an Ingress, or a file in Easegress's own format has no `mtls`.",
+    remedy:
+      'Set `mtls: {}` in the `Proxy`, without `insecureSkipVerify`. Add `rootCertBase64` if you use your own certificate authority.',
+  },
+  // ── pipelines ──
+  DuplicateFilter: {
+    severity: 'error',
+    title: 'Filter name is used twice',
+    cause: 'Two filters of a pipeline have the same name, or one is called END.',
+    remedy: 'Rename one of them.',
+  },
+  UnknownFilterKind: {
+    severity: 'error',
+    title: 'Unknown filter kind',
+    cause: 'There is no filter of this kind.',
+    remedy: 'Use the kind that the message suggests, or a stable kind from the table in `proxy/filters/README.md`.',
+  },
+  FilterNotYetActive: {
+    severity: 'error',
+    title: 'Filter kind is not supported yet',
+    cause:
+      'The kind is known from Easegress, but this version does not implement it. The pipeline is refused, because without the filter it might accept requests that the filter would reject.',
+    remedy:
+      'Use the kind that the message names, or let a server behind a `Proxy` do the work of the filter. Until then the paths answer 503.',
+  },
+  UnknownFlowFilter: {
+    severity: 'error',
+    title: 'Flow names an unknown filter',
+    cause: 'A node of `flow` names a filter that is not in `filters`.',
+    remedy: 'Name a filter of this pipeline, or END.',
+  },
+  UnknownResult: {
+    severity: 'error',
+    title: 'Jump on an unknown result',
+    cause: 'The filter has no such result.',
+    remedy: 'Use one of the results that the message lists.',
+  },
+  InvalidJumpTarget: {
+    severity: 'error',
+    title: 'Invalid jump target',
+    cause: 'The target does not exist, comes before the node, or is a name that two later nodes have.',
+    remedy: 'Name exactly one later node, or END.',
+  },
+  SharedNamespace: {
+    severity: 'error',
+    title: 'Two branches use the same namespace',
+    cause:
+      'Branches of `parallel` run at the same time, so each would overwrite the requests and responses of the other.',
+    remedy: 'Give the nodes of each branch a `namespace` of their own.',
+  },
+  InvalidPool: {
+    severity: 'error',
+    title: 'Invalid combination of pools',
+    cause:
+      'Exactly one pool must have no `filter`. Each pool needs servers or a Service. Either all servers of a pool have a weight, or none.',
+    remedy: 'Correct the pools as the message says.',
+  },
+  FilterRefNotFound: {
+    severity: 'error',
+    title: 'Filter object not found',
+    cause: '`filterRef` names a Filter that does not exist in this namespace or was refused.',
+    remedy: 'Create or correct the Filter, or correct the name.',
+  },
+  ...resilienceDiagnostics,
+  ...protectionDiagnostics,
+  // ── references ──
+  PipelineNotFound: {
+    severity: 'error',
+    title: 'Pipeline not found',
+    cause: 'A path names a pipeline that does not exist.',
+    remedy: 'Create the pipeline, or correct the name. Until then the path answers 503.',
+  },
+  PipelineInvalid: {
+    severity: 'error',
+    title: 'Pipeline is invalid',
+    cause: 'A path names a pipeline that was refused.',
+    remedy: 'Correct the errors of the pipeline. Until then the path answers 503.',
+  },
+  GlobalFilterNotFound: {
+    severity: 'error',
+    title: 'GlobalFilter not found',
+    cause: '`globalFilter` names an object that does not exist or was refused.',
+    remedy: 'Create or correct the GlobalFilter. Until then every path of the server answers 503.',
+  },
+  ...filterDiagnostics,
+  ServiceNotFound: {
+    severity: 'error',
+    title: 'Service not found',
+    cause: 'A pool names a Service that does not exist, or one of type ExternalName, which has no endpoints.',
+    remedy: 'Create the Service, or correct the name. Until then the pool answers 503.',
+  },
+  ServicePortNotFound: {
+    severity: 'error',
+    title: 'Service has no such port',
+    cause: 'The Service does not have the port that the pool names.',
+    remedy: 'Use one of the ports that the message lists.',
+  },
+  ServicePortRenamed: {
+    severity: 'warning',
+    title: 'Service port name does not match',
+    cause: 'The Service has no port with this name. Its only port is used instead, because it was probably renamed.',
+    remedy:
+      'Use the current name or the number of the port. If the Service gets a second port, the path will answer 503.',
+  },
+  ServerNameUnqualified: {
+    severity: 'warning',
+    title: 'Server name has no namespace',
+    cause: "Proxies look up a name such as `web` in their own namespace, not in the object's.",
+    remedy: 'Write `web.NAMESPACE.svc`, or name the Service in `service` of the pool.',
+  },
+  BackendProtocolUnclear: {
+    severity: 'warning',
+    title: 'Service may need TLS',
+    cause:
+      'The port of the Service is called `https` or has the number 443, but has no `appProtocol`. Proxies send plain HTTP, which a TLS server answers with an error.',
+    remedy:
+      'Set `appProtocol` of the port in the Service: `https` if it uses TLS, else `http`. `grpc`, `kubernetes.io/h2c`, `kubernetes.io/ws` and `kubernetes.io/wss` are supported as well.',
+  },
+  EndpointSliceUnusable: {
+    severity: 'warning',
+    title: 'EndpointSlices of the Service cannot be used',
+    cause:
+      'The Service has no `selector`, so its EndpointSlices are maintained by hand, and they do not match the Service.',
+    remedy:
+      'Give each EndpointSlice the label `kubernetes.io/service-name` with the name of the Service, IP addresses instead of names, and the port names of the Service. Until then the path answers 503.',
+  },
+  CrossNamespaceReference: {
+    severity: 'error',
+    title: 'Reference to another namespace is not granted',
+    cause: 'The object refers to an object in another namespace, and no ReferenceGrant there allows it.',
+    remedy: 'Create a ReferenceGrant in that namespace, or use an object of this one.',
+  },
+  BackendMissing: {
+    severity: 'error',
+    title: 'Path needs one backend',
+    cause: 'A path has neither `backend` nor `backendPool`, or both.',
+    remedy: 'Set exactly one of them.',
+  },
+  LiteralStar: {
+    severity: 'warning',
+    title: '`*` in a path is plain text',
+    cause: 'A path ends with `*`, which matches a literal `*`, not everything below the path.',
+    remedy: 'Remove the `*`, and use `pathPrefix` in an HTTPServer or `pathType: Prefix` in an Ingress.',
+  },
+  LiteralPattern: {
+    severity: 'warning',
+    title: 'Pattern is compared as plain text',
+    cause:
+      'A path or host looks like a regular expression or a template, in a field that takes plain text. No request matches it.',
+    remedy:
+      'In an Ingress, use the path without the pattern, with `pathType: Prefix` for everything below it. In an HTTPServer, use `pathRegexp` or `hostRegexp`.',
+  },
+  // ── ports and hosts ──
+  ...poolDiagnostics,
+  ...mqttDiagnostics,
+  ...tenancyDiagnostics,
+  ...knativeDiagnostics,
+  ...meshDiagnostics,
+  ...gatewayDiagnostics,
+  ...backendDiagnostics,
+  ...portDiagnostics,
+  HostConflict: {
+    severity: 'warning',
+    title: 'Host is used twice',
+    cause: 'Another object on the same port has the same host and takes precedence.',
+    remedy: 'Keep the host only in the object that is meant to serve it.',
+  },
+  // ── Ingress ──
+  IngressClassNotFound: {
+    severity: 'warning',
+    title: 'IngressClass does not exist',
+    cause:
+      'The Ingress names an IngressClass that does not exist. Only gateways that do not read IngressClasses can serve it, such as a release with `watchNamespaces`.',
+    remedy:
+      'To have it served here, use the class that the message names. For another controller, create its IngressClass.',
+  },
+  IngressClassConflict: {
+    severity: 'warning',
+    title: 'Two different classes',
+    cause:
+      '`ingressClassName` and the deprecated annotation `kubernetes.io/ingress.class` name different classes. The field is used.',
+    remedy: 'Delete the annotation.',
+  },
+  ParametersNotSupported: {
+    severity: 'error',
+    title: 'IngressClass has parameters',
+    cause:
+      'The IngressClass has `parameters`, which this controller does not read. They may restrict access, so no Ingress of the class is served.',
+    remedy:
+      'Use an IngressClass without `parameters`, and configure what they were for in the Ingresses or in the values of the chart.',
+  },
+  PathConflict: {
+    severity: 'warning',
+    title: 'Path is used twice',
+    cause:
+      'An older Ingress or route, or an earlier path of the same one, has the same host and match. That one is served.',
+    remedy: 'Keep the path only where it is meant to be served.',
+  },
+  AllPathsTaken: {
+    severity: 'warning',
+    title: 'All paths are taken by other Ingresses',
+    cause:
+      'Older Ingresses have all hosts and paths of this one, so no request reaches its backends. It takes over as soon as they are deleted. Until then its address is published 20 seconds later than that of other Ingresses.',
+    remedy: 'Delete the older Ingress that the message names, or use other hosts or paths.',
+  },
+  ChallengeNotAllowed: {
+    severity: 'warning',
+    title: 'Host of the challenge belongs to another namespace',
+    cause:
+      'The server that answers an ACME challenge gets a certificate for the host. This host belongs to objects of another namespace, so the challenge is not answered from here.',
+    remedy: 'Request the certificate in the namespace that has the host.',
+  },
+  ResourceBackendNotSupported: {
+    severity: 'error',
+    title: 'Backend is not a Service',
+    cause: 'The backend is a `resource`. Only Services are supported.',
+    remedy: 'Use a Service. Until then the path answers 503.',
+  },
+  ExternalNameRefused: {
+    severity: 'error',
+    title: 'Service points outside the cluster',
+    cause:
+      'The Service has type ExternalName. Anyone who may create Services could use it to reach servers that only the gateway can reach.',
+    remedy:
+      'Use a Service with endpoints. Until then the path answers 503. If everyone who may create Services is trusted, allow them with `externalNames` in the values of the chart.',
+  },
+  SecretNotFound: {
+    severity: 'error',
+    title: 'Secret not found',
+    cause: 'The object refers to a Secret that does not exist.',
+    remedy:
+      'Create the Secret, or correct the name. Until then proxies serve the previous certificate, or the default one if there was none.',
+  },
+  SecretPending: {
+    severity: 'warning',
+    title: 'Secret does not exist yet',
+    cause: 'According to the annotations of the Ingress, cert-manager creates this Secret, but it has not done so yet.',
+    remedy:
+      'Wait for cert-manager. If the Secret does not appear, `kubectl describe certificate` shows why. Until then clients get the default certificate.',
+  },
+  SecretInvalid: {
+    severity: 'error',
+    title: 'Secret cannot be used for TLS',
+    cause:
+      'The Secret has no `tls.crt` or `tls.key`, has another type, or its certificate and key do not belong together.',
+    remedy:
+      'Correct the Secret. Until then proxies serve the previous certificate, or the default one if there was none.',
+  },
+  CertificateNameMismatch: {
+    severity: 'warning',
+    title: 'Certificate is for other hosts',
+    cause: '`tls` lists a host that the certificate is not valid for. It is served, but clients reject it.',
+    remedy: 'Use a certificate that is valid for the host.',
+  },
+  ForeignAnnotation: {
+    severity: 'warning',
+    title: 'Annotation of another controller',
+    cause: 'The annotation is for another ingress controller and has no effect here.',
+    remedy:
+      'Delete it if no other controller needs it, or set `easegress.ingress.kubernetes.io/ignore-foreign: "true"`.',
+  },
+  ForeignProtection: {
+    severity: 'error',
+    title: 'Access restriction of another controller',
+    cause:
+      'The annotation restricts access under another ingress controller and has no effect here. The paths answer 503 rather than be open to everyone.',
+    remedy:
+      'Restrict access as the message says. Once the paths are protected, set `easegress.ingress.kubernetes.io/ignore-foreign: "true"`.',
+  },
+  ...nginxDiagnostics,
+  ...functionDiagnostics,
+  UnknownAnnotation: {
+    severity: 'warning',
+    title: 'Unknown annotation',
+    cause:
+      'The annotation begins with `easegress.ingress.kubernetes.io/`, but no such annotation exists. It has no effect.',
+    remedy: 'Use the annotation that the message suggests, or delete this one.',
+  },
+  InvalidAnnotation: {
+    severity: 'error',
+    title: 'Invalid annotation',
+    cause: 'The value of the annotation cannot be read.',
+    remedy: 'Use a value that the message describes. Until then the paths answer 503.',
+  },
+  // ── the proxy's verdict ──
+  UnsupportedByProxy: {
+    severity: 'error',
+    title: 'Proxy has an older version',
+    cause: 'The proxy does not support a feature that the object needs. It keeps the previous version of the object.',
+    remedy: 'Upgrade the proxy to the version of the operator.',
+  },
+  PortInUse: {
+    severity: 'error',
+    title: 'Port is in use',
+    cause: 'Another process listens on this port.',
+    remedy: 'Stop that process, or use another port. The proxy retries every 10 seconds.',
+  },
+  PortNotPermitted: {
+    severity: 'error',
+    title: 'Port is not permitted',
+    cause: 'The process may not listen on a port below 1024, or the address does not belong to this machine.',
+    remedy: 'Use a higher port or an address of this machine, or allow the process to listen there.',
+  },
+  BuildFailed: {
+    severity: 'error',
+    title: 'Proxy cannot use the object',
+    cause: 'The proxy cannot load the configuration that was compiled from the object. It keeps the previous version.',
+    remedy: 'Correct the problem that the message describes.',
+  },
+} as const satisfies Record<string, CatalogueEntry>;
+
+export type DiagnosticCode = keyof typeof diagnosticCodes;
+
+export interface Diagnostic {
+  readonly severity: Severity;
+  readonly code: DiagnosticCode;
+  readonly object: Origin;
+  /** Field, as `spec.rules[0].paths[2].backend`; `` for the object as a whole. */
+  readonly path: string;
+  /** One sentence that names the value and what is expected. Never contains a secret. */
+  readonly message: string;
+}
+
+export function diagnostic(code: DiagnosticCode, object: Origin, path: string, message: string): Diagnostic {
+  return { severity: diagnosticCodes[code].severity, code, object, path, message };
+}

@@ -1,0 +1,199 @@
+// State that a whole fleet shares. Every proxy reports its own part of a topic, a map of keys to values. Operators
+// merge the parts, and each proxy gets the result. A topic defines how two values of a key are merged, and the maximum
+// number of shared keys. Above that limit, the busiest keys are kept.
+//
+// Any report may be lost or late. Consumers keep the last result and never treat silence as zero.
+
+import { z } from 'zod';
+import { budgetUse, joinUses, maxSharedBudgets, rankOfUse, type BudgetUse } from './budget-use.ts';
+import {
+  demand,
+  heartbeatKey,
+  joinDemand,
+  laterDemand,
+  rankOfDemand,
+  silentAfterMs,
+  type Demand,
+} from './function-demand.ts';
+import { joinStates, maxStates, reportedState, type ReportedState } from './live-state.ts';
+import { maxReportBytes } from '../messages.ts';
+import { dataMessage, joinMessages, type DataMessage } from './shared-data.ts';
+
+/** Milliseconds between two reports of a topic, and between two results. */
+export const fleetIntervalMs = 5_000;
+/** The same for topics that are `fast`. */
+export const fastIntervalMs = 200;
+
+interface Merge<V> {
+  readonly value: z.ZodType<V>;
+  readonly join: (a: V, b: V, key: string) => V;
+  /** Keys with a higher rank are kept first. */
+  readonly rank: (value: V, key: string) => number;
+  /** The value after `ms` milliseconds have passed. */
+  readonly later: (value: V, ms: number, key: string) => V;
+}
+
+const same = <V>(value: V): V => value;
+const number = z.number().nonnegative();
+const maxMembers = 100;
+const maxCharacters = 512;
+const text = z.string().max(maxCharacters);
+const dated = z.object({ value: z.union([z.number(), text]), ageMs: number });
+
+export const merges = {
+  sum: { value: number, join: (a, b) => a + b, rank: same, later: same } satisfies Merge<number>,
+  max: { value: number, join: (a, b) => Math.max(a, b), rank: same, later: same } satisfies Merge<number>,
+  /** The value that was set last. Ages are sent instead of timestamps, because clocks differ. */
+  newest: {
+    value: dated,
+    join: (a, b) => (a.ageMs <= b.ageMs ? a : b),
+    rank: ({ ageMs }) => -ageMs,
+    later: ({ value, ageMs }, ms) => ({ value, ageMs: ageMs + ms }),
+  } satisfies Merge<z.infer<typeof dated>>,
+  /** All members that any proxy has, sorted. */
+  set: {
+    value: z.array(text).max(maxMembers),
+    join: (a, b) => [...new Set([...a, ...b])].toSorted().slice(0, maxMembers),
+    rank: (members) => members.length,
+    later: same,
+  } satisfies Merge<string[]>,
+  /** Counts the proxies that are in the same state. */
+  state: {
+    value: reportedState,
+    join: joinStates,
+    rank: ({ degraded }) => Number(degraded),
+    later: same,
+  } satisfies Merge<ReportedState>,
+  budget: { value: budgetUse, join: joinUses, rank: rankOfUse, later: same } satisfies Merge<BudgetUse>,
+  demand: { value: demand, join: joinDemand, rank: rankOfDemand, later: laterDemand } satisfies Merge<Demand>,
+  data: { value: dataMessage, join: joinMessages, rank: ({ turn }) => -turn, later: same } satisfies Merge<DataMessage>,
+} as const;
+
+export interface FleetTopic {
+  readonly merge: keyof typeof merges;
+  readonly maxKeys: number;
+  /** The result is not returned to proxies. */
+  readonly operatorsOnly?: true;
+  /** Proxies only report such a topic while they need it. */
+  readonly fast?: true;
+  /**
+   * The leader acts on this topic. Only the leader gets the result, a new leader has it immediately, and senders that
+   * have left still count for a while.
+   */
+  readonly forLeader?: true;
+  /** Data threads get the result, and each other's parts. */
+  readonly forThreads?: true;
+  /** Whether a report is passed on at once, instead of in the next round. Only for fast topics. */
+  readonly isUrgent?: (values: FleetValues) => boolean;
+}
+
+export const fleetTopics = {
+  /** Requests in the last minute, by listener. */
+  requests: { merge: 'sum', maxKeys: 1_000 },
+  /** See live-state.ts. */
+  states: { merge: 'state', maxKeys: maxStates, operatorsOnly: true },
+  /** See budget-use.ts. */
+  limits: { merge: 'budget', maxKeys: maxSharedBudgets, fast: true },
+  /** See function-demand.ts. */
+  functions: { merge: 'demand', maxKeys: 1_000, fast: true, forLeader: true, isUrgent: hasWaiting },
+  /** `namespace/function/id` of asynchronous calls that clients have just cancelled. */
+  cancels: { merge: 'max', maxKeys: 500, fast: true, forThreads: true },
+  /** See shared-data.ts. */
+  data: { merge: 'data', maxKeys: 1_000, fast: true },
+  /** Workers by `namespace/revision`. Only runners report it. */
+  runners: { merge: 'sum', maxKeys: 1_000, operatorsOnly: true },
+} as const satisfies Record<string, FleetTopic>;
+export type TopicName = keyof typeof fleetTopics;
+
+export type FleetValues = Readonly<Record<string, unknown>>;
+
+/** The merged reports of several proxies. */
+export interface FleetState {
+  readonly values: FleetValues;
+  /** The number of contributing proxies. */
+  readonly proxies: number;
+}
+
+export function isTopic(name: string): name is TopicName {
+  return Object.hasOwn(fleetTopics, name);
+}
+
+export function isFast(topic: TopicName): boolean {
+  return 'fast' in fleetTopics[topic];
+}
+
+/** Returns null if the payload is not valid for the topic. */
+export function readValues({ merge }: FleetTopic, payload: unknown): FleetValues | null {
+  return recordOf(merge).safeParse(payload).data ?? null;
+}
+
+const records = new Map<keyof typeof merges, z.ZodType<FleetValues>>();
+
+function recordOf(merge: keyof typeof merges): z.ZodType<FleetValues> {
+  const record = records.get(merge) ?? z.record(text, merges[merge].value);
+  records.set(merge, record);
+  return record;
+}
+
+interface Part {
+  /** As readValues() returned them. */
+  readonly values: FleetValues;
+  /** Milliseconds since the values arrived. */
+  readonly ageMs: number;
+}
+
+export interface Merged {
+  readonly values: FleetValues;
+  /** The number of keys dropped because they exceed the topic's limit. */
+  readonly dropped: number;
+}
+
+export function mergeValues({ merge, maxKeys }: FleetTopic, parts: Iterable<Part>): Merged {
+  // Each value was validated by the schema of this same merge.
+  const { join, rank, later } = merges[merge] as unknown as Merge<unknown>;
+  const joined = new Map<string, unknown>();
+  for (const { values, ageMs } of parts) {
+    for (const [key, value] of Object.entries(values)) {
+      const now = later(value, ageMs, key);
+      joined.set(key, joined.has(key) ? join(joined.get(key), now, key) : now);
+    }
+  }
+  const busiest = [...joined].toSorted(([keyA, a], [keyB, b]) => rank(b, keyB) - rank(a, keyA)).slice(0, maxKeys);
+  const kept = withinBytes(busiest);
+  return { values: Object.fromEntries(kept), dropped: joined.size - kept.length };
+}
+
+/** Whether the values are at the limit, so that keys may have been dropped along the way. */
+export function isFull({ maxKeys }: FleetTopic, values: FleetValues): boolean {
+  return Object.keys(values).length >= maxKeys || Buffer.byteLength(JSON.stringify(values)) > maxReportBytes - 2048;
+}
+
+export interface FleetDemand {
+  /** By `demandKey()`. */
+  readonly revisions: ReadonlyMap<string, Demand>;
+  /** No contributing proxy is silent and no key was dropped, so unlisted revisions are idle on those proxies. */
+  readonly isComplete: boolean;
+}
+
+/** `values`: a result of the topic `functions`. */
+export function demandOf(values: FleetValues): FleetDemand {
+  // Results contain only values that their topic's schema has validated.
+  const revisions = new Map(Object.entries(values as Readonly<Record<string, Demand>>));
+  const ageMs = revisions.get(heartbeatKey)?.idleMs ?? Number.POSITIVE_INFINITY;
+  revisions.delete(heartbeatKey);
+  return { revisions, isComplete: ageMs < silentAfterMs && !isFull(fleetTopics.functions, values) };
+}
+
+function hasWaiting(values: Readonly<Record<string, unknown>>): boolean {
+  return Object.values(values as Readonly<Record<string, Demand>>).some(({ waiting }) => waiting > 0);
+}
+
+/** Returns as many entries as fit into a report. */
+function withinBytes<T>(entries: readonly (readonly [string, T])[]): readonly (readonly [string, T])[] {
+  let left = maxReportBytes - 2;
+  const fitting = entries.findIndex(([key, value]) => {
+    left -= Buffer.byteLength(JSON.stringify(key)) + Buffer.byteLength(JSON.stringify(value)) + 2;
+    return left < 0;
+  });
+  return fitting === -1 ? entries : entries.slice(0, fitting);
+}

@@ -1,0 +1,34 @@
+// What the policies of an upstream count, shown as `easegress_upstream_events_total`. Each event has a cell, 40 at most.
+
+import type { UpstreamContent } from '../units/units.ts';
+
+export const upstreamEvents = [
+  'retry',
+  'retry_succeeded',
+  'retry_attempts_exhausted',
+  'retry_budget_exhausted',
+  'retry_not_repeatable',
+  'breaker_opened',
+  'breaker_closed',
+  'breaker_rejected',
+  'time_limit_exceeded',
+  'redirect_followed',
+  'rate_limit_refused',
+  'rate_limit_delayed',
+  'rate_limit_crowded',
+] as const;
+
+export type UpstreamEvent = (typeof upstreamEvents)[number];
+
+/** Only upstreams with one of these fields get counters. */
+export const countingFields: readonly (keyof UpstreamContent)[] = [
+  'retry',
+  'breaker',
+  'timeLimit',
+  'rate',
+  'redirects',
+];
+
+export function upstreamEventSeries(unit: string): string {
+  return `events/${unit}`;
+}

@@ -1,0 +1,51 @@
+import { describe, expect, it } from 'vitest';
+import { ManyMap } from './many-map.ts';
+import { shareTexts, SharedTexts, SharedValues } from './text/shared-texts.ts';
+
+describe('a multimap', () => {
+  it('holds each member once and forgets a key with its last member', () => {
+    const map = new ManyMap();
+    map.add('a', 'x');
+    map.add('a', 'x');
+    map.add('a', 'y');
+    map.add('a', 'y');
+    map.add('b', 'z');
+    expect(map.of('a')).toEqual(['x', 'y']);
+    map.remove('a', 'x');
+    expect(map.of('a')).toEqual(['y']);
+    map.remove('a', 'x');
+    expect([map.has('a'), map.of('a')]).toEqual([true, ['y']]);
+    map.remove('a', 'y');
+    map.remove('none', 'y');
+    expect([map.has('a'), map.of('a'), map.of('b')]).toEqual([false, [], ['z']]);
+  });
+});
+
+describe('interning', () => {
+  it('returns one object for equal values, up to the capacity of the table', () => {
+    const values = new SharedValues<{ readonly n: number }>(2);
+    const first = values.shared({ n: 1 });
+    expect(values.shared({ n: 1 })).toBe(first);
+    values.shared({ n: 2 });
+    values.shared({ n: 3 });
+    const later = values.shared({ n: 1 });
+    expect(later).toEqual({ n: 1 });
+    expect(later).not.toBe(first);
+  });
+
+  it('replaces equal strings without changing the value', () => {
+    const value = {
+      name: 'abc',
+      list: ['abc', 1, null, { '': 'abc', deep: [true, 'ab', 'de\u0000'] }],
+      none: undefined,
+    };
+    const texts = new SharedTexts();
+    expect(shareTexts(structuredClone(value), texts)).toEqual(value);
+    expect(shareTexts('other', texts)).toBe('other');
+  });
+
+  it('returns the first of equal strings', () => {
+    const texts = new SharedTexts(1);
+    expect([texts.shared('a'), texts.shared('b'), texts.shared('a')]).toEqual(['a', 'b', 'a']);
+  });
+});

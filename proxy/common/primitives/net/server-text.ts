@@ -1,0 +1,42 @@
+// Finds filter fields that name a server which the filter contacts directly, as a URL or a host. They are marked with
+// `.meta({ server: true })`. Servers in pools need no mark.
+
+import type { z } from 'zod';
+import { metaOf, shapeOf } from '../schema/shape.ts';
+
+export interface ServerUse {
+  readonly path: readonly (string | number)[];
+  /** In lower case, without port and brackets. */
+  readonly host: string;
+}
+
+export function serversIn(schema: z.ZodType, value: unknown, path: ServerUse['path'] = []): ServerUse[] {
+  if (typeof value === 'string') return metaOf(schema).server && value !== '' ? [{ path, host: hostIn(value) }] : [];
+  if (typeof value !== 'object' || value === null) return [];
+  const shape = shapeOf(schema);
+  switch (shape.type) {
+    case 'object':
+      return Object.entries(shape.fields).flatMap(([name, field]) =>
+        Object.hasOwn(value, name) ? serversIn(field, (value as Record<string, unknown>)[name], [...path, name]) : [],
+      );
+    case 'list':
+      return Array.isArray(value) ? value.flatMap((item, i) => serversIn(shape.item, item, [...path, i])) : [];
+    case 'map':
+      return Object.entries(value).flatMap(([key, member]) => serversIn(shape.value, member, [...path, key]));
+    case 'choice': {
+      const option = shape.options.get(String((value as Record<string, unknown>)[shape.key]));
+      return option === undefined ? [] : serversIn(option, value, path);
+    }
+    case 'leaf':
+      return [];
+    default:
+      return shape satisfies never;
+  }
+}
+
+/** The host of a URL, of `host:port`, or of a bare host. */
+function hostIn(text: string): string {
+  const [, named = text] = /^(\[.*\]|[^:]*):\d+$/.exec(text) ?? [];
+  const host = text.includes('://') ? (URL.parse(text)?.hostname ?? text) : named || 'localhost';
+  return host.toLowerCase().replace(/^\[(.*)\]$/, '$1');
+}

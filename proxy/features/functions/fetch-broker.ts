@@ -1,0 +1,165 @@
+// Sends the requests of one worker's `fetch`. The worker has no network of its own, so every connection of a function is
+// made here and passes the connect policy. Connections belong to the worker and close with it.
+
+import { Agent as HttpAgent, request as requestPlainly, type ClientRequest, type IncomingMessage } from 'node:http';
+import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body } from '#proxy/protocols/exchange/exchange.ts';
+import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
+import { Outbound } from '#proxy/upstream/outbound.ts';
+import type { WorkerBodies } from './bodies.ts';
+import type { FetchMessage, ToWorker } from './worker/messages.ts';
+
+const maxOpen = 4096;
+/** Shorter than the five seconds after which Node's servers and Apache close an idle connection. */
+const idleConnections = { keepAlive: true, maxFreeSockets: 32, timeout: 4000 };
+/** These headers describe the connection or the framing, which the function does not control. */
+const notForwarded =
+  /^(connection|content-length|expect|host|keep-alive|proxy-connection|te|trailer|transfer-encoding|upgrade)$/;
+const withoutBody: ReadonlySet<number> = new Set([204, 205, 304]);
+
+export interface BrokerDeps {
+  readonly policy: ConnectPolicy;
+  /** Inside the cluster, only the Services of this namespace can be reached; null = no restriction. */
+  readonly confinedTo: string | null;
+  /** The timeout for one request, including reading its response. */
+  readonly timeout: () => number;
+  readonly bodies: WorkerBodies;
+  readonly post: (message: ToWorker) => void;
+}
+
+export class FetchBroker implements Disposable {
+  private readonly deps: BrokerDeps;
+  private readonly open = new Map<number, ClientRequest>();
+  private readonly agents = { plain: new HttpAgent(idleConnections), secure: new HttpsAgent(idleConnections) };
+
+  constructor(deps: BrokerDeps) {
+    this.deps = deps;
+  }
+
+  send(message: FetchMessage): void {
+    const { id, body } = message;
+    const source = body === true ? this.deps.bodies.take(id, message.length) : body;
+    try {
+      this.follow(message, this.requestOf(message), source);
+    } catch (error) {
+      this.fail(id, error);
+    }
+  }
+
+  abort(id: number): void {
+    this.open.get(id)?.destroy(new Error('aborted'));
+  }
+
+  [Symbol.dispose](): void {
+    for (const id of this.open.keys()) this.abort(id);
+    this.agents.plain.destroy();
+    this.agents.secure.destroy();
+  }
+
+  private requestOf({ method, url: text, headers: fields, body, length }: FetchMessage): ClientRequest {
+    if (this.open.size >= maxOpen) throw new Error(`${maxOpen} requests are open; read or cancel their responses`);
+    const url = new URL(text);
+    const isSecure = url.protocol === 'https:';
+    if (!isSecure && url.protocol !== 'http:') throw new Error(`${url.protocol} is not supported; use http: or https:`);
+    const { host, outbound } = this.routeTo(url.hostname);
+    outbound.checkHost(url.hostname);
+    const headers: Record<string, string> = { accept: '*/*', 'user-agent': 'easegress' };
+    for (let i = 0; i + 1 < fields.length; i += 2) {
+      const name = String(fields[i]).toLowerCase();
+      if (!notForwarded.test(name)) headers[name] = String(fields[i + 1]);
+    }
+    const bytes = body === true ? length : (body?.length ?? 0);
+    if (bytes === -1) headers['transfer-encoding'] = 'chunked';
+    else if (body !== null || (method !== 'GET' && method !== 'HEAD')) headers['content-length'] = String(bytes);
+    return (isSecure ? requestSecurely : requestPlainly)(url, {
+      method,
+      headers,
+      agent: isSecure ? this.agents.secure : this.agents.plain,
+      lookup: (_name, options, done) => outbound.lookup(host, options, done),
+    });
+  }
+
+  /** Short names are qualified here, because the resolver's search list would also find them in other domains. */
+  private routeTo(name: string): { readonly host: string; readonly outbound: Outbound } {
+    const { policy, confinedTo } = this.deps;
+    if (confinedTo === null) return { host: name, outbound: new Outbound(policy) };
+    const own = ownService(name, confinedTo);
+    return { host: own ?? name, outbound: new Outbound(policy, new Set(own === null ? [] : [own])) };
+  }
+
+  private follow({ id, method }: FetchMessage, request: ClientRequest, source: Body | Uint8Array | null): void {
+    const { bodies, post, timeout } = this.deps;
+    this.open.set(id, request);
+    const timer = setTimeout(() => request.destroy(new Error('the time limit of the function is over')), timeout());
+    let answered = false;
+    request.on('error', (error) => {
+      if (!answered) this.fail(id, error);
+      else bodies.close(id, error.message);
+      answered = true;
+    });
+    request.on('close', () => {
+      clearTimeout(timer);
+      this.open.delete(id);
+      if (!answered) this.fail(id, new Error('the connection closed without a response'));
+    });
+    request.on('response', (response) => {
+      const { statusCode: status = 0, statusMessage: statusText = '', rawHeaders: headers } = response;
+      if (status > 599) return void request.destroy(new Error(`the status ${status} is invalid`));
+      answered = true;
+      const empty = method === 'HEAD' || withoutBody.has(status);
+      // Node's parser refuses a response that has both this header and a transfer coding.
+      const stated = Number(response.headers['content-length']);
+      const length = Number.isSafeInteger(stated) ? stated : -1;
+      post({ type: 'fetched', id, answer: { status, statusText, headers, body: empty ? null : true, length } });
+      if (empty) response.resume();
+      else bodies.push(id, bodyOf(response));
+    });
+    if (source === null || source instanceof Uint8Array) request.end(source);
+    else upload(source, request);
+  }
+
+  private fail(id: number, error: unknown): void {
+    // With several addresses, Node reports one error for each.
+    const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
+    const { message, code = '' } = first as NodeJS.ErrnoException;
+    this.deps.bodies.close(id, 'the request has failed');
+    this.deps.post({ type: 'fetchFailed', id, message, code });
+  }
+}
+
+/** The name to resolve, if `name` stands for a Service of the namespace or one of its Pods. */
+export function ownService(name: string, namespace: string): string | null {
+  if (/^[a-z][a-z\d-]*$/.test(name) && name !== 'localhost') return `${name}.${namespace}.svc`;
+  const [, service, stated] =
+    /^((?:[a-z\d-]+\.)?[a-z\d-]+)\.([a-z\d-]+)\.svc(?:\.cluster\.local\.?)?$/.exec(name) ?? [];
+  if (service !== undefined) return stated === namespace ? name : null;
+  const [first = '', second, ...more] = name.split('.');
+  return second === namespace && more.length === 0 ? `${first}.${namespace}.svc` : null;
+}
+
+function upload(source: Body, request: ClientRequest): void {
+  request.on('drain', () => source.resume());
+  request.on('close', () => source.cancel(null));
+  source.start({
+    chunk(data) {
+      if (!request.write(data)) source.pause();
+    },
+    end: () => void request.end(),
+    error: (cause) => void request.destroy(cause),
+  });
+}
+
+function bodyOf(response: IncomingMessage): Body {
+  return {
+    length: -1,
+    start(sink) {
+      response.on('data', (data: Buffer) => sink.chunk(data));
+      response.on('end', () => sink.end(null));
+      response.on('error', (error) => sink.error(new ProxyError('UpstreamReset', error.message)));
+    },
+    pause: () => void response.pause(),
+    resume: () => void response.resume(),
+    cancel: () => void response.destroy(),
+  };
+}

@@ -1,0 +1,153 @@
+// The composition root of `easegress runner`, the process that runs inline functions.
+//
+//   operator ═ function units ═▶ functions ─▶ revision ─▶ workers, under `--permission`
+//   proxies  ═ HTTP ═══════════▶ listener ─┘                 └─ fetch ─▶ connect policy
+
+import { readFile } from 'node:fs/promises';
+import { setTimeout as delay } from 'node:timers/promises';
+import { operatorName } from '#proxy/common/contract/messages.ts';
+import { connectionLimits, requestHeadLimits } from '#proxy/protocols/http/limits.ts';
+import { openListener, type Listener } from '#proxy/listeners/listener.ts';
+import { startAdmin } from '#proxy/common/process/admin.ts';
+import { build } from '#proxy/common/process/build.ts';
+import { logFaults } from '#proxy/common/process/faults.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { createLogger } from '#proxy/common/process/logger.ts';
+import { createMetrics } from '#proxy/common/process/metrics/metrics.ts';
+import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
+import type { ProxySelf } from '#proxy/runtime/sources/stream-conversation.ts';
+import type { UnitSource } from '#proxy/runtime/sources/source.ts';
+import { streamSource } from '#proxy/runtime/sources/stream.ts';
+import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts';
+import { Functions } from './functions.ts';
+import { registerRunnerMetrics } from './metrics.ts';
+import { parentLog, parentSource } from './parent-source.ts';
+import { workerModules } from './program.ts';
+import type { RunnerSettings } from './settings.ts';
+import { Workers } from './workers.ts';
+
+/** EX_TEMPFAIL of sysexits.h: whoever started the runner should start it again. */
+const restartCode = 75;
+const restartDeadlineMs = 1000;
+const exitMs = 5000;
+
+export interface RunnerOptions {
+  readonly log: Log;
+  /** Gets the port that proxies call. */
+  readonly source: (port: number) => UnitSource;
+  /** See workers.ts. */
+  readonly restart: () => void;
+}
+
+export interface Runner extends AsyncDisposable {
+  readonly port: number;
+  readonly adminPort: number;
+  /** Accepts calls for `graceMs`, then lets them finish, with their `waitUntil`, for `deadlineMs`. */
+  drain(graceMs: number, deadlineMs: number): Promise<void>;
+}
+
+/** Resolves once the runner is listening, without waiting for the operator. */
+export async function startRunner(settings: RunnerSettings, options: RunnerOptions): Promise<Runner> {
+  await using run = new AsyncDisposableStack();
+  const { log, restart } = options;
+  const policy = connectPolicyOf(settings);
+  const workers = new Workers({ ...settings, modules: workerModules(), policy, log, restart });
+  const functions = run.use(new Functions(workers));
+  const metrics = createMetrics(log);
+  registerRunnerMetrics(metrics, functions);
+  let closed = false;
+  const notReady = (): string | null =>
+    closed ? 'shutting down' : functions.synced ? null : 'the functions have not been loaded yet';
+  const admin = run.use(await startAdmin({ address: settings.admin, debugPort: null, metrics, log, notReady }));
+  const listener = await listen(settings, functions);
+  run.defer(() => listener.close());
+  await run.use(options.source(listener.port)).start(functions);
+  if (!process.allowedNodeEnvironmentFlags.has('--allow-net')) {
+    log.warn({ node: process.versions.node }, 'this Node.js cannot deny workers the network; use Node.js 26');
+  }
+  log.info({ runner: settings.name, port: listener.port, admin: admin.port, build }, 'runner has started');
+  const parts = run.move();
+  return {
+    port: listener.port,
+    adminPort: admin.port,
+    async drain(graceMs, deadlineMs) {
+      await delay(graceMs);
+      closed = true;
+      const until = performance.now() + deadlineMs;
+      await listener.drain(0, deadlineMs);
+      while (workers.busy && performance.now() < until) await delay(50);
+    },
+    [Symbol.asyncDispose]: () => parts.disposeAsync(),
+  };
+}
+
+/** `easegress runner`: from start to signal. Returns the exit code. */
+export async function runRunner(settings: RunnerSettings): Promise<number> {
+  using shutdown = onShutdown(() => process.exit(1));
+  const isChild = settings.operator.length === 0 && process.send !== undefined;
+  const log = isChild ? parentLog : createLogger({ level: settings.logLevel, format: settings.logFormat });
+  using _faults = settings.logFormat === 'json' && !isChild ? logFaults(log, () => process.exit(1)) : null;
+  using _reopen = onReopen(() => {});
+  const self: ProxySelf = { name: settings.name, build, unitKinds: ['function'], filterKinds: [] };
+  const ending = Promise.withResolvers<{ graceMs: number; deadlineMs: number; code: number }>();
+  const remote = isChild ? null : operatorSource(settings, self, log);
+  const orphaned = (): void => ending.resolve({ graceMs: 0, deadlineMs: restartDeadlineMs, code: 0 });
+  shutdown.signal.addEventListener('abort', () => {
+    ending.resolve({ graceMs: isChild ? 0 : settings.grace, deadlineMs: settings.deadline, code: 0 });
+  });
+  await using runner = await startRunner(settings, {
+    log,
+    source: (port) => remote ?? parentSource({ host: settings.listen.host, port, self, log, orphaned }),
+    restart: () => ending.resolve({ graceMs: 0, deadlineMs: restartDeadlineMs, code: restartCode }),
+  });
+  const { graceMs, deadlineMs, code } = await ending.promise;
+  log.info({ graceMs, deadlineMs }, 'runner is shutting down');
+  await runner.drain(graceMs, deadlineMs);
+  setTimeout(endAtOnce, exitMs).unref();
+  return code;
+}
+
+/** Node waits for its threads before it exits, even in `process.exit()`. */
+function endAtOnce(): void {
+  process.kill(process.pid, 'SIGKILL');
+  // The first process of a container does not get its own signals.
+  process.abort();
+}
+
+/** The proxies have already applied their listeners' limits, so no limit here is stricter. */
+function listen({ listen: { host, port } }: RunnerSettings, functions: Functions): Promise<Listener> {
+  return openListener({
+    content: {
+      audience: '',
+      address: host,
+      port,
+      placement: 'one',
+      protocol: 'http',
+      keepAlive: true,
+      // Proxies close idle connections much earlier, so no request races with a closing connection.
+      keepAliveTimeout: 15 * 60_000,
+      maxConnections: 20_000,
+    },
+    handler: functions.handle,
+    limits: { ...connectionLimits, ...requestHeadLimits(2000), minBodyRate: 0 },
+    reusePort: false,
+    connections: new Int32Array(2),
+  });
+}
+
+function operatorSource({ operator, tokenFile, ca, caFile }: RunnerSettings, self: ProxySelf, log: Log): UnitSource {
+  if (operator.length === 0 || tokenFile === '' || (ca === '' && caFile === '')) {
+    throw new SettingsError(
+      '--operator, --token-file and --ca-file are required; `easegress run` starts its own runner',
+    );
+  }
+  return streamSource({
+    addresses: operator,
+    serverName: operatorName,
+    readCa: async () => (ca === '' ? readFile(caFile, 'utf8') : ca),
+    readToken: () => readFile(tokenFile, 'utf8'),
+    self,
+    log,
+  });
+}

@@ -1,0 +1,105 @@
+// All workers of a runner, and their shared limits: the number of workers and the memory of the process. When the
+// process grows, each worker's heap and buffers are measured, and a worker above its limit is terminated. If the
+// process stays above its limit, or V8 cannot stop a thread, the process has to restart.
+
+import { setFlagsFromString } from 'node:v8';
+import type { Log, LogFields } from '#proxy/common/process/log.ts';
+import { FunctionWorker, type WorkerOptions, type WorkerOwner } from './function-worker.ts';
+
+/** Growth of the process after which the workers are checked. */
+const stepBytes = 16 * 1024 * 1024;
+const checkEveryMs = 5000;
+/** Time for terminated workers to release their memory. */
+const overForMs = 1000;
+const stoppedWithinMs = 10_000;
+
+export interface WorkersOptions extends WorkerOptions {
+  readonly log: Log;
+  readonly maxWorkers: number;
+  /** Bytes of resident memory. */
+  readonly memory: number;
+  /** Called once, when only restarting the process can help. */
+  readonly restart: () => void;
+}
+
+export class Workers {
+  readonly log: Log;
+  private readonly options: WorkersOptions;
+  private readonly all = new Set<FunctionWorker>();
+  /** Ended workers whose threads may still run, and since when. */
+  private readonly stopping = new Map<FunctionWorker, number>();
+  private restarting = false;
+  private checked = { bytes: 0, at: 0 };
+  private overSince: number | null = null;
+
+  constructor(options: WorkersOptions) {
+    this.options = options;
+    this.log = options.log;
+    // The heap size only reflects a function's usage if little of it is garbage.
+    setFlagsFromString('--heap-growing-percent=40');
+    setFlagsFromString('--initial-old-space-size=16');
+    // With loop unrolling, V8 14 can optimise away a loop's interrupt check, as in `for (;;) new Array(1000).fill(0)`.
+    // Nothing can stop or measure such a thread.
+    setFlagsFromString('--no-turboshaft-loop-unrolling');
+  }
+
+  get hasRoom(): boolean {
+    return this.all.size < this.options.maxWorkers;
+  }
+
+  /** Whether any worker still has a call. */
+  get busy(): boolean {
+    return [...this.all].some(({ load }) => load > 0);
+  }
+
+  /** Ends the workers that have been idle longest. False if too few are idle. */
+  makeRoom(): boolean {
+    if (this.hasRoom) return true;
+    for (const worker of this.idle().toSorted((a, b) => a.usedAt - b.usedAt)) if (!this.hasRoom) worker.retire();
+    return this.hasRoom;
+  }
+
+  start(owner: WorkerOwner): FunctionWorker {
+    const worker = new FunctionWorker(owner, this.options);
+    this.all.add(worker);
+    return worker;
+  }
+
+  forget(worker: FunctionWorker): void {
+    this.all.delete(worker);
+    this.stopping.set(worker, performance.now());
+  }
+
+  /** Called ten times a second. */
+  look(now: number): void {
+    for (const [worker, since] of this.stopping) {
+      if (!worker.running) this.stopping.delete(worker);
+      else if (now - since >= stoppedWithinMs) this.restart({}, 'a worker cannot be stopped, so the runner restarts');
+    }
+    const bytes = process.memoryUsage.rss();
+    if (bytes >= this.checked.bytes + stepBytes || now - this.checked.at >= checkEveryMs) {
+      this.checked = { bytes, at: now };
+      for (const worker of this.all) void worker.checkMemory();
+    }
+    this.checked.bytes = Math.min(this.checked.bytes, bytes);
+    this.overSince = bytes > this.options.memory ? (this.overSince ?? now) : null;
+    if (this.overSince === null || now - this.overSince < overForMs) return;
+    const fields = { bytes, bound: Math.round(this.options.memory) };
+    this.restart(fields, 'runner exceeds its memory bound and restarts; give it more memory, or its functions less');
+  }
+
+  endAll(): void {
+    for (const worker of this.all) worker.end('idle', '');
+  }
+
+  private restart(fields: LogFields, message: string): void {
+    if (this.restarting) return;
+    this.restarting = true;
+    this.log.error(fields, message);
+    this.options.restart();
+  }
+
+  private idle(): FunctionWorker[] {
+    return [...this.all].filter(({ state, load }) => state === 'ready' && load === 0);
+  }
+}

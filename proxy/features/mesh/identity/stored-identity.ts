@@ -1,0 +1,48 @@
+// Stores the certificate and key of a process in its state folder, so that it can serve after a restart while no
+// operator is reachable.
+
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { authorityFault, readKeyPair } from '#proxy/common/primitives/crypto/key-pair.ts';
+
+const storedIdentity = z.object({
+  /** A digest of the settings that it was issued for. */
+  owner: z.string(),
+  certificate: z.string(),
+  key: z.string(),
+  roots: z.string(),
+  operatorCa: z.string(),
+  /** Milliseconds since 1970, on the clock of this process. */
+  renewAt: z.number(),
+  expiresAt: z.number(),
+});
+export type StoredIdentity = z.infer<typeof storedIdentity>;
+
+const fileName = 'mesh-identity.json';
+
+/**
+ * Null if there is no stored identity, or if it is damaged or has another owner. The process then requests a new one.
+ */
+export async function loadIdentity(dir: string, owner: string): Promise<StoredIdentity | null> {
+  if (dir === '') return null;
+  try {
+    const stored = storedIdentity.parse(JSON.parse(await readFile(join(dir, fileName), 'utf8')));
+    return stored.owner === owner && isUsable(stored) ? stored : null;
+  } catch {
+    return null;
+  }
+}
+
+export async function saveIdentity(dir: string, identity: StoredIdentity): Promise<void> {
+  if (dir === '') return;
+  const file = join(dir, fileName);
+  await mkdir(dir, { recursive: true, mode: 0o700 });
+  await writeFile(`${file}.new`, JSON.stringify(identity), { mode: 0o600 });
+  await rename(`${file}.new`, file);
+}
+
+/** Without roots, OpenSSL would trust the public CAs. */
+export function isUsable({ certificate, key, roots }: StoredIdentity): boolean {
+  return !('part' in readKeyPair(certificate, key)) && roots !== '' && authorityFault(roots) === null;
+}

@@ -1,0 +1,192 @@
+// The composition root of `easegress sidecar`: a proxy without data threads, for one instance of a service.
+//
+//   application ─▶ outgoing ─▶ ═══ other sidecars ═══ ─▶ incoming ─▶ application
+//   operator ═ view of the service ═▶ own units ─▶ runtime          alive probe ─▶ announcement ═▶ operator
+
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { instanceTopic, sidecarListener, type SidecarSide } from '#proxy/common/contract/sidecar.ts';
+import { openIdentity } from '#proxy/features/mesh/identity/open-identity.ts';
+import { IdentityKeeper } from '../identity/identity-keeper.ts';
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import { logFaults } from '#proxy/common/process/faults.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { createLogger } from '#proxy/common/process/logger.ts';
+import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
+import { trimAfterStart, trimAtRest, trimHeap } from '#proxy/common/process/trim.ts';
+import type { MainPart, MainContext } from '#proxy/runtime/feature.ts';
+import type { Runtime } from '#proxy/runtime/main/runtime.ts';
+import { startProxyWith, type Proxy } from '#proxy/runtime/start-proxy.ts';
+import { compileWhenBusy, keepHeapsSmall } from '#proxy/runtime/threads/engine-flags.ts';
+import { Announcer } from './announcer.ts';
+import { CallMetrics } from './call-metrics.ts';
+import { withConnect } from './connect.ts';
+import { incomingFailures, outgoingFailures } from './failures.ts';
+import { Registration, unlessWithdrawn, withdrawals } from './registration.ts';
+import { openRegistry } from './registry/open.ts';
+import { byServicePort } from './registry/ports.ts';
+import type { Relayed } from './registry/service-port.ts';
+import { byServiceHeader, withoutServiceHeader } from './service-header.ts';
+import type { SidecarSettings } from './settings.ts';
+import { SidecarSink } from './sink.ts';
+
+const trimAfterMs = 3000;
+
+export interface Sidecar extends Proxy {
+  readonly identity: IdentityKeeper;
+  /** The port of a listener; null while the sidecar does not listen there. */
+  portOf(side: SidecarSide): number | null;
+  /** The port of the emulated registry. Null if it is off. */
+  readonly registryPort: number | null;
+  /** How many calls it has served. */
+  calls(): number;
+  /** Why it cannot serve yet, or null. */
+  notReady(): string | null;
+}
+
+/** Resolves without waiting for the operator. */
+export async function startSidecar(settings: SidecarSettings, log: Log): Promise<Sidecar> {
+  await using run = new AsyncDisposableStack();
+  const service = { namespace: settings.namespace, name: settings.service };
+  const sink = new SidecarSink(settings);
+  const outgoing = sidecarListener(service, 'outgoing');
+  const calls = new CallMetrics(service);
+  const relayed: Relayed = new Map();
+  const registration = new Registration(service.name);
+  const withdrawn = (): string | null => registration.withdrawal && withdrawals[registration.withdrawal];
+  let uncertified = (): string | null => null;
+  const keeper = Promise.withResolvers<IdentityKeeper>();
+  const startIdentity = async (context: MainContext): Promise<MainPart> => {
+    const opened = await openIdentity(context, { member: service, stateDir: settings.stateDir });
+    keeper.resolve(opened.keeper);
+    return opened.part;
+  };
+  const proxy = run.use(
+    await startProxyWith(
+      { ...settings, stateDir: unitsFolder(settings) },
+      {
+        log,
+        features: [{ start: startIdentity }],
+        hooks: {
+          observer: calls,
+          around(listener, next, hosts) {
+            if (listener !== outgoing) return unlessWithdrawn(registration, withoutServiceHeader(next));
+            // The port of a service wins over the header, which may come from a client of the application.
+            return byServiceHeader(
+              byServicePort(
+                relayed,
+                withConnect((host) => hosts.choose(host) !== null, next),
+              ),
+            );
+          },
+          failuresOf: (listener) =>
+            listener === outgoing ? outgoingFailures(service, () => uncertified()) : incomingFailures(service),
+        },
+        sink: (runtime) => sink.before(runtime),
+        notReady: (runtime) => unserved(runtime, settings) ?? withdrawn(),
+      },
+    ),
+  );
+  const { runtime } = proxy;
+  const identity = await keeper.promise;
+  uncertified = () => identity.notReady();
+  proxy.metrics.collect((format) => calls.render(format));
+  const portOf = (side: SidecarSide): number | null => runtime.addressOf(sidecarListener(service, side))?.port ?? null;
+  const notReady = (): string | null => runtime.notReady() ?? unserved(runtime, settings) ?? identity.notReady();
+
+  const registry = run.use(await openRegistry(settings, proxy, { relayed, registration }));
+  const announcer =
+    settings.inPod || settings.port === 0
+      ? null
+      : run.use(
+          new Announcer(settings, {
+            port: () => ((unserved(runtime, settings) ?? identity.notReady()) === null ? portOf('incoming') : null),
+            send: (report) => sink.fleet.report?.(instanceTopic, report) ?? false,
+            isWithdrawn: () => withdrawn() !== null,
+            log,
+          }),
+        );
+  registration.onChange = () => {
+    const reason = withdrawn();
+    if (reason === null) log.info({}, 'the application has registered again, so it gets calls');
+    else log.info({ reason }, 'the application gets no calls until it registers again');
+    announcer?.changed();
+  };
+  let wasReady = false;
+  const tell = (): void => {
+    announcer?.tell();
+    const isReady = notReady() === null;
+    if (isReady && !wasReady) {
+      const ports = { outgoing: portOf('outgoing'), incoming: portOf('incoming') };
+      log.info({ service: `${service.namespace}/${service.name}`, ...ports }, 'the sidecar is ready');
+    }
+    wasReady = isReady;
+  };
+  void identity.certified.then(tell);
+  let told: string | null = null;
+  sink.onChange(() => {
+    tell();
+    registry?.refresh();
+    const reason = runtime.notReady() === null ? unserved(runtime, settings) : null;
+    if (reason !== null && reason !== told) log.warn({ reason }, 'the sidecar is not ready');
+    told = reason;
+  });
+
+  const parts = run.move();
+  return {
+    ...proxy,
+    identity,
+    portOf,
+    registryPort: registry?.port ?? null,
+    calls: () => calls.total,
+    notReady,
+    drain() {
+      announcer?.leave();
+      return proxy.drain();
+    },
+    [Symbol.asyncDispose]: () => parts.disposeAsync(),
+  };
+}
+
+/** Runs `easegress sidecar` until a signal shuts it down cleanly. */
+export async function runSidecar(settings: SidecarSettings): Promise<void> {
+  using shutdown = onShutdown(() => process.exit(1));
+  const log = createLogger({ level: settings.logLevel, format: settings.logFormat });
+  using _faults = settings.logFormat === 'json' ? logFaults(log, () => process.exit(1)) : null;
+  keepHeapsSmall();
+  await using sidecar = await startSidecar(settings, log);
+  trimAfterStart();
+  using _reopen = onReopen(() => sidecar.runtime.threads.post({ type: 'reopenLog' }));
+  // The first view and the key leave garbage, which an idle process would keep.
+  void sidecar.identity.certified.then(() => setTimeout(trimHeap, trimAfterMs).unref());
+  using _trimming = trimAtRest();
+  compileWhenBusy(() => sidecar.calls());
+  if (!shutdown.signal.aborted) await once(shutdown.signal, 'abort');
+  log.info({ graceMs: settings.grace, deadlineMs: settings.deadline }, 'sidecar is shutting down');
+  await sidecar.drain();
+}
+
+function unserved(runtime: Runtime, { namespace, service: name }: SidecarSettings): string | null {
+  for (const side of ['outgoing', 'incoming'] as const) {
+    const listener = sidecarListener({ namespace, name }, side);
+    if (runtime.addressOf(listener) !== null) continue;
+    const [refusal] = runtime.units.rejected.get(listener)?.rejection.diagnostics ?? [];
+    if (refusal !== undefined) return `cannot listen at --${side}: ${refusal.message}`;
+    return `no ServiceMesh has the service ${namespace}/${name}; add it, or correct --service and --namespace`;
+  }
+  return null;
+}
+
+/** Units on disk have the flags filled in, so they cannot be reused after a start with different flags. */
+function unitsFolder({
+  stateDir,
+  namespace,
+  service,
+  incoming,
+  outgoing,
+  applicationHost,
+  port,
+}: SidecarSettings): string {
+  const flags = JSON.stringify([namespace, service, incoming, outgoing, applicationHost, port]);
+  return stateDir === '' ? '' : join(stateDir, `units-${sha256(flags).toString('hex', 0, 6)}`);
+}

@@ -1,0 +1,157 @@
+// Every flag and environment variable of `easegress sidecar`. Flags shared with the proxy have the same meaning.
+
+import { isIP } from 'node:net';
+import { homedir, hostname } from 'node:os';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { sidecarPorts } from '#proxy/common/contract/sidecar.ts';
+import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
+import { readSettings, SettingsError } from '#proxy/common/process/flags.ts';
+import { accessLogFlags } from '#proxy/telemetry/access-log/access-log-settings.ts';
+import { addressField, listField, numberField, proxySettingsSchema, readProxySettings } from '#proxy/settings.ts';
+import type { ProxySettings } from '#proxy/settings.ts';
+import { tracingFlags } from '#proxy/telemetry/tracing/settings.ts';
+
+/** Nacos clients add this to their configured port. */
+export const nacosGrpcOffset = 1000;
+
+const { shape } = proxySettingsSchema;
+const dnsLabel = z
+  .string()
+  .regex(/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/, 'up to 63 lower-case letters, digits and hyphens');
+const ipAddress = z.string().refine((text) => isIP(text) !== 0, 'an IP address');
+/** Where `easegress operator --files` writes its token and CA by default. */
+const operatorFolder = join(homedir(), '.local', 'state', 'easegress', 'operator');
+
+const labelsField = listField()
+  .refine(
+    (pairs) => pairs.length <= 64 && pairs.every((pair) => /^[\w./-]{1,317}=[\w.-]{0,63}$/.test(pair.trim())),
+    'up to 64 labels such as version=v2,zone=a',
+  )
+  .transform((pairs) => Object.fromEntries(pairs.map((pair) => pair.trim().split('='))) as Record<string, string>);
+
+const ownFlags = {
+  service: z
+    .string('required: the name of the service, as in --service orders')
+    .pipe(dnsLabel)
+    .describe('name of the service in the mesh'),
+  namespace: dnsLabel.prefault('default').describe('namespace of the service'),
+  port: numberField(0, 65_535)
+    .prefault('0')
+    .describe('port of the application; 0: it only makes calls, and takes none'),
+  applicationHost: ipAddress.prefault('127.0.0.1').describe('IP address of the application'),
+  incoming: addressField.prefault(`:${sidecarPorts.incoming}`).describe('address at which other sidecars call'),
+  outgoing: addressField
+    .prefault(`127.0.0.1:${sidecarPorts.outgoing}`)
+    .describe('address at which the application calls other services; whoever reaches it acts as the service'),
+  registry: z
+    .string()
+    .refine(
+      (text) => text === 'off' || Number(/^127\.0\.0\.1:(\d+)$/.exec(text)?.[1]) <= 65_535 - nacosGrpcOffset,
+      `off, or 127.0.0.1 and a port up to ${65_535 - nacosGrpcOffset}, such as 127.0.0.1:${sidecarPorts.registry}`,
+    )
+    .optional()
+    .describe(
+      `address at which it emulates Eureka, Consul and Nacos, or off; default: 127.0.0.1:${sidecarPorts.registry} in a Pod, else off`,
+    ),
+  labels: labelsField
+    .default({})
+    .describe('outside Kubernetes: labels of the instance for canaries, as version=v2,zone=a'),
+  advertise: ipAddress
+    .optional()
+    .describe('outside Kubernetes: IP address for other sidecars; default: the one from which it reaches the operator'),
+  aliveProbe: z
+    .string()
+    .refine((text) => /^(\/[!-~]*)?$/.test(text), 'a path such as /health')
+    .default('')
+    .describe('outside Kubernetes: path at which the application answers 200; default: its port accepts connections'),
+  heartbeat: z
+    .string()
+    .transform((text) => Math.round(parseDuration(text) ?? 0))
+    .refine((ms) => ms >= 10 && ms <= 600_000, 'a duration from 10ms to 10m')
+    .prefault('5s')
+    .describe('outside Kubernetes: time between alive probes'),
+};
+
+const proxyFlags = {
+  name: z.string().min(1).max(253).default(hostname).describe('name of the instance in logs; default: the host name'),
+  operator: listField().prefault('127.0.0.1:9443').describe('addresses of the operator as host:port, comma-separated'),
+  tokenFile: z
+    .string()
+    .prefault(join(operatorFolder, 'token'))
+    .describe('file with the token that authenticates the sidecar to the operator'),
+  caFile: z
+    .string()
+    .prefault(join(operatorFolder, 'ca.pem'))
+    .describe('file with the certificate authorities to verify the operator with'),
+  ca: shape.ca,
+  stateDir: shape.stateDir,
+  admin: addressField.prefault(`:${sidecarPorts.admin}`).describe('address of /healthz, /readyz and /metrics'),
+  debugPort: shape.debugPort,
+  ...accessLogFlags,
+  logLevel: shape.logLevel,
+  logFormat: shape.logFormat,
+  memoryBudget: shape.memoryBudget,
+  upstreamIdle: shape.upstreamIdle,
+  withdrawnIdle: shape.withdrawnIdle,
+  tunnelIdle: shape.tunnelIdle,
+  restrictUpstreams: shape.restrictUpstreams,
+  allowUpstreams: shape.allowUpstreams,
+  refuseUpstreams: shape.refuseUpstreams,
+  clusterNetworks: shape.clusterNetworks,
+  grace: shape.grace,
+  deadline: shape.deadline,
+  ...tracingFlags.shape,
+  tracingServiceName: z.string().min(1, 'a name').optional().describe('name in traces; default: that of --service'),
+  maxSeries: shape.maxSeries,
+};
+
+export const sidecarSettingsSchema = z.strictObject({ ...ownFlags, ...proxyFlags });
+
+export type SidecarSettings = ProxySettings &
+  z.infer<typeof sidecarSettingsSchema> & {
+    /** Kubernetes knows the instances of a service, so the sidecar announces nothing. */
+    readonly inPod: boolean;
+    /** The port of --registry. Null if it is off. */
+    readonly registryPort: number | null;
+    readonly isShared: boolean;
+  };
+
+export function readSidecarSettings(
+  argv: readonly string[],
+  env: Readonly<Record<string, string | undefined>>,
+): SidecarSettings {
+  const stated = readSettings(sidecarSettingsSchema, argv, env);
+  const { KUBERNETES_SERVICE_HOST } = env;
+  const usual = readProxySettings([], { KUBERNETES_SERVICE_HOST });
+  for (const side of ['incoming', 'outgoing', 'admin'] as const) {
+    if (stated.port === 0 || stated.port !== stated[side].port) continue;
+    throw new SettingsError(`--port ${stated.port} is also the port of --${side}; give one of them another port`);
+  }
+  // Sidecars outside Kubernetes share their machine's ports, so they only bind these on request.
+  const { registry = KUBERNETES_SERVICE_HOST === undefined ? 'off' : `127.0.0.1:${sidecarPorts.registry}` } = stated;
+  const registryPort = registry === 'off' ? null : addressField.parse(registry).port;
+  if (registryPort !== null && registryPort !== 0 && [0, nacosGrpcOffset].includes(stated.port - registryPort)) {
+    throw new SettingsError(`--port ${stated.port} is also a port of --registry; give one of them another port`);
+  }
+  const { tracingServiceName = stated.service } = stated;
+  const resource = { 'service.name': tracingServiceName, 'service.namespace': stated.namespace };
+  return {
+    ...usual,
+    ...stated,
+    tracingServiceName,
+    otel: { resource, unused: [], mistakes: [] },
+    inPod: KUBERNETES_SERVICE_HOST !== undefined,
+    registryPort,
+    threads: 0,
+    // The application is one client.
+    memoryShare: 100,
+    // It replaces a direct connection, so forwarding headers and request IDs pass through.
+    trustedPeers: ['0.0.0.0/0', '::/0'],
+    // The pipelines of the services that it calls are written by other people.
+    isShared: true,
+    fileRoots: [],
+    allowUpstreams: [...stated.allowUpstreams, stated.applicationHost],
+    refuseUpstreams: [...stated.refuseUpstreams, ...usual.refuseUpstreams],
+  };
+}

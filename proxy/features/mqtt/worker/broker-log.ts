@@ -1,0 +1,61 @@
+// Logs which clients of an MQTT broker have trouble. MQTT 3 has no way to tell a client why it was disconnected, so
+// this is often the only place to find out. User names are left out, because some devices send their token there.
+
+import type { Incident } from '../broker-types.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+
+const periodMs = 60_000;
+/** Per reason and period. Each client appears once, so one that keeps failing does not hide the others. */
+const maxClients = 10;
+const maxTextLength = 256;
+
+const messages: Readonly<Record<Incident['kind'], string>> = {
+  connect: 'refused an MQTT client',
+  publish: 'refused an MQTT message',
+  subscribe: 'refused a change of MQTT subscriptions',
+  close: 'disconnected an MQTT client',
+};
+
+const fullQueueMessages = {
+  refused:
+    'MQTT messages are refused because the queue of this session is full; end the session, or change the limits in `sessions`',
+  missed:
+    'an absent MQTT subscriber misses messages because the queue of this session is full; end the session, or change the limits in `sessions`',
+} as const;
+
+export class BrokerLog {
+  private readonly log: Log;
+  private readonly object: string;
+  private readonly now: () => number;
+  private readonly logged = new Map<string, Set<string>>();
+  private periodStart = Number.NEGATIVE_INFINITY;
+
+  constructor(log: Log, object: string, now: () => number) {
+    this.log = log;
+    this.object = object;
+    this.now = now;
+  }
+
+  incident({ kind, reason, detail, clientId, address, topic }: Incident): void {
+    if (!this.isNew(`${kind} ${reason}`, clientId ?? address)) return;
+    const texts = { clientId: clientId?.slice(0, maxTextLength), topic: topic?.slice(0, maxTextLength) };
+    this.log.info({ object: this.object, ...texts, address, reason, detail }, messages[kind]);
+  }
+
+  fullQueue(clientId: string, outcome: keyof typeof fullQueueMessages): void {
+    if (!this.isNew(outcome, clientId)) return;
+    this.log.warn({ object: this.object, clientId: clientId.slice(0, maxTextLength) }, fullQueueMessages[outcome]);
+  }
+
+  private isNew(reason: string, client: string): boolean {
+    const now = this.now();
+    if (now - this.periodStart >= periodMs) {
+      this.periodStart = now;
+      this.logged.clear();
+    }
+    const clients = this.logged.get(reason) ?? new Set();
+    if (clients.size >= maxClients || clients.has(client)) return false;
+    this.logged.set(reason, clients.add(client));
+    return true;
+  }
+}

@@ -1,0 +1,137 @@
+// One running MQTTProxy: its broker, its store and its pipelines. brokers.ts loads this file when it first needs a broker.
+
+import { isIPv6 } from 'node:net';
+import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts';
+import { createBroker } from '../broker.ts';
+import { defaultBrokerSettings } from '../broker-settings.ts';
+import type { Broker, BrokerSettings, PacketHooks, Verdict } from '../broker-types.ts';
+import { packetHooks } from '../packet-pipelines.ts';
+import { MemoryStore } from '../store/memory-store.ts';
+import type { DropReason, Store, StoreOptions } from '../store/store.ts';
+import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
+import type { Outbound } from '#proxy/upstream/outbound.ts';
+import { BrokerLog } from './broker-log.ts';
+
+export interface RunningDeps {
+  readonly log: Log;
+  readonly outbound: Outbound;
+  readonly slot: (pipeline: string) => PipelineSlot<PipelineInstance>;
+}
+
+type OpenStore = (options: StoreOptions) => Store & { readonly fault?: string | undefined };
+
+/** Minimum interval between log lines about errors, which clients may be able to repeat. */
+const quietMs = 10_000;
+
+/** Loads what the service needs. The returned function takes the object's `namespace/name` and starts the broker. */
+export async function starter(service: BrokerService): Promise<(object: string, deps: RunningDeps) => RunningBroker> {
+  if (service.redis === undefined) {
+    return (object, deps) => new RunningBroker(object, service, deps, (options) => new MemoryStore(options));
+  }
+  const { openRedisStore } = await import('../redis/redis-store.ts');
+  const { host, port, outside, ...access } = service.redis;
+  const server = { ...access, address: `${isIPv6(host) ? `[${host}]` : host}:${port}` };
+  return (object, deps) => {
+    const outbound = outside === true ? deps.outbound.within([]) : deps.outbound;
+    const open: OpenStore = (options) => openRedisStore({ ...options, server, object, outbound, log: deps.log });
+    return new RunningBroker(object, service, deps, open);
+  };
+}
+
+export class RunningBroker {
+  readonly broker: Broker;
+  readonly store: ReturnType<OpenStore>;
+  /** Whether other proxies use the same store. */
+  readonly shared: boolean;
+  readonly storeDrops: Record<DropReason, number> = { queueFull: 0, expired: 0, tooLarge: 0, sessionEnded: 0 };
+  private readonly object: string;
+  private readonly deps: RunningDeps;
+  private readonly redis: BrokerService['redis'];
+  private loggedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(object: string, service: BrokerService, deps: RunningDeps, openStore: OpenStore) {
+    this.object = `MQTTProxy ${object}`;
+    this.deps = deps;
+    this.redis = service.redis;
+    this.shared = service.redis !== undefined;
+    const log = new BrokerLog(deps.log, this.object, () => performance.now());
+    this.store = openStore({
+      limits: service.limits,
+      onWill: (message, client) => this.broker.publishWill(message, client),
+      onDrop: (reason, count) => void (this.storeDrops[reason] += count),
+      onFullQueue: (clientId, outcome) => log.fullQueue(clientId, outcome),
+    });
+    this.broker = createBroker({
+      store: this.store,
+      settings: settingsOf(service),
+      hooks: this.hooksOf(service),
+      onError: (error) => this.failed(error),
+      onIncident: (incident) => log.incident(incident),
+    });
+  }
+
+  /** Applies an edit without closing a connection. Returns false if it needs another store, and so a new broker. */
+  update(service: BrokerService): boolean {
+    if (!sameValue(service.redis, this.redis)) return false;
+    this.store.setLimits(service.limits);
+    this.broker.configure(settingsOf(service), this.hooksOf(service));
+    return true;
+  }
+
+  /** Serves no client until the next update. Wills are refused too, because no pipeline could check them. */
+  suspend(): void {
+    this.broker.configure(defaultBrokerSettings, {
+      connect: unavailable,
+      publish: unavailable,
+      subscribe: unavailable,
+    });
+    for (const { clientId } of Array.from(this.broker.clients())) this.broker.disconnect(clientId);
+  }
+
+  /** Never rejects. */
+  async stop(): Promise<void> {
+    for (const part of [this.broker, this.store]) {
+      try {
+        await part[Symbol.asyncDispose]();
+      } catch (error) {
+        this.failed(error);
+      }
+    }
+  }
+
+  private hooksOf({ pipelines }: BrokerService): PacketHooks {
+    const { object, deps } = this;
+    const slots = Object.fromEntries(Object.entries(pipelines).map(([type, unit]) => [type, deps.slot(unit)]));
+    return packetHooks(slots, (fields, message) => deps.log.warn({ object, ...fields }, message));
+  }
+
+  private failed(err: unknown): void {
+    const now = performance.now();
+    if (now - this.loggedAt < quietMs) return;
+    this.loggedAt = now;
+    this.deps.log.warn({ object: this.object, err }, 'an operation of the MQTT broker failed');
+  }
+}
+
+function settingsOf(service: BrokerService): BrokerSettings {
+  const { anonymous, brokerMode, maxConnections, maxPacketBytes, retryIntervalMs } = service;
+  const { connectionLimit, clientPublishLimit, usernameClaim, protectsSessions = false } = service;
+  const limits = { maxConnections, maxPacketBytes, connectionLimit, clientPublishLimit };
+  return {
+    ...defaultBrokerSettings,
+    anonymous,
+    usernameClaim,
+    protectsSessions,
+    closesOnForbidden: service.closesOnForbidden === true,
+    brokerMode,
+    retryIntervalMs,
+    ...limits,
+  };
+}
+
+function unavailable(): Verdict {
+  return { kind: 'refuse', reason: 'unavailable' };
+}

@@ -1,0 +1,94 @@
+// Enforces the connection limit per client address. A connection above the limit waits for a moment before it is closed:
+// this or another thread may not have noticed yet that an earlier connection has ended, and clients that open one connection
+// after the other do not exceed the limit.
+
+import type { Socket } from 'node:net';
+import { addressOf } from '#proxy/protocols/http/server-context.ts';
+import type { AddressSlots } from './address-slots.ts';
+import type { Arrival } from './arrival.ts';
+
+/** Longer than any pause of a thread. */
+const timeoutMs = 1_000;
+/** Limited, because each waiting connection uses a file descriptor. */
+const maxWaiting = 64;
+
+export interface AddressLimiterOwner {
+  /** `rest`: data that was already read, or null. */
+  begin(arrival: Arrival, rest: Buffer | null): void;
+  turnAway(arrival: Arrival): void;
+}
+
+interface Wait {
+  readonly rest: Buffer | null;
+  readonly until: number;
+}
+
+export class AddressLimiter {
+  private readonly shared: AddressSlots;
+  private readonly scope: string;
+  private readonly owner: AddressLimiterOwner;
+  private slots: AddressSlots;
+  /** Counters of the port, if it has its own limit. */
+  private own: AddressSlots | null = null;
+  private readonly waiting = new Map<Arrival, Wait>();
+
+  /** `scope` identifies the port in `shared`, which has the counters of all ports. */
+  constructor(shared: AddressSlots, scope: string, owner: AddressLimiterOwner) {
+    this.shared = shared;
+    this.slots = shared;
+    this.scope = scope;
+    this.owner = owner;
+  }
+
+  /** Limit of the port, for new connections. Undefined if only the limit for all ports applies. */
+  setMax(max: number | undefined): void {
+    if (max === undefined) {
+      this.slots = this.shared;
+      return;
+    }
+    this.own ??= this.shared.of(this.scope);
+    this.own.setMax(max);
+    this.slots = this.own;
+  }
+
+  enter(arrival: Arrival, rest: Buffer | null): void {
+    if (this.take(arrival.socket)) {
+      this.owner.begin(arrival, rest);
+    } else if (this.waiting.size < maxWaiting) {
+      arrival.socket.pause();
+      this.waiting.set(arrival, { rest, until: performance.now() + timeoutMs });
+    } else {
+      this.owner.turnAway(arrival);
+    }
+  }
+
+  /** Called when the connection has been closed. */
+  forget(arrival: Arrival): void {
+    this.waiting.delete(arrival);
+  }
+
+  /** Checks waiting connections again, because other threads may have closed some. */
+  sweep(now: number): void {
+    for (const [arrival, { rest, until }] of this.waiting) {
+      if (this.take(arrival.socket)) {
+        this.waiting.delete(arrival);
+        this.owner.begin(arrival, rest);
+      } else if (now > until) {
+        this.waiting.delete(arrival);
+        this.owner.turnAway(arrival);
+      }
+    }
+  }
+
+  private take(socket: Socket): boolean {
+    const { slots } = this;
+    if (!slots.limited) return true;
+    const address = addressOf(socket);
+    if (!slots.take(address)) return false;
+    socket.once('close', () => {
+      slots.leave(address);
+      if (this.waiting.size > 0) this.sweep(0);
+    });
+    return true;
+  }
+}

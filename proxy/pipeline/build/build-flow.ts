@@ -1,0 +1,161 @@
+// Builds the nodes of a flow from a pipeline unit: resolves jumps to node indexes and turns branches into flows. Repeats the
+// checks of compile, because the proxy may be older than the operator.
+
+import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
+import { PipelineBuildError } from './build-error.ts';
+import { maxTimerMs } from './built-scope.ts';
+import { defaultNamespace } from '../context.ts';
+import type { FilterDefinition, FilterScope } from '../filter.ts';
+import type { HeldFilter } from '../held-filter.ts';
+import { type FlowNode, PipelineInstance, type PipelineParts, endOfFlow } from '../instance.ts';
+import { type Branch, ParallelNode, branchFailed } from '../parallel.ts';
+import { readersByNode } from '../bodies/whole-response.ts';
+
+type NodeContent = PipelineContent['flow'][number];
+
+/** Without a flow all filters run once, in order. */
+export function flowOf({ flow, filters }: PipelineContent): readonly NodeContent[] {
+  return flow.length > 0 ? flow : filters.map(({ name }) => ({ filter: name, alias: '', namespace: '', jumpIf: {} }));
+}
+
+/** Key: the filter's name. */
+export type SchemasByName = ReadonlyMap<string, FilterSchema | undefined>;
+
+export function schemasOf(
+  { filters }: PipelineContent,
+  definitions: ReadonlyMap<string, FilterDefinition>,
+): SchemasByName {
+  return new Map(filters.map(({ name, kind }) => [name, definitions.get(kind)?.schema]));
+}
+
+/** Checks jumps against the results that only the filter instances know. */
+export function checkOwnResults(flow: readonly NodeContent[], held: FlowDeps['held'], path = 'flow'): void {
+  for (const [index, node] of flow.entries()) {
+    const at = `${path}[${index}]`;
+    const results = held.get(node.filter)?.instance.results;
+    if (results !== undefined) checkResults(node, results, at);
+    for (const [number, branch] of (node.parallel?.branches ?? []).entries())
+      checkOwnResults(branch, held, `${at}.parallel.branches[${number}]`);
+  }
+}
+
+/** Throws a PipelineBuildError for the first error. `path` is where the flow is in the unit. */
+export function checkFlow(flow: readonly NodeContent[], schemas: SchemasByName, path = 'flow'): void {
+  for (const [index, node] of flow.entries()) {
+    const at = `${path}[${index}]`;
+    for (const [result, target] of Object.entries(node.jumpIf)) resolveJump(flow, index, { result, target, path: at });
+    const { parallel } = node;
+    if (parallel !== undefined) {
+      checkResults(node, [branchFailed], at);
+      for (const [number, branch] of parallel.branches.entries()) {
+        checkFlow(branch, schemas, `${at}.parallel.branches[${number}]`);
+      }
+    } else if (node.filter !== 'END') {
+      if (!schemas.has(node.filter)) {
+        throw new PipelineBuildError(`${at}.filter`, `the pipeline has no filter ${node.filter}`);
+      }
+      const schema = schemas.get(node.filter);
+      if (schema?.runsModule !== true) checkResults(node, schema?.results, at);
+    }
+  }
+}
+
+function checkResults({ filter, jumpIf }: NodeContent, results: readonly string[] | undefined, path: string): void {
+  for (const result of Object.keys(jumpIf)) {
+    if (result === '' || results === undefined || results.includes(result)) continue;
+    const name = filter === '' ? 'parallel' : filter;
+    throw new PipelineBuildError(`${path}.jumpIf.${result}`, `${name} has no result ${result}`, { unsupported: true });
+  }
+}
+
+export interface FlowDeps {
+  readonly schemas: SchemasByName;
+  readonly held: ReadonlyMap<string, HeldFilter>;
+  readonly timer: FilterScope['timer'];
+  /** Branches share its data, but have their own traces. */
+  readonly pipeline: Pick<PipelineParts, 'name' | 'title' | 'data' | 'now'>;
+}
+
+/** `flow` must have passed checkFlow(). */
+export function buildNodes(flow: readonly NodeContent[], deps: FlowDeps): FlowNode[] {
+  const nodes = flow.map((node, index) => ({
+    name: nodeName(node),
+    namespace: namespaceOf(node),
+    filter: node.parallel === undefined ? (deps.held.get(node.filter)?.instance ?? null) : buildParallel(node, deps),
+    jumps: jumpsOf(flow, index, node.jumpIf),
+    schema: deps.schemas.get(node.filter),
+  }));
+  const roles = flow.map(({ filter, parallel }) => {
+    if (parallel) return 'branches';
+    const schema = deps.schemas.get(filter);
+    // A filter such as CORSAdaptor returns a result when it responds. If the flow continues, it has not responded.
+    return schema?.role === 'responder' && schema.answers !== undefined ? 'adaptor' : schema?.role;
+  });
+  const readers = readersByNode(nodes, roles);
+  return nodes.map(({ name, namespace, filter, jumps, schema }, index) => {
+    if (!(filter instanceof ParallelNode)) return { name, namespace, filter, jumps, schema, readers: readers[index] };
+    filter.readers = readers[index] ?? [];
+    return { name, namespace, filter, jumps, schema, readers: undefined };
+  });
+}
+
+function jumpsOf(
+  flow: readonly NodeContent[],
+  index: number,
+  jumpIf: NodeContent['jumpIf'],
+): ReadonlyMap<string, number> | null {
+  const entries = Object.entries(jumpIf);
+  if (entries.length === 0) return null;
+  return new Map(entries.map(([result, target]) => [result, resolveJump(flow, index, { result, target, path: '' })]));
+}
+
+function buildParallel(node: NodeContent, deps: FlowDeps): ParallelNode {
+  const { branches = [], timeout = 0 } = node.parallel ?? {};
+  return new ParallelNode({
+    branches: branches.map((nodes, index): Branch => {
+      const flow = nodes.map((each) => ({ ...each, jumpIf: { ...intended(each, deps.schemas), ...each.jumpIf } }));
+      const title = `${deps.pipeline.title}/${nodeName(node)}[${index}]`;
+      return {
+        flow: new PipelineInstance({ ...deps.pipeline, title, nodes: buildNodes(flow, deps), filters: [] }),
+        namespaces: [...new Set(nodes.map(namespaceOf))],
+      };
+    }),
+    timeoutMs: Math.min(timeout, maxTimerMs),
+    timer: deps.timer,
+  });
+}
+
+/** A filter that responds ends its branch, which does not count as a failure. */
+function intended({ filter }: NodeContent, schemas: SchemasByName): Record<string, string> {
+  return Object.fromEntries((schemas.get(filter)?.answers ?? []).map((result) => [result, 'END']));
+}
+
+interface Jump {
+  readonly result: string;
+  readonly target: string;
+  /** Where the node is in the unit. */
+  readonly path: string;
+}
+
+/** Returns the index of the single later node that `target` names. */
+function resolveJump(flow: readonly NodeContent[], index: number, { result, target, path }: Jump): number {
+  if (target === 'END') return endOfFlow;
+  const at = `${path}.jumpIf.${result}`;
+  let found = endOfFlow;
+  for (let i = index + 1; i < flow.length; i++) {
+    if (nodeName(flow[i] as NodeContent) !== target) continue;
+    if (found !== endOfFlow) throw new PipelineBuildError(at, `two later nodes are called ${target}`);
+    found = i;
+  }
+  if (found === endOfFlow) throw new PipelineBuildError(at, `there is no later node ${target}`);
+  return found;
+}
+
+function nodeName({ alias, filter }: NodeContent): string {
+  return alias !== '' ? alias : filter === '' ? 'parallel' : filter;
+}
+
+function namespaceOf({ namespace }: NodeContent): string {
+  return namespace === '' ? defaultNamespace : namespace;
+}

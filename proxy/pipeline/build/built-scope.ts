@@ -1,0 +1,233 @@
+// Implements FilterScope on top of the runtime dependencies that pipelines are built with.
+
+import { eventSeries, meterSeries } from '#proxy/common/contract/filter-schema.ts';
+import type { TableRequest } from '#proxy/common/contract/reports/shared-data.ts';
+import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
+import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
+import { pathId, sourceId, type SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
+import type { Outbound } from '#proxy/upstream/outbound.ts';
+import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/upstream.ts';
+import { type Background, BackgroundFetch, type BackgroundDeps, type Backgrounds } from '../background.ts';
+import type { DataThread } from '../data-thread.ts';
+import type { FilterScope, Meter } from '../filter.ts';
+import type { UpstreamsByPath } from '../held-filter.ts';
+import { cellOf } from '../own-events.ts';
+import { RareWarning } from '../rare-warning.ts';
+
+type FilterContent = PipelineContent['filters'][number];
+
+/** The external values that the filter refers to. Key: `sourceId`. */
+export type FilterValues = ReadonlyMap<string, Buffer>;
+
+/** What scopes need from the runtime. */
+export interface ScopeDeps extends BackgroundDeps {
+  readonly shared: (key: string, slots: number) => Int32Array;
+  /** The returned function increments the event with that index. */
+  readonly counter?: (series: string) => (event: number) => void;
+  /** Registers the name of an event that the filter's schema does not list. */
+  readonly nameEvent?: (series: string, event: number, name: string) => void;
+  readonly meter?: (series: string) => Meter;
+  readonly thread?: DataThread;
+  readonly outbound: Outbound;
+  /** See FilterScope. */
+  readonly fileRoots?: readonly string[] | null;
+  readonly isShared?: boolean;
+  readonly cache?: object;
+  readonly openTable?: (request: TableRequest) => Promise<SharedArrayBuffer>;
+  readonly log?: (
+    level: Parameters<FilterScope['log']>[0],
+    fields: Readonly<Record<string, string>>,
+    message: string,
+  ) => void;
+  /** `outside`: for a tenant, see ConnectPolicy. */
+  readonly forwarder?: (name: string, settings: ForwarderSettings, outside: boolean) => Forwarder;
+}
+
+/** setTimeout takes 31 bits; a longer timer would fire immediately. */
+export const maxTimerMs = 2 ** 31 - 1;
+
+interface ScopeContext {
+  readonly unit: Unit<'pipeline'>;
+  readonly deps: ScopeDeps;
+  readonly upstreams: UpstreamsByPath;
+  /** The background fetches of the filter's previous build. */
+  readonly former: Backgrounds | null;
+  /** The events that the filter kind counts. */
+  readonly events: readonly string[];
+}
+
+/** Lives as long as its filter, so it retains only what it needs: neither the unit nor the previous pipeline. */
+export class BuiltScope implements FilterScope {
+  readonly name: string;
+  readonly pipeline: string;
+  readonly now: () => number;
+  readonly random: () => number;
+  readonly outbound: Outbound;
+  readonly fileRoots: readonly string[] | null;
+  readonly isShared: boolean;
+  readonly id: string;
+  tenant: string;
+  private readonly upstreams: UpstreamsByPath;
+  /** Null = the filter has none. */
+  backgrounds: Backgrounds | null = null;
+  private readonly startTimer: ScopeDeps['timer'];
+  private readonly counters: ScopeDeps['shared'];
+  private readonly warn: ScopeDeps['warn'];
+  private readonly openTable: ScopeDeps['openTable'];
+  private readonly writeLog: ScopeDeps['log'];
+  private readonly events: readonly string[];
+  private readonly countEvent: ((event: number) => void) | undefined;
+  private readonly kind: string;
+  private deps: ScopeDeps | null;
+  private former: ReadonlyMap<string, Background<unknown>> | null;
+  private values: FilterValues | null;
+  /** Null once the filter is built. */
+  private makeForwarder: ((settings: ForwarderSettings) => Forwarder | undefined) | null;
+
+  constructor(
+    { name, kind, inside, retry }: FilterContent,
+    values: FilterValues,
+    { unit, deps, upstreams, former, events }: ScopeContext,
+  ) {
+    this.name = name;
+    this.pipeline = unit.content.title;
+    this.id = `${unit.name}/${name}`;
+    this.tenant = unit.origins[0]?.namespace ?? unit.name;
+    this.upstreams = upstreams;
+    this.values = values;
+    this.now = deps.now;
+    this.random = deps.random;
+    this.outbound = inside === undefined ? deps.outbound : deps.outbound.within(inside);
+    this.fileRoots = deps.fileRoots ?? null;
+    this.isShared = deps.isShared ?? false;
+    this.makeForwarder = (settings) =>
+      deps.forwarder?.(`forward/${this.id}`, { ...settings, retry }, inside !== undefined);
+    this.startTimer = deps.timer;
+    this.counters = deps.shared;
+    this.warn = deps.warn;
+    this.openTable = deps.openTable;
+    this.writeLog = deps.log;
+    this.former = former;
+    this.events = events;
+    this.kind = kind;
+    this.deps = deps;
+    this.countEvent = events.length === 0 ? undefined : deps.counter?.(eventSeries(unit.name, name, kind));
+  }
+
+  hasUpstream(path: string): boolean {
+    return Object.hasOwn(this.upstreams, path);
+  }
+
+  upstream(path: string): Upstream {
+    const upstream = this.hasUpstream(path) ? this.upstreams[path] : undefined;
+    if (upstream === undefined) throw new Error(`no upstream for ${path}`);
+    return upstream;
+  }
+
+  forwarder(settings: ForwarderSettings): Forwarder {
+    const made = this.makeForwarder?.(settings);
+    if (made === undefined) throw new Error('there is no forwarder here');
+    return made;
+  }
+
+  value(field: SourcedText): string {
+    return typeof field === 'string' ? field : this.bytes(field).toString();
+  }
+
+  bytes(field: SourcedText): Buffer {
+    if (typeof field === 'string') return Buffer.from(field);
+    const id = sourceId(field.valueFrom);
+    const value = this.values?.get(id);
+    if (value === undefined) throw new Error(`no value for ${id}`);
+    return value;
+  }
+
+  fileOf(field: SourcedText): string {
+    return typeof field === 'string' ? '' : (this.values?.get(pathId(field.valueFrom))?.toString() ?? '');
+  }
+
+  background<T>(key: string, fetch: (signal: AbortSignal) => Promise<T>, refreshMs = 0): Background<T> {
+    const fields = { pipeline: this.pipeline, filter: this.name, what: withoutSecrets(key) };
+    // The same key always has the same type of value.
+    const value = (this.former?.get(key)?.value ?? null) as T | null;
+    const { now, random, startTimer: timer, warn } = this;
+    const made = new BackgroundFetch<T>({ fields, fetch, refreshMs, value }, { now, random, timer, warn });
+    this.backgrounds ??= new Map();
+    this.backgrounds.set(key, made);
+    return made;
+  }
+
+  trouble(what: string, message = 'a request that a filter depends on failed'): (error: unknown) => void {
+    const fields = { pipeline: this.pipeline, filter: this.name, what: withoutSecrets(what) };
+    const warning = new RareWarning(fields, this.warn);
+    return (error) => warning.tell(message, error, this.now());
+  }
+
+  timer(ms: number, fn: () => void): () => void {
+    return this.startTimer(Math.min(ms, maxTimerMs), fn);
+  }
+
+  shared(key: string, slots: number): Int32Array {
+    return this.counters(`${this.id}/${key}`, slots);
+  }
+
+  sharedByAll(key: string, slots: number): Int32Array {
+    return this.counters(key, slots);
+  }
+
+  sharedData(version: string, values: Readonly<Record<string, string>>): Promise<SharedArrayBuffer> {
+    if (this.openTable === undefined) throw new Error('there is no shared data here');
+    return this.openTable({ unit: this.id.slice(0, -this.name.length - 1), filter: this.name, version, values });
+  }
+
+  log(level: Parameters<FilterScope['log']>[0], text: string): void {
+    this.writeLog?.(level, { pipeline: this.pipeline, filter: this.name, text }, 'output of a filter');
+  }
+
+  cacheStore(): object {
+    const store = this.deps?.cache;
+    if (store === undefined) throw new Error('there is no cache here');
+    return store;
+  }
+
+  meter(value: string): Meter {
+    return this.deps?.meter?.(meterSeries(this.kind, `${this.tenant}/${value}`)) ?? { request() {}, add() {} };
+  }
+
+  thread(): DataThread {
+    const thread = this.deps?.thread;
+    if (thread === undefined) throw new Error('there is no data thread here');
+    return thread;
+  }
+
+  count(event: string): void {
+    const index = this.events.indexOf(event);
+    if (index === -1) throw new Error(`${JSON.stringify(event)} is not among the events of the filter's schema`);
+    this.countEvent?.(index);
+  }
+
+  counter(event: string): () => void {
+    const cell = cellOf(event, (key, slots) => this.shared(key, slots));
+    // Must match eventSeries().
+    const series = `events/${this.id}/${this.kind}`;
+    const count = this.deps?.counter?.(series);
+    if (cell === null || count === undefined) return () => {};
+    this.deps?.nameEvent?.(series, cell, event);
+    return () => count(cell);
+  }
+
+  /** Called once the filter is built. Drops the values, which may be large or secret. */
+  close(): void {
+    this.values = null;
+    this.tenant = this.id;
+    this.former = null;
+    this.makeForwarder = null;
+    this.deps = null;
+  }
+
+  /** Called if the filter could not be built. */
+  dispose(): void {
+    this.close();
+    for (const background of this.backgrounds?.values() ?? []) background[Symbol.dispose]();
+  }
+}

@@ -1,0 +1,83 @@
+// The body of a request, or the client's data after an upgrade. The connection pushes data into it while `wanted` is true,
+// and is called when that changes.
+
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
+
+export interface BodySource {
+  readonly memory: BodyAccount;
+  /** The receiver accepts data (again). */
+  onWanted(body: RequestBody): void;
+  /** The rest is not needed. */
+  onCancelled(body: RequestBody): void;
+}
+
+export class RequestBody implements Body {
+  readonly length: number;
+  /** The body has ended, failed or was cancelled. */
+  closed = false;
+  private readonly source: BodySource;
+  private sink: BodySink | null = null;
+  private paused = false;
+  private failure: ProxyError | null = null;
+
+  constructor(source: BodySource, length: number) {
+    this.source = source;
+    this.length = length;
+  }
+
+  get account(): BodyAccount {
+    return this.source.memory;
+  }
+
+  get started(): boolean {
+    return this.sink !== null;
+  }
+
+  get wanted(): boolean {
+    return this.sink !== null && !this.paused && !this.closed;
+  }
+
+  start(sink: BodySink): void {
+    if (this.sink !== null) throw new Error('a body can only be started once');
+    this.sink = sink;
+    if (this.failure !== null) sink.error(this.failure);
+    else if (!this.closed && !this.paused) this.source.onWanted(this);
+  }
+
+  pause(): void {
+    this.paused = true;
+  }
+
+  resume(): void {
+    if (!this.paused) return;
+    this.paused = false;
+    if (this.wanted) this.source.onWanted(this);
+  }
+
+  cancel(): void {
+    if (this.closed) return;
+    this.closed = true;
+    this.source.onCancelled(this);
+  }
+
+  /** Must only be called while `wanted`. */
+  deliver(chunk: Buffer): void {
+    this.sink?.chunk(chunk);
+  }
+
+  finish(trailers: HeaderList | null): void {
+    if (this.closed) return;
+    this.closed = true;
+    this.sink?.end(trailers);
+  }
+
+  fail(cause: ProxyError): void {
+    if (this.closed) return;
+    this.closed = true;
+    if (this.sink === null) this.failure = cause;
+    else this.sink.error(cause);
+  }
+}

@@ -1,0 +1,36 @@
+// Additional limits of HTTP/2 connections.
+
+import { connectionLimits, type ConnectionLimits } from '#proxy/protocols/http/limits.ts';
+
+export interface Http2Limits {
+  /** Maximum concurrent requests of a client (RFC 9113 5.1.2). */
+  readonly maxStreams: number;
+  /** Flow-control windows in bytes, for a stream and for the connection. They limit the data held for slow receivers. */
+  readonly streamWindow: number;
+  readonly connectionWindow: number;
+  /** Maximum total size of the heads of concurrent requests. A single request may exceed it. */
+  readonly headsUnderWay: number;
+  /** Allowed stream resets, by the peer or because of its errors: burst size, and rate per second. */
+  readonly resetBurst: number;
+  readonly resetsPerSecond: number;
+  /** Burst size and rate for frames without effect on requests (PING, SETTINGS, PRIORITY, empty DATA …). */
+  readonly idleFrameBurst: number;
+  readonly idleFramesPerSecond: number;
+}
+
+export interface StreamLimits extends ConnectionLimits {
+  readonly http2: Http2Limits;
+}
+
+export const http2Limits: Http2Limits = {
+  maxStreams: 100,
+  streamWindow: 256 * 1024,
+  connectionWindow: 1024 * 1024,
+  headsUnderWay: 1024 * 1024,
+  resetBurst: 200,
+  resetsPerSecond: 33,
+  idleFrameBurst: 1000,
+  idleFramesPerSecond: 200,
+};
+
+export const streamLimits: StreamLimits = { ...connectionLimits, http2: http2Limits };

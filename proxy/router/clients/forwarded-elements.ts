@@ -1,0 +1,107 @@
+// Parses the Forwarded header (RFC 7239 4). A malformed header is ignored entirely, because there is no way to tell
+// where its untrusted part ends. The caller decides which elements to trust.
+
+import type { CidrSet } from '#proxy/common/primitives/net/ip.ts';
+import { nodeAddress } from './stated-address.ts';
+
+export interface ForwardedElement {
+  /** Address in `for`, without its port. Empty if it is unknown, obfuscated or missing. */
+  address: string;
+  /** As received, in lower case. */
+  proto: string;
+}
+
+export const maxElements = 64;
+
+/** Returns null if the header is malformed or implausibly long. */
+export function readForwarded(text: string): ForwardedElement[] | null {
+  const elements: ForwardedElement[] = [];
+  const cursor = { text, at: 0 };
+  let element: ForwardedElement = { address: '', proto: '' };
+  let stated = 0;
+  for (;;) {
+    skipSpace(cursor);
+    if (isTokenChar(text.charCodeAt(cursor.at))) {
+      if (!readPair(cursor, element)) return null;
+      stated++;
+      skipSpace(cursor);
+    }
+    const sign = text[cursor.at++];
+    if (sign === ';') continue;
+    if (sign !== ',' && sign !== undefined) return null;
+    // Empty list members must be ignored (RFC 9110 5.6.1).
+    if (stated > 0) elements.push(element);
+    if (sign === undefined) return elements;
+    if (elements.length >= maxElements) return null;
+    element = { address: '', proto: '' };
+    stated = 0;
+  }
+}
+
+/** Finds the rightmost element that is not a trusted proxy. The search stops at an element without an address. */
+export function nearestElement(elements: readonly ForwardedElement[], trusted: CidrSet): ForwardedElement | null {
+  let nearest: ForwardedElement | null = null;
+  for (let i = elements.length - 1; i >= 0; i--) {
+    const element = elements[i] as ForwardedElement;
+    // Elements to the left of an unidentified hop cannot be trusted.
+    if (element.address === '') return nearest;
+    nearest = element;
+    if (!trusted.has(element.address)) return nearest;
+  }
+  return nearest;
+}
+
+interface Cursor {
+  readonly text: string;
+  at: number;
+}
+
+function readPair(cursor: Cursor, element: ForwardedElement): boolean {
+  const { text } = cursor;
+  const name = readToken(cursor).toLowerCase();
+  if (text[cursor.at++] !== '=') return false;
+  const value = text[cursor.at] === '"' ? readQuoted(cursor) : readToken(cursor);
+  if (value === null || value === '') return false;
+  if (name === 'for') element.address = nodeAddress(value);
+  else if (name === 'proto') element.proto = value.toLowerCase();
+  return true;
+}
+
+function readToken(cursor: Cursor): string {
+  const from = cursor.at;
+  while (isTokenChar(cursor.text.charCodeAt(cursor.at))) cursor.at++;
+  return cursor.text.slice(from, cursor.at);
+}
+
+/** Returns null if the value is unterminated. */
+function readQuoted(cursor: Cursor): string | null {
+  const { text } = cursor;
+  let value = '';
+  for (cursor.at++; cursor.at < text.length; cursor.at++) {
+    const char = text[cursor.at] as string;
+    if (char === '"') {
+      cursor.at++;
+      return value;
+    }
+    value += char === '\\' ? (text[++cursor.at] ?? '') : char;
+  }
+  return null;
+}
+
+function skipSpace(cursor: Cursor): void {
+  for (;;) {
+    const code = cursor.text.charCodeAt(cursor.at);
+    if (code !== 0x20 && code !== 0x09) return;
+    cursor.at++;
+  }
+}
+
+const tokenChars = new Uint8Array(256);
+for (const char of "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz") {
+  tokenChars[char.charCodeAt(0)] = 1;
+}
+
+/** RFC 9110 5.6.2. */
+function isTokenChar(code: number): boolean {
+  return tokenChars[code] === 1;
+}

@@ -1,0 +1,43 @@
+// Determines the client address. Easegress accepts X-Forwarded-For and X-Real-Ip from any peer. We accept them only
+// from trusted networks, of which there are none by default, so clients cannot spoof their address.
+
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { nearestElement, readForwarded } from './forwarded-elements.ts';
+import { CidrSet, unmapped } from '#proxy/common/primitives/net/ip.ts';
+import { statedAddress } from './stated-address.ts';
+
+/** Trusts no peer. */
+export const noTrust: CidrSet = CidrSet.empty;
+
+/**
+ * The nearest untrusted address. For a trusted peer, the sources are X-Forwarded-For, Forwarded, X-Real-Ip and the peer
+ * itself, in that order. X-Forwarded-For comes first because a proxy that sets it may pass on a forged Forwarded. Lists
+ * are read from the right, skipping trusted networks, because the client controls their left end. (Easegress takes the
+ * first public address from the left.) The result is a valid address if `peer` is.
+ */
+export function realIp(head: { readonly headers: HeaderList }, peer: string, trusted: CidrSet): string {
+  if (trusted.size === 0 || !trusted.has(peer)) return peer;
+  const { headers } = head;
+  if (headers.has('x-forwarded-for')) return nearestUntrusted(headers.joined('x-forwarded-for'), peer, trusted);
+  if (headers.has('forwarded')) {
+    const elements = readForwarded(headers.getAll('forwarded').join(','));
+    return (elements === null ? null : nearestElement(elements, trusted))?.address ?? peer;
+  }
+  const stated = statedAddress(headers.get('x-real-ip')?.trim() ?? '');
+  return stated === '' ? peer : unmapped(stated);
+}
+
+function nearestUntrusted(list: string, peer: string, trusted: CidrSet): string {
+  let nearest = peer;
+  let to = list.length;
+  while (to >= 0) {
+    const from = to === 0 ? -1 : list.lastIndexOf(',', to - 1);
+    const address = statedAddress(list.slice(from + 1, to).trim());
+    // Entries to the left of an invalid address cannot be trusted.
+    if (address === '') return nearest;
+    nearest = unmapped(address);
+    if (!trusted.has(nearest)) return nearest;
+    to = from;
+  }
+  return nearest;
+}

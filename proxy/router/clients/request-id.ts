@@ -1,0 +1,34 @@
+// Request IDs correlate the access log with upstream logs. A well-formed ID from a trusted peer is kept. Otherwise the
+// ID is a random per-thread prefix plus a counter. It is not secret and reveals nothing about the client.
+
+import { randomBytes } from 'node:crypto';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+
+const prefix = randomBytes(8).toString('hex');
+let count = 0;
+
+const maxLength = 128;
+
+export function newRequestId(): string {
+  return `${prefix}-${(count++).toString(36)}`;
+}
+
+/** For requests from a trusted peer. */
+export function requestIdOf(headers: HeaderList): string {
+  const stated = headers.get('x-request-id') ?? '';
+  return isSane(stated) ? stated : newRequestId();
+}
+
+/** IDs go into logs and headers, so they are limited in length and to the characters of UUIDs, base64 and ULIDs. */
+function isSane(text: string): boolean {
+  if (text === '' || text.length > maxLength) return false;
+  for (let i = 0; i < text.length; i++) {
+    const c = text.charCodeAt(i);
+    const word = (c >= 0x30 && c <= 0x39) || (c >= 0x41 && c <= 0x5a) || (c >= 0x61 && c <= 0x7a);
+    // + - . / : = _ ~
+    if (!word && c !== 0x2b && !(c >= 0x2d && c <= 0x2f) && c !== 0x3a && c !== 0x3d && c !== 0x5f && c !== 0x7e) {
+      return false;
+    }
+  }
+  return true;
+}

@@ -1,0 +1,187 @@
+// Chooses the owner of a host on a listener. The precedence is exact host, longest wildcard, regular expression,
+// catch-all. Ties go to the lower rank, then the older owner, then the smaller key. Only the chosen owner's rules
+// apply, and those of merged owners (merged-routes.ts).
+
+import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
+import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import { plainPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
+import { type CompiledHost, hostOf } from './host.ts';
+import { HostIndex, specificityOf } from './host-index.ts';
+import { MergedRoutes } from '../merged-routes.ts';
+import { comparePrecedence, type OwnerRouter } from '../owner.ts';
+import type { RouteMatch } from '../route-match.ts';
+import { ServerNames } from './server-names.ts';
+import { settledRoute } from '../settled-route.ts';
+
+interface Entry<T> {
+  readonly owner: OwnerRouter<T>;
+  /** By key. Most owners have only one, which is stored without a map. */
+  hosts: Map<string, CompiledHost> | CompiledHost;
+}
+
+export class HostTable<T = unknown> {
+  /** Number of owners with TLS settings of their own. */
+  withTls = 0;
+  /** Number of owners with `grpcNotFound`. */
+  private withNotFound = 0;
+  private readonly entries = new Map<string, Entry<T>>();
+  private readonly owners = new HostIndex<OwnerRouter<T>>(byPrecedence);
+  /** Owners that only answer challenges. */
+  private readonly solvers = new HostIndex<OwnerRouter<T>>(byPrecedence);
+  private readonly merged = new MergedRoutes<T>();
+  private readonly serverNames = new ServerNames<T>();
+
+  /** Adds the owner, or replaces the one with the same name. */
+  set(owner: OwnerRouter<T>): void {
+    this.remove(owner.name);
+    if (owner.content.tls !== undefined) this.withTls++;
+    if (owner.content.grpcNotFound === true) this.withNotFound++;
+    if (owner.content.merged === true) this.merged.add(owner);
+    if (owner.content.serverNames !== undefined) this.serverNames.add(owner, owner.content.serverNames);
+    owner.takeChanges();
+    const hosts = new Map(owner.hosts().map((host) => [host.key, host]));
+    const index = this.indexOf(owner);
+    for (const host of hosts.values()) index.add(host, owner);
+    const [sole] = hosts.values();
+    this.entries.set(owner.name, { owner, hosts: hosts.size === 1 && sole !== undefined ? sole : hosts });
+  }
+
+  remove(name: string): void {
+    const entry = this.entries.get(name);
+    if (entry === undefined) return;
+    const index = this.indexOf(entry.owner);
+    for (const host of entry.hosts instanceof Map ? entry.hosts.values() : [entry.hosts]) {
+      index.remove(host, entry.owner);
+    }
+    if (entry.owner.content.tls !== undefined) this.withTls--;
+    if (entry.owner.content.grpcNotFound === true) this.withNotFound--;
+    this.merged.remove(name);
+    this.serverNames.remove(name);
+    this.entries.delete(name);
+  }
+
+  /** Updates the hosts of `owner` after one of its rules was replaced. */
+  update(owner: OwnerRouter<T>): void {
+    const entry = this.entries.get(owner.name);
+    if (entry?.owner !== owner || owner.content.merged === true) {
+      this.set(owner);
+      return;
+    }
+    const changes = owner.takeChanges();
+    if (changes.length === 0) return;
+    const hosts = entry.hosts instanceof Map ? entry.hosts : new Map([[entry.hosts.key, entry.hosts]]);
+    entry.hosts = hosts;
+    for (const [host, claimed] of changes) {
+      const known = hosts.get(host.key);
+      if (claimed === (known !== undefined)) continue;
+      if (claimed) {
+        hosts.set(host.key, host);
+        this.indexOf(owner).add(host, owner);
+      } else {
+        hosts.delete(host.key);
+        this.indexOf(owner).remove(host, owner);
+      }
+    }
+  }
+
+  /** Returns null if the host is unclaimed or invalid. */
+  choose(authority: string): OwnerRouter<T> | null {
+    const host = hostOf(authority);
+    return host === null ? null : this.owners.best(host);
+  }
+
+  /** Routes a request among `owner`, which choose() returned, and the merged owners. See OwnerRouter.route(). */
+  route(owner: OwnerRouter<T> | null, head: RequestHead, realIp: string, out: RouteMatch<T>): ProxyErrorCode | null {
+    const plain = plainPathOf(head.target);
+    if (plain === null) return this.routeSpelling(owner, head, realIp, out);
+    out.text = plain;
+    return this.lookup(owner, head, realIp, out);
+  }
+
+  private routeSpelling(
+    owner: OwnerRouter<T> | null,
+    head: RequestHead,
+    realIp: string,
+    out: RouteMatch<T>,
+  ): ProxyErrorCode | null {
+    if (owner?.content.matchesAsSent === true) {
+      const host = hostOf(head.authority) ?? '';
+      // An HTTPServer's `matchesAsSent` must not weaken the routes that compete with it.
+      if (this.merged.specificity(host) <= this.owners.specificity(host)) return owner.route(head, realIp, out);
+    }
+    return settledRoute(head.target, (into) => this.lookup(owner, head, realIp, into), out);
+  }
+
+  /** Looks up the reading of the path that is in `out.text`. */
+  private lookup(
+    owner: OwnerRouter<T> | null,
+    head: RequestHead,
+    realIp: string,
+    out: RouteMatch<T>,
+  ): ProxyErrorCode | null {
+    if (owner === null) return this.merged.route(null, head, realIp, out);
+    if (this.merged.isEmpty) return owner.route(head, realIp, out, out.text);
+    const specificity = this.owners.specificity(hostOf(head.authority) ?? '');
+    return this.merged.route({ owner, specificity }, head, realIp, out);
+  }
+
+  /** Whether the host belongs to a different Gateway listener than the server name selected. */
+  isForOtherListener(servername: string, host: string): boolean {
+    const listener = this.serverNames.of(host);
+    if (listener === null || listener === this.serverNames.of(servername)) return false;
+    // A Gateway does not decide for the hosts of Ingresses and HTTPServers.
+    return this.owners.specificity(host) < specificityOf(listener.host);
+  }
+
+  /**
+   * The owner whose certificates apply to a server name. A Gateway takes precedence over a less specific owner of the
+   * host.
+   */
+  chooseCertifier(servername: string): OwnerRouter<T> | null {
+    const host = hostOf(servername);
+    if (host === null) return null;
+    const listener = this.serverNames.of(host);
+    if (listener === null) return this.owners.best(host);
+    const claimed = Math.max(specificityOf(listener.host), this.merged.specificity(host));
+    return claimed > this.owners.specificity(host) ? listener.owner : this.owners.best(host);
+  }
+
+  /** Whether a route names the host at least as precisely as its owner does. */
+  hasRoute(servername: string): boolean {
+    if (this.merged.isEmpty) return false;
+    const host = hostOf(servername) ?? '';
+    return this.merged.specificity(host) >= Math.max(0, this.owners.specificity(host));
+  }
+
+  /** The namespaces whose Gateways may supply the certificate for a host that has routes. Null if all may. */
+  certificateNamespaces(servername: string): ReadonlyMap<string, unknown> | null {
+    return this.hasRoute(servername) ? this.merged.certificateNamespaces(hostOf(servername) ?? '') : null;
+  }
+
+  /** Whether unmatched gRPC calls get NOT_FOUND. For a host without an owner, all owners must enable it. */
+  statesNotFound(owner: RouteMatch['owner']): boolean {
+    if (owner !== null) return owner.content.grpcNotFound === true;
+    return this.withNotFound > 0 && this.withNotFound === this.entries.size;
+  }
+
+  /** The owner that answers this challenge, regardless of who owns the host. A host may have several. Overwrites `out`. */
+  chooseSolver(head: RequestHead, realIp: string, out: RouteMatch<T>): OwnerRouter<T> | null {
+    const host = hostOf(head.authority);
+    const best = host === null ? null : this.solvers.best(host);
+    if (host === null || best === null) return null;
+    const all: OwnerRouter<T>[] = [];
+    this.solvers.collect(host, all);
+    // Solvers with wider patterns may belong to other tenants.
+    const exact = all.filter((solver) => solver.hosts().some(({ kind, value }) => kind === 'exact' && value === host));
+    return [best, ...exact].find((solver) => solver.route(head, realIp, out) !== 'NoRoute') ?? null;
+  }
+
+  private indexOf(owner: OwnerRouter<T>): HostIndex<OwnerRouter<T>> {
+    return owner.content.challenges === true ? this.solvers : this.owners;
+  }
+}
+
+function byPrecedence(a: Pick<OwnerContent, 'precedence'>, b: Pick<OwnerContent, 'precedence'>): number {
+  return comparePrecedence(a.precedence, b.precedence);
+}

@@ -1,0 +1,367 @@
+// Explains what would serve a request and why, for /debug/explain?url=http://a.test:8080/b&method=GET, the command
+// `easegress explain` and the console. It uses the real router, so its output always matches the traffic. It builds the
+// routing tables for each question, so it is not for the hot path. It does not check client certificates or SNI.
+
+import type {
+  ExplainedCertificate,
+  ExplainedPipeline,
+  ExplainedUpstream,
+  Explanation,
+  Question,
+} from '#proxy/common/contract/reports/explanation.ts';
+import type {
+  EndpointsContent,
+  Origin,
+  OwnerContent,
+  PipelineContent,
+  RuleContent,
+  UnitContent,
+  UnitKind,
+} from '#proxy/common/contract/units/units.ts';
+import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { hostName } from '#proxy/common/primitives/net/host-name.ts';
+import { leavesPrefix } from '#proxy/common/primitives/paths/path-rewrite.ts';
+import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
+import { rawPathOf, targetOfUrl } from '#proxy/common/primitives/paths/request-path.ts';
+import { applyRoute } from '#proxy/router/apply.ts';
+import { RouterBuildError } from '#proxy/router/build-error.ts';
+import type { HostOwner } from '#proxy/listeners/tls/sni-table.ts';
+import { type CompiledHost, hostOf } from '#proxy/router/hosts/host.ts';
+import { HostTable } from '#proxy/router/hosts/host-table.ts';
+import { compileOwner, type OwnerRouter } from '#proxy/router/owner.ts';
+import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
+import { preflightRoute } from '#proxy/router/preflight-route.ts';
+import { RouteMatch } from '#proxy/router/route-match.ts';
+import { closedRule, compileRule, type CompiledRule } from '#proxy/router/rule.ts';
+import { explainCertificate } from './explain-certificate.ts';
+import { considerRoutes, mayHaveHost, maxLines, refusalTexts, withoutShare } from './explain-routes.ts';
+import { isAcmeChallenge, isPlainChallenge } from '#proxy/runtime/request/request-rules.ts';
+import { statedServers } from '#proxy/upstream/balancing/endpoint-servers.ts';
+import { hostOwnerOf } from '#proxy/runtime/worker/routes.ts';
+
+/** A unit as accepted from the operator or as returned by compile. */
+interface ReadUnit {
+  readonly kind: string;
+  readonly name: string;
+  readonly origins: readonly Origin[];
+  readonly content: unknown;
+}
+
+type Units = ReadonlyMap<string, ReadUnit>;
+type Slot = PipelineSlot<PipelineContent>;
+type Rule = CompiledRule<PipelineContent>;
+type Router = OwnerRouter<PipelineContent>;
+
+/** `query` is the query of the page, `portOffset` the number that the proxy adds to all ports. */
+export function explainRequest(
+  units: Units,
+  portOffset: number,
+  query: Readonly<Record<string, string>>,
+): Explanation | { readonly error: string } {
+  let url: URL;
+  try {
+    url = new URL(query['url'] ?? '');
+  } catch {
+    return {
+      error: 'add ?url=, as in /debug/explain?url=http://a.test:8080/path; also method, ip and header=Name:value',
+    };
+  }
+  const port = Number(url.port === '' ? (url.protocol === 'https:' ? 443 : 80) : url.port);
+  const listener = ofKind(units, 'listener').find(({ content }) => content.port + portOffset === port);
+  if (listener === undefined) return nothing(`nothing listens on port ${port}`);
+  const [, name, value] = /^([^:\s]+):\s*(.*)$/.exec(query['header'] ?? '') ?? [];
+  return explain(units, listener.unit.name, {
+    method: query['method'] ?? 'GET',
+    authority: url.host,
+    target: targetOfUrl(query['url'] ?? ''),
+    scheme: url.protocol === 'https:' ? 'https' : 'http',
+    headers: name === undefined || value === undefined ? [] : [[name, value]],
+    ip: query['ip'] ?? '127.0.0.1',
+  });
+}
+
+/** What the listener would do with the request. The steps match those in request.ts. */
+export function explain(units: Units, listener: string, question: Question): Explanation {
+  try {
+    return explainServing(units, listener, question);
+  } catch (error) {
+    if (!(error instanceof EffortError)) throw error;
+    const { status } = proxyErrors.UriTooLong;
+    return { ...nothing(`${status}: ${error.message}`), status, listener };
+  }
+}
+
+function explainServing(units: Units, listener: string, question: Question): Explanation {
+  const head = headOf(question);
+  const routers = routersOf(units, listener, question.authority);
+  const table = new HostTable<PipelineContent>();
+  for (const router of routers) table.set(router);
+  const asked = { units, routers, listener, head, ip: question.ip, scheme: question.scheme };
+  const passed = question.scheme === 'https' ? passedThrough(units, table.choose(head.authority)) : null;
+  if (passed !== null) return { ...passed, listener };
+  const refused = refusedAlways(question);
+  if (refused !== null) return { ...nothing(refused.answer), status: refused.status, listener };
+  const match = new RouteMatch<PipelineContent>();
+  const solver = isPlainChallenge(head.target) ? table.chooseSolver(head, question.ip, match) : null;
+  const solved = solver !== null;
+  let refusal = solved
+    ? solver.route(head, question.ip, match)
+    : table.route(table.choose(head.authority), head, question.ip, match);
+  const preflight = preflightRoute(head, match, {
+    route: (announced, out) => table.route(table.choose(head.authority), announced, question.ip, out),
+    pipeline: (name) => contentOf(units.get(name), 'pipeline'),
+    answersPreflights: ({ filters, flow }) =>
+      filters.some(
+        ({ name, kind }) => kind === 'CORSAdaptor' && (flow.length === 0 || flow.some(({ filter }) => filter === name)),
+      ),
+  });
+  if (preflight !== null && !solved) {
+    const method = head.headers.get('access-control-request-method') ?? '';
+    const announced = explainServing(units, listener, { ...question, method });
+    return { ...announced, answer: `preflight for ${method}, for which only CORS filters run: ${announced.answer}` };
+  }
+  const sharing = routers.filter((router) => isMergedFor(router, head.authority));
+  const owner = routers.find((router) => router === match.owner) ?? sharing[0];
+  if (owner === undefined) {
+    const code = isAcmeChallenge(head.target) ? 'RouteUnavailable' : 'NoRoute';
+    const { status } = proxyErrors[code];
+    const answer = `${status}: no object on ${listener} has the host ${JSON.stringify(question.authority)}`;
+    return { ...nothing(answer), status, listener };
+  }
+  // No encoding of a challenge path reaches the rules of an HTTPServer.
+  if (isAcmeChallenge(match.text) && owner.content.semantics !== 'longest') refusal = 'RouteUnavailable';
+  const certifier = hostOwnerOf(table, head.authority);
+  const competing = new Set([owner, solved ? owner : (table.choose(head.authority) ?? owner), ...sharing]);
+  return explained({ ...asked, owner, certifier, competing: [...competing], match, refusal });
+}
+
+function isMergedFor({ content, rules }: Router, authority: string): boolean {
+  if (content.merged !== true) return false;
+  const host = hostOf(authority) ?? '';
+  const has = ({ kind, value }: CompiledHost): boolean => (kind === 'exact' ? host === value : host.endsWith(value));
+  return rules.some(({ hosts, exceptHosts }) => hosts.some(has) && !exceptHosts.some(has));
+}
+
+/** The gateway sees no requests on such connections. The status is the one that the access log would record. */
+function passedThrough(units: Units, owner: Router | null): Explanation | null {
+  const endpoints = owner?.content.tls?.passthrough;
+  if (owner === null || endpoints === undefined) return null;
+  const { shown, usable } = addressesOf(contentOf(units.get(endpoints), 'endpoints'));
+  const answer = usable
+    ? `TLS passthrough to ${endpoints} (${shown.join(', ')}); paths, filters and certificates of the gateway do not apply`
+    : `TLS passthrough to ${endpoints}, which has no ready address, so the connection is closed`;
+  return { ...nothing(answer), status: usable ? null : 503, owner: owner.name, origins: originsOf(units, owner.name) };
+}
+
+/** Methods that all listeners refuse. */
+function refusedAlways({ method, target }: Question): { readonly answer: string; readonly status: number } | null {
+  if (method === 'TRACE') return { answer: '405: TRACE is refused everywhere', status: 405 };
+  if (method === 'CONNECT') return { answer: '501: only forward proxies accept CONNECT', status: 501 };
+  return target === '*' ? { answer: '204: the gateway itself answers', status: 204 } : null;
+}
+
+interface Found {
+  readonly units: Units;
+  readonly routers: readonly Router[];
+  readonly listener: string;
+  readonly head: RequestHead;
+  readonly ip: string;
+  readonly scheme: 'http' | 'https';
+  readonly owner: Router;
+  readonly certifier: HostOwner | null;
+  /** The owners whose paths count for the host. */
+  readonly competing: readonly Router[];
+  readonly match: RouteMatch<PipelineContent>;
+  readonly refusal: ProxyErrorCode | null;
+}
+
+function explained(found: Found): Explanation {
+  const { units, owner, match, ip, listener } = found;
+  const slot = match.slot;
+  const sent = { ...found.head, headers: found.head.headers.clone() };
+  const isInside = applyRoute(match, sent, ip, { version: '1.1', peer: {} });
+  const redirected = found.refusal === null && found.scheme !== 'https' && !isPlainChallenge(found.head.target);
+  const redirect = redirected ? (match.path?.redirect ?? null) : null;
+  const leaves = !isInside && found.refusal === null && redirect === null;
+  const refusal = leaves ? 'BadRequest' : found.refusal;
+  const answer = leaves ? `400: ${leavesPrefix}` : answerOf(refusal, slot?.name ?? null);
+  const form = match.target === null ? '' : `; the path is normalised to ${rawPathOf(match.target)}`;
+  const rivals = rivalsOf(found);
+  const losing = (name: string): string =>
+    `${name} (${originsOf(units, name).join(', ')}): also claims the host, but ${owner.name} takes precedence`;
+  return {
+    answer: redirect === null ? answer + form : `${redirect.status}: redirected to HTTPS`,
+    status: refusal === null ? (redirect?.status ?? null) : proxyErrors[refusal].status,
+    listener,
+    owner: owner.name,
+    certificate: certificateOf(found),
+    origins: originsOf(units, owner.name),
+    rule: match.rule?.name ?? null,
+    path: match.path?.index ?? null,
+    pipeline: slot === null ? null : pipelineOf(units, slot, match.path?.through ?? []),
+    before: owner.content.before,
+    after: owner.content.after,
+    target: match.path === null || !isInside ? null : sent.target,
+    ...considerRoutes({ ...found, rule: (name) => contentOf(units.get(name), 'rule'), slot: slotOf(units) }),
+    others: cut(rivals.map(losing)),
+    rivals: rivals.slice(0, maxLines),
+  };
+}
+
+function certificateOf({ units, certifier, head, listener }: Found): ExplainedCertificate | null {
+  const content = contentOf(units.get(listener), 'listener');
+  if (content === null) return null;
+  return explainCertificate({
+    host: hostName(head.authority),
+    owner: certifier,
+    listener: { name: listener, content },
+    owners: ofKind(units, 'owner')
+      .filter((each) => each.content.listener === listener)
+      .map((each) => ({ name: each.unit.name, content: each.content })),
+    certificate: (name) => contentOf(units.get(name), 'certificate'),
+  });
+}
+
+function originsOf(units: Units, name: string): string[] {
+  return (units.get(name)?.origins ?? []).map((origin) => `${origin.kind} ${origin.namespace}/${origin.name}`);
+}
+
+function answerOf(refusal: ProxyErrorCode | null, pipeline: string | null): string {
+  if (refusal === null) return `served by ${pipeline ?? ''}`;
+  const texts: Partial<Record<ProxyErrorCode, string>> = refusalTexts;
+  return `${proxyErrors[refusal].status}: ${texts[refusal] ?? refusal}`;
+}
+
+function pipelineOf(units: Units, slot: Slot, through: readonly Slot[]): ExplainedPipeline {
+  const pools = (slot.current?.filters ?? []).flatMap(({ upstreams }) => Object.values(upstreams));
+  const earlier = through.map(({ name, current }) => `${current?.title ?? name} [${stepsOf(current).join(' → ')}]`);
+  return {
+    name: slot.name,
+    flow: [...earlier, ...stepsOf(slot.current)],
+    upstreams: pools.map((name) => upstreamOf(units, name)),
+  };
+}
+
+function stepsOf(pipeline: PipelineContent | null): string[] {
+  const { filters = [], flow = [] } = pipeline ?? {};
+  const kinds = new Map(filters.map(({ name, kind }) => [name, `${name} (${kind})`]));
+  return flow.length === 0 ? [...kinds.values()] : flow.map((node) => stepOf(node, kinds));
+}
+
+function stepOf({ filter, parallel }: PipelineContent['flow'][number], kinds: ReadonlyMap<string, string>): string {
+  if (parallel === undefined) return kinds.get(filter) ?? filter;
+  const branches = parallel.branches.map((branch) => branch.map((node) => stepOf(node, kinds)).join(' → '));
+  return `parallel [${branches.join(' | ')}]`;
+}
+
+function upstreamOf(units: Units, name: string): ExplainedUpstream {
+  const content = contentOf(units.get(name), 'upstream');
+  const live = content?.endpoints ?? null;
+  const endpoints = live === null ? null : contentOf(units.get(live), 'endpoints');
+  const servers = (content === null ? [] : statedServers(content, endpoints)).map(
+    ({ scheme, host, port, path }) => `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}${path}`,
+  );
+  const { shown, usable } = addressesOf(endpoints);
+  return {
+    name,
+    title: content?.title ?? '',
+    servers: cut(servers),
+    endpoints: live,
+    addresses: shown,
+    usable: usable || servers.length > 0,
+  };
+}
+
+function addressesOf(endpoints: EndpointsContent | null): { shown: string[]; usable: boolean } {
+  const { addresses = [] } = endpoints ?? {};
+  const shown = addresses.map(({ ip, port, ready, terminating }) => {
+    const state = terminating ? ' (terminating)' : ready ? '' : ' (not ready)';
+    return `${ip.includes(':') ? `[${ip}]` : ip}:${port}${state}`;
+  });
+  return { shown: cut(shown), usable: addresses.some(({ ready, terminating }) => ready || terminating) };
+}
+
+function cut(lines: string[]): string[] {
+  return lines.length > maxLines ? [...lines.slice(0, maxLines), `and ${lines.length - maxLines} more`] : lines;
+}
+
+/** Owners that would get the request without this one. */
+function rivalsOf({ routers, competing, head }: Found): string[] {
+  const rivals = routers.filter((router) => {
+    if (competing.includes(router) || router.content.challenges === true) return false;
+    const alone = new HostTable<PipelineContent>();
+    alone.set(router);
+    return alone.choose(head.authority) !== null;
+  });
+  return rivals.map(({ name }) => name).toSorted();
+}
+
+/**
+ * Builds the routers only from rules that may match the host, so that a question stays cheap with thousands of hosts.
+ */
+function routersOf(units: Units, listener: string, authority: string): Router[] {
+  const slot = slotOf(units);
+  return ofKind(units, 'owner').flatMap(({ unit, content }) => {
+    if (content.listener !== listener) return [];
+    const names = content.rules.filter((name) => {
+      const rule = contentOf(units.get(name), 'rule');
+      return rule === null || mayHaveHost(rule, authority);
+    });
+    if (names.length === 0 && content.serverNames === undefined) return [];
+    const rules = names.map((name) => ruleOf(units, name, { slot, semantics: content.semantics }));
+    return [compileOwner(unit.name, content, rules)];
+  });
+}
+
+interface RuleDeps {
+  readonly slot: (name: string) => PipelineSlot<PipelineContent>;
+  readonly semantics: OwnerContent['semantics'];
+}
+
+/** As for traffic, a missing rule answers 503 for its hosts. */
+function ruleOf(units: Units, name: string, { slot, semantics }: RuleDeps): Rule {
+  const content: RuleContent | null = contentOf(units.get(name), 'rule');
+  if (content === null) return closedRule(name, { hosts: [], ipFilter: null, paths: [] });
+  try {
+    return compileRule(name, { ...content, paths: content.paths.map(withoutShare) }, slot, semantics);
+  } catch (error) {
+    if (error instanceof RouterBuildError) return closedRule(name, content);
+    throw error;
+  }
+}
+
+function slotOf(units: Units): (name: string) => PipelineSlot<PipelineContent> {
+  return (name) => ({ name, current: contentOf(units.get(name), 'pipeline') ?? endpointOf(units, name) });
+}
+
+/** A broker serves its WebSocket routes like a pipeline without filters. */
+function endpointOf(units: Units, name: string): PipelineContent | null {
+  const service = contentOf(units.get(name), 'broker')?.service ?? null;
+  return service === null ? null : { title: name, flow: [], filters: [], data: {} };
+}
+
+function ofKind<K extends UnitKind>(units: Units, kind: K): { unit: ReadUnit; content: UnitContent<K> }[] {
+  return [...units.values()].flatMap((unit) => {
+    const content = contentOf(unit, kind);
+    return content === null ? [] : [{ unit, content }];
+  });
+}
+
+function contentOf<K extends UnitKind>(unit: ReadUnit | undefined, kind: K): UnitContent<K> | null {
+  // Type-safe because compile made the unit, or the proxy checked it against the schema of its kind.
+  return unit?.kind === kind ? (unit.content as UnitContent<K>) : null;
+}
+
+function headOf({ method, target, authority, scheme, headers }: Question): RequestHead {
+  const list = HeaderList.of(['Host', authority]);
+  for (const [name, value] of headers) list.append(name, value);
+  return { method, target, authority, scheme, headers: list };
+}
+
+function nothing(answer: string): Explanation {
+  const none = { status: null, listener: null, owner: null, certificate: null, origins: [], rule: null, path: null };
+  const lists = { considered: [], routes: [], routesOmitted: 0, others: [], rivals: [] };
+  return { answer, ...none, pipeline: null, before: null, after: null, target: null, ...lists };
+}

@@ -1,0 +1,115 @@
+// Tracks the addresses that this process listens on. Before data threads bind a new port, the main thread locks the
+// address, checks that no other process shares it, and picks a number for port 0. A failure, here or when a thread
+// binds, only rejects that listener, and the runtime retries it.
+
+import { createServer, type AddressInfo } from 'node:net';
+import type { Rejection } from '#proxy/common/contract/messages.ts';
+import type { ListenerContent, Unit } from '#proxy/common/contract/units/units.ts';
+import { takeLock, type AddressLock } from './address-lock.ts';
+import { OtherListeners } from './other-listeners.ts';
+import { addressText, bindRejection, inUse, rejectionOf } from '#proxy/runtime/threads/bind-rejection.ts';
+import type { BindAddress } from '#proxy/runtime/threads/thread-messages.ts';
+
+interface Claim {
+  /** `host:port` as written in the unit. */
+  readonly stated: string;
+  readonly address: BindAddress;
+  readonly lock: AddressLock | null;
+}
+
+export class Addresses implements AsyncDisposable {
+  private readonly portOffset: number;
+  /** By name of the listener's unit. */
+  private readonly claims = new Map<string, Claim>();
+
+  constructor(portOffset: number) {
+    this.portOffset = portOffset;
+  }
+
+  /**
+   * Returns where the unit binds, or why it cannot. An existing claim is returned unchanged. The listeners of a change
+   * share one snapshot of `others`.
+   */
+  async claim(unit: Unit<'listener'>, others = new OtherListeners()): Promise<BindAddress | Rejection> {
+    const { address: host, port: statedPort } = unit.content;
+    const stated = statedText(unit.content);
+    const known = this.claims.get(unit.name);
+    if (known?.stated === stated) return known.address;
+    if (known !== undefined) await this.release(unit.name);
+
+    const port = statedPort === 0 ? 0 : statedPort + this.portOffset;
+    if (port > 65_535) return rejectionOf(unit, 'PortNotPermitted', `port ${port} is above 65535`);
+    let lock: AddressLock | null = null;
+    try {
+      if (port !== 0) lock = await takeLock(lockName(host, port));
+      if (lock === null && port !== 0) {
+        return rejectionOf(unit, 'PortInUse', `another proxy listens on ${addressText(host, port)}`);
+      }
+      if (port !== 0 && !this.has(port) && (await others.have(host, port))) {
+        await lock?.release();
+        return inUse(unit, { host, port });
+      }
+      const address = { host, port: port === 0 ? await freePort(host) : port };
+      this.claims.set(unit.name, { stated, address, lock: lock ?? (await takeLock(lockName(host, address.port))) });
+      return address;
+    } catch (error) {
+      await lock?.release();
+      return bindRejection(unit, { host, port }, error);
+    }
+  }
+
+  /** Call after the threads have closed the listener. */
+  async release(name: string): Promise<void> {
+    const claim = this.claims.get(name);
+    this.claims.delete(name);
+    await claim?.lock?.release();
+  }
+
+  of(name: string): BindAddress | null {
+    return this.claims.get(name)?.address ?? null;
+  }
+
+  all(): Record<string, BindAddress> {
+    return Object.fromEntries([...this.claims].map(([name, claim]) => [name, claim.address]));
+  }
+
+  /**
+   * Whether this process already listens on the port at another address, as the previous listener of a server whose
+   * address changed does. No other process can take the port in between; threads bind alongside it with reusePort.
+   */
+  private has(port: number): boolean {
+    return port !== 0 && [...this.claims.values()].some(({ address }) => address.port === port);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const name of this.claims.keys()) await this.release(name);
+  }
+}
+
+/**
+ * Lets the system choose a number for port 0. The port is opened briefly, which no client can notice because none knows
+ * the number yet.
+ */
+function freePort(host: string): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const server = createServer();
+    server.once('error', reject);
+    server.listen({ host: bindHost(host), port: 0, exclusive: true }, () => {
+      const { port } = server.address() as AddressInfo;
+      server.close(() => resolve(port));
+    });
+  });
+}
+
+/** `::` also accepts IPv4. Node falls back to 0.0.0.0 only when no host is given. */
+function bindHost(host: string): string | undefined {
+  return host === '' ? undefined : host;
+}
+
+function statedText(content: ListenerContent): string {
+  return addressText(content.address, content.port);
+}
+
+function lockName(host: string, port: number): string {
+  return addressText(host === '0.0.0.0' || host === '::' ? '' : host, port);
+}

@@ -1,0 +1,98 @@
+// Sums the failed requests that data threads report, and names failing servers in the log and in live states. This
+// needs no configuration and never removes a server from its pool.
+
+import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
+import { maxFailingServers, type ServerFailures } from '#proxy/upstream/health/failure-tally.ts';
+
+const windowMs = 60_000;
+const bucketMs = 10_000;
+/** Healthy servers fail a few requests too. */
+const leastFailures = 3;
+const leastShare = 0.05;
+
+interface History {
+  readonly upstream: string;
+  readonly endpoint: string;
+  buckets: { readonly since: number; failed: number; requests: number }[];
+  reason: string;
+  failedAt: number;
+  loggedAt: number;
+}
+
+export class FailingServers {
+  private readonly log: Log;
+  private readonly histories = new Map<string, History>();
+
+  constructor(log: Log) {
+    this.log = log;
+  }
+
+  add(failures: readonly ServerFailures[], now: number): void {
+    this.expire(now);
+    for (const { upstream, endpoint, failed, requests, reason } of failures) {
+      const key = `${upstream} ${endpoint}`;
+      let history = this.histories.get(key);
+      if (history === undefined) {
+        if (failed === 0 || this.histories.size === maxFailingServers) continue;
+        history = { upstream, endpoint, buckets: [], reason, failedAt: now, loggedAt: Number.NEGATIVE_INFINITY };
+        this.histories.set(key, history);
+      }
+      const bucket = history.buckets.at(-1);
+      if (bucket === undefined || now - bucket.since >= bucketMs)
+        history.buckets.push({ since: now, failed, requests });
+      else Object.assign(bucket, { failed: bucket.failed + failed, requests: bucket.requests + requests });
+      if (failed === 0) continue;
+      history.reason = reason;
+      history.failedAt = now;
+      this.warn(history, now);
+    }
+  }
+
+  *states(now: number): Generator<UnitState> {
+    this.expire(now);
+    for (const history of this.histories.values()) {
+      const counts = countsIfFailing(history);
+      if (counts === null && !isUnreachable(history)) continue;
+      const { upstream: unit, endpoint, failedAt } = history;
+      const share = endpoint === '' ? counts?.failed : `${counts?.failed} of ${counts?.requests}`;
+      const which =
+        counts === null ? 'its last request failed' : `${share} requests failed in the last minute, the last`;
+      const reason = `${which} ${Math.round((now - failedAt) / 1000)} s ago (${history.reason})`;
+      const subject = endpoint === '' ? 'pool' : `server ${endpoint}`;
+      yield { unit, kind: 'endpoint', subject, state: 'failing', degraded: true, reason };
+    }
+  }
+
+  /** At most once a minute for each server. */
+  private warn(history: History, now: number): void {
+    const counts = now - history.loggedAt < windowMs ? null : countsIfFailing(history);
+    if (counts === null) return;
+    const { upstream: name, endpoint, reason } = history;
+    const upstream = labelOf({ kind: 'upstream', name });
+    history.loggedAt = now;
+    if (endpoint === '') this.log.warn({ upstream, reason, failed: counts.failed }, 'pool is failing');
+    else this.log.warn({ upstream, endpoint, reason, ...counts }, 'server is failing');
+  }
+
+  private expire(now: number): void {
+    for (const [key, history] of this.histories) {
+      if (now - history.failedAt >= windowMs) this.histories.delete(key);
+      else history.buckets = history.buckets.filter(({ since }) => now - since < windowMs);
+    }
+  }
+}
+
+/** Someone who tries a route once should see why it failed, so one failed connection counts until a request succeeds. */
+function isUnreachable({ endpoint, reason, buckets }: History): boolean {
+  return (
+    endpoint !== '' && reason.startsWith('Connect') && buckets.every(({ failed, requests }) => failed === requests)
+  );
+}
+
+function countsIfFailing({ buckets }: History): { failed: number; requests: number } | null {
+  const failed = buckets.reduce((sum, bucket) => sum + bucket.failed, 0);
+  const requests = buckets.reduce((sum, bucket) => sum + bucket.requests, 0);
+  return failed >= leastFailures && failed >= leastShare * requests ? { failed, requests } : null;
+}

@@ -1,0 +1,46 @@
+import { expect, it } from 'vitest';
+import { stateLines } from '#operator/admin/explain/state-lines.ts';
+import { fleetTopics, isFull, mergeValues, readValues } from '#proxy/common/contract/reports/fleet-topics.ts';
+import { maxStates, type UnitState } from '#proxy/common/contract/reports/live-state.ts';
+import { LiveStates } from './live-states.ts';
+
+const ejected = {
+  unit: 'u',
+  kind: 'endpoint',
+  subject: 'server 3',
+  state: 'ejected',
+  degraded: true,
+  reason: 'five 503 responses',
+};
+
+function statesOf(ofThreads: readonly UnitState[]): LiveStates {
+  const origins = [{ kind: 'Pipeline', namespace: 'shop', name: 'web' }];
+  return new LiveStates({
+    ofThreads: () => Promise.resolve(ofThreads),
+    unit: (name) => ({ kind: 'upstream', name, hash: '', origins, content: { title: 'main' } }),
+  });
+}
+
+it('reports a state from several threads once, with its object, end and reason', async () => {
+  const states = await statesOf([
+    { ...ejected, forMs: 9000 },
+    { ...ejected, forMs: 9001 },
+  ]).collect();
+  expect(stateLines({ states, proxies: 1, truncated: false }, Date.now())).toEqual([
+    expect.stringMatching(
+      /^Pipeline shop\/web \(main\): server 3 is ejected until \d\d:\d\d:\d\d: five 503 responses$/,
+    ),
+  ]);
+});
+
+it('keeps degraded states when there are too many, and fits them into a report', async () => {
+  const states = statesOf([ejected]);
+  states.add(() =>
+    Array.from({ length: 5000 }, (_, n) => ({ ...ejected, unit: `${n}`, degraded: false, reason: 'x'.repeat(999) })),
+  );
+  expect(await states.collect()).toHaveLength(maxStates);
+  const part = { values: readValues(fleetTopics.states, await states.part()) ?? {}, ageMs: 0 };
+  const { values } = mergeValues(fleetTopics.states, [part, part]);
+  expect(Object.values(values)[0]).toMatchObject({ unit: 'u', proxies: 2 });
+  expect(isFull(fleetTopics.states, values)).toBe(true);
+});

@@ -1,0 +1,86 @@
+// Collects the live states of a proxy from its data threads and from parts of the main thread, and adds the objects that
+// they belong to.
+
+import { hostname } from 'node:os';
+import {
+  maxStateText,
+  mostUrgent,
+  type ReportedState,
+  type UnitState,
+} from '#proxy/common/contract/reports/live-state.ts';
+import type { WireUnit } from '#proxy/common/contract/messages.ts';
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+
+export interface LiveStatesDeps {
+  readonly ofThreads: () => Promise<readonly UnitState[]>;
+  readonly unit: (name: string) => WireUnit | undefined;
+}
+
+type Label = Pick<ReportedState, 'object' | 'pool'>;
+
+export class LiveStates {
+  private readonly deps: LiveStatesDeps;
+  private readonly sources: (() => Iterable<UnitState>)[] = [];
+  /** Cached for the units that had a state last time. Units are stored packed, so looking one up is expensive. */
+  private labels = new Map<string, Label>();
+
+  constructor(deps: LiveStatesDeps) {
+    this.deps = deps;
+  }
+
+  /** For state that lives in the main thread. */
+  add(source: () => Iterable<UnitState>): void {
+    this.sources.push(source);
+  }
+
+  async collect(): Promise<ReportedState[]> {
+    const all = [...this.sources.flatMap((source) => mostUrgent(source())), ...(await this.deps.ofThreads())];
+    const known = this.labels;
+    this.labels = new Map();
+    return mostUrgent(new Map(all.map((state) => [keyOf(state), state])).values()).map((state) => {
+      const label = this.labels.get(state.unit) ?? known.get(state.unit) ?? labelOf(this.deps.unit(state.unit));
+      this.labels.set(state.unit, label);
+      return reported(state, label);
+    });
+  }
+
+  /** This proxy's part of the fleet topic `states`. */
+  async part(): Promise<Record<string, ReportedState>> {
+    const states = await this.collect();
+    return Object.fromEntries(states.map((state) => [sha256(keyOf(state)).toString('base64url', 0, 9), state]));
+  }
+}
+
+function keyOf({ unit, kind, subject, state }: UnitState): string {
+  return `${unit}\n${kind}\n${subject}\n${state}`;
+}
+
+function labelOf(unit: WireUnit | undefined): Label {
+  const origin = unit?.origins[0];
+  const content = unit?.kind === 'upstream' ? unit.content : null;
+  return {
+    object: origin === undefined ? '' : `${origin.kind} ${origin.namespace}/${origin.name}`,
+    pool: typeof content === 'object' && content !== null && 'title' in content ? String(content.title) : '',
+  };
+}
+
+const yearMs = 365 * 86_400_000;
+
+function reported({ unit, kind, subject, state, degraded, reason, forMs = 0 }: UnitState, label: Label): ReportedState {
+  return {
+    unit,
+    ...label,
+    kind: shortened(kind),
+    subject: shortened(subject),
+    state: shortened(state),
+    degraded,
+    reason: shortened(reason),
+    until: forMs > 0 && forMs < yearMs ? new Date(Date.now() + forMs).toISOString() : null,
+    proxies: 1,
+    hosts: [hostname()],
+  };
+}
+
+function shortened(text: string): string {
+  return text.length > maxStateText ? `${text.slice(0, maxStateText - 1)}…` : text;
+}

@@ -1,0 +1,49 @@
+// A proxy's answer to the question `traffic`: the sum over its data threads, truncated to the maximum answer size.
+
+import { maxAnswerBytes } from '#proxy/common/contract/messages.ts';
+import { gatherTraffic } from '#proxy/common/contract/reports/traffic-merge.ts';
+import {
+  trafficQuery,
+  trafficQuestion,
+  type TrafficAnswer,
+  type TrafficRow,
+} from '#proxy/common/contract/reports/traffic.ts';
+
+export interface TrafficThreads {
+  readonly serving: number;
+  ask<T>(question: string, input: unknown): Promise<T[]>;
+}
+
+/** Leaves room for the envelope around the rows. */
+const maxRowBytes = maxAnswerBytes - 4096;
+
+export async function trafficOf(threads: TrafficThreads, input: unknown): Promise<TrafficAnswer> {
+  const { data: query, error } = trafficQuery.safeParse(input);
+  if (query === undefined)
+    throw new Error(error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`).join('; '));
+  let isThreadMissing = false;
+  const sum = await gatherTraffic(async (next) => {
+    const { serving } = threads;
+    const answers = await threads.ask<TrafficAnswer>(trafficQuestion, next);
+    isThreadMissing ||= answers.length < serving;
+    return answers;
+  }, query);
+  let bytes = 0;
+  const rows = sum.rows
+    .map(rounded)
+    .filter((row) => (bytes += Buffer.byteLength(JSON.stringify(row)) + 1) <= maxRowBytes);
+  return { rows, isCut: sum.isCut || rows.length < sum.rows.length, isPartial: sum.isPartial || isThreadMissing };
+}
+
+/** Unrounded fractions would take up most of an answer. */
+function rounded(row: TrafficRow): TrafficRow {
+  return {
+    ...row,
+    rates: row.rates.map(([from, values]) => [from, values.map(short)]),
+    history: row.history.map(short),
+  };
+}
+
+function short(value: number): number {
+  return value === 0 ? 0 : Number(value.toPrecision(5));
+}

@@ -1,0 +1,54 @@
+// Metrics and live states of the monitored pools. A pool only has the series of the features that it uses.
+
+import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
+import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
+import type { MonitoredPool, PoolMonitor } from '../pool-monitor.ts';
+
+export function registerPoolMetrics(metrics: Metrics, monitor: PoolMonitor): void {
+  const samples = (read: (pool: MonitoredPool) => number | undefined, labels = {}): Sample[] =>
+    monitor.all().flatMap((pool): Sample[] => {
+      const value = read(pool);
+      return value === undefined ? [] : [[{ upstream: pool.label, ...labels }, value]];
+    });
+  metrics.gauge(
+    { name: 'easegress_upstream_unhealthy_endpoints', help: 'Endpoints that fail their health check.' },
+    () => samples(({ checker }) => checker?.unhealthy.size),
+  );
+  metrics.counter({ name: 'easegress_upstream_health_checks_total', help: 'Health checks, by result.' }, () =>
+    (['passed', 'failed'] as const).flatMap((result) => samples(({ checker }) => checker?.results[result], { result })),
+  );
+  metrics.gauge(
+    { name: 'easegress_upstream_ejected_endpoints', help: 'Endpoints that outlier detection has ejected.' },
+    () => samples(({ content, ejected }) => (content.outliers === undefined ? undefined : ejected.size)),
+  );
+  metrics.counter({ name: 'easegress_upstream_ejections_total', help: 'Ejections by outlier detection.' }, () =>
+    samples(({ content, ejections }) => (content.outliers === undefined ? undefined : ejections)),
+  );
+  metrics.gauge(
+    {
+      name: 'easegress_upstream_concurrent_requests',
+      help: 'Requests in progress at pools with maxConcurrentRequests.',
+    },
+    () => samples(({ concurrency }) => concurrency?.active),
+  );
+  metrics.counter(
+    { name: 'easegress_upstream_overflows_total', help: 'Requests refused because of maxConcurrentRequests.' },
+    () => samples(({ concurrency }) => concurrency?.refused),
+  );
+}
+
+export function* poolStates(monitor: PoolMonitor, now: number): Generator<LiveState & { unit: string }> {
+  for (const { name: unit, content, checker, ejected, concurrency } of monitor.all()) {
+    const server = (endpoint: string) => ({ unit, kind: 'endpoint', subject: `server ${endpoint}`, degraded: true });
+    for (const [endpoint, failure] of checker?.unhealthy ?? []) {
+      yield { ...server(endpoint), state: 'unhealthy', reason: `health check failed: ${failure}` };
+    }
+    for (const [endpoint, { until, reason }] of ejected) {
+      yield { ...server(endpoint), state: 'ejected', reason, forMs: Math.ceil(until - now) };
+    }
+    if (concurrency !== null && concurrency.active >= (content.maxConcurrent ?? 0)) {
+      const reason = `\`maxConcurrentRequests\` is ${content.maxConcurrent}; ${concurrency.refused} refused so far`;
+      yield { unit, kind: 'concurrency', subject: 'pool', state: 'full', degraded: true, reason };
+    }
+  }
+}

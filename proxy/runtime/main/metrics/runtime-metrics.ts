@@ -1,0 +1,266 @@
+// Proxy metrics that are not about requests: loaded configuration, failures and staleness.
+
+import { proxyErrors } from '#proxy/protocols/exchange/error.ts';
+import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
+import { statIndex, turnedAway } from '#proxy/listeners/stats.ts';
+import { threadCell, tunnelCells } from '#proxy/common/process/metrics/series.ts';
+import { errorCodes } from '#proxy/telemetry/metrics/failures.ts';
+import { registerPoolMetrics } from './pool-reports.ts';
+import type { Runtime } from '../runtime.ts';
+import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
+import type { StreamStatus } from '#proxy/runtime/sources/source.ts';
+import type { Serving } from '../serving.ts';
+
+export function registerMetrics(metrics: Metrics, { runtime, series }: Serving): void {
+  metrics.collect(series.collect);
+  registerPoolMetrics(metrics, runtime.pools);
+  metrics.gauge({ name: 'easegress_http_connections', help: 'Open client connections.' }, () =>
+    [...runtime.memory.openConnections()].map(([name, count]) => [
+      { listener: labelOf({ kind: 'listener', name }) },
+      count,
+    ]),
+  );
+  metrics.counter(
+    {
+      name: 'easegress_http_connections_turned_away_total',
+      help: 'Client connections closed before their first request was read, by reason.',
+    },
+    () =>
+      turnedAway.flatMap((reason, index) =>
+        ofListeners(runtime, statIndex.turnedAway + index).map(([labels, value]) => [{ ...labels, reason }, value]),
+      ),
+  );
+  metrics.gauge(
+    {
+      name: 'easegress_http_connections_waiting',
+      help: 'Client connections that wait because their port has reached maxConnections.',
+    },
+    () => ofListeners(runtime, statIndex.waiting),
+  );
+  metrics.gauge(
+    {
+      name: 'easegress_http_requests_in_flight',
+      help: 'Requests in progress.',
+    },
+    () => ofListeners(runtime, statIndex.inFlight),
+  );
+  metrics.gauge(
+    { name: 'easegress_upstream_breaker_state', help: 'State of the circuit breaker: 0 closed, 1 open, 2 half-open.' },
+    () => runtime.breakers.samples(),
+  );
+  metrics.gauge(
+    { name: 'easegress_figures_memory_bytes', help: 'Estimated memory for the figures of `top` and the console.' },
+    () => series.threadTotal(threadCell.statsBytes),
+  );
+  metrics.counter(
+    {
+      name: 'easegress_figures_dropped_total',
+      help: 'Times that the figures of a route, filter or server were dropped or not kept for lack of memory.',
+    },
+    () => series.threadTotal(threadCell.statsDropped),
+  );
+  metrics.gauge({ name: 'easegress_upstream_idle_connections', help: 'Idle connections to upstream servers.' }, () =>
+    series.threadTotal(threadCell.idleConnections),
+  );
+  metrics.counter(
+    {
+      name: 'easegress_upstream_stalled_answers_total',
+      help: 'Upstream responses aborted because their body stalled (--upstream-idle).',
+    },
+    () => series.threadTotal(threadCell.stalledAnswers),
+  );
+  metrics.counter(
+    {
+      name: 'easegress_shed_total',
+      help: 'Requests and connections refused or closed because of the memory budget or the limit of concurrent requests.',
+    },
+    () => [
+      [{ what: 'request' }, series.threadTotal(threadCell.shedRequests)],
+      [{ what: 'head' }, series.threadTotal(threadCell.shedHeads)],
+      [{ what: 'reader' }, series.threadTotal(threadCell.shedReaders)],
+      [{ what: 'in-flight' }, series.threadTotal(threadCell.overRequests)],
+      [{ what: 'address' }, series.threadTotal(threadCell.shedOfAddress)],
+      [{ what: 'greedy' }, series.threadTotal(threadCell.shedGreedy)],
+    ],
+  );
+  metrics.counter(
+    {
+      name: 'easegress_tunnels_ended_total',
+      help: 'Tunnels closed by the proxy, by reason: idle for too long, route removed, or shutdown.',
+    },
+    () => Object.entries(tunnelCells).map(([reason, index]) => [{ reason }, series.threadTotal(index)]),
+  );
+  metrics.counter({ name: 'easegress_http_errors_total', help: 'Failed requests, by error code and source.' }, () =>
+    errorCodes.map((code, index) => [{ code, layer: proxyErrors[code].layer }, series.errorTotal(index)]),
+  );
+  metrics.gauge({ name: 'easegress_proxy_units', help: 'Units in use.' }, () => runtime.units.accepted.size);
+  metrics.gauge(
+    { name: 'easegress_proxy_rejected_units', help: 'Units of the newest version that the proxy could not build.' },
+    () => runtime.units.rejected.size,
+  );
+  metrics.gauge({ name: 'easegress_proxy_ready', help: '1 if the proxy is ready.' }, () =>
+    runtime.notReady() === null ? 1 : 0,
+  );
+  metrics.gauge(
+    {
+      name: 'easegress_proxy_stale',
+      help: '1 while the proxy serves the configuration on disk because no operator has responded.',
+    },
+    () => (runtime.stale ? 1 : 0),
+  );
+  metrics.gauge(
+    {
+      name: 'easegress_certificate_expiry_seconds',
+      help: 'Seconds until the certificate expires; negative once it has. With very many certificates, only the next ones to expire are shown.',
+    },
+    () => expiries(runtime),
+  );
+  metrics.gauge(
+    { name: 'easegress_proxy_threads', help: 'Data threads that serve requests.' },
+    () => runtime.threads.serving,
+  );
+  metrics.counter(
+    {
+      name: 'easegress_proxy_thread_busy_seconds_total',
+      help: 'Time that the data thread was busy. A rate of 1 means that it is fully loaded.',
+    },
+    () => runtime.threads.busySeconds().map((seconds, thread) => [{ thread: String(thread) }, seconds]),
+  );
+  metrics.counter(
+    { name: 'easegress_proxy_thread_restarts_total', help: 'Data threads restarted after a crash.' },
+    () => runtime.threads.restarts,
+  );
+  metrics.counter({ name: 'easegress_access_log_lines_total', help: 'Lines written to the access log.' }, () =>
+    series.threadTotal(threadCell.logLines),
+  );
+  metrics.counter(
+    {
+      name: 'easegress_access_log_lines_dropped_total',
+      help: 'Access log lines dropped because they could not be written.',
+    },
+    () => series.threadTotal(threadCell.logLinesDropped),
+  );
+  for (const [name, help, index] of [
+    [
+      'easegress_access_log_sampled_out_total',
+      'Requests that sampling left out of the access log.',
+      threadCell.logLinesSampledOut,
+    ],
+    [
+      'easegress_access_log_rotations_total',
+      'Times that the file of the access log was rotated.',
+      threadCell.logRotations,
+    ],
+    [
+      'easegress_access_log_exported_total',
+      'Access log records that the collector has accepted.',
+      threadCell.logRecords,
+    ],
+    [
+      'easegress_access_log_export_dropped_total',
+      'Access log records dropped because the collector did not accept them in time.',
+      threadCell.logRecordsDropped,
+    ],
+  ] as const) {
+    metrics.counter({ name, help }, () => series.threadTotal(index));
+  }
+  metrics.counter(
+    { name: 'easegress_proxy_state_write_failures_total', help: 'Failed attempts to save the configuration to disk.' },
+    () => runtime.disk?.failures ?? 0,
+  );
+  metrics.gauge(
+    {
+      name: 'easegress_proxy_state_behind',
+      help: '1 while the configuration on disk is outdated because it cannot be written.',
+    },
+    () => (runtime.disk?.behind === true ? 1 : 0),
+  );
+  metrics.gauge(
+    { name: 'easegress_proxy_state_bytes', help: 'Size of the saved configuration.' },
+    () => runtime.disk?.bytes ?? 0,
+  );
+  metrics.gauge({ name: 'easegress_metrics_names', help: 'Names with their own request metrics.' }, () => series.size);
+  metrics.gauge(
+    {
+      name: 'easegress_metrics_names_refused',
+      help: 'Names without their own request metrics because --max-series is reached.',
+    },
+    () => series.refused,
+  );
+  metrics.gauge(
+    {
+      name: 'easegress_metrics_filters_refused',
+      help: 'Filters without counters of their own because 10,000 others have some.',
+    },
+    () => series.filtersRefused,
+  );
+}
+
+function ofListeners({ memory }: Runtime, index: number): [labels: { listener: string }, value: number][] {
+  return [...memory.stats(index)].map(([name, value]) => [{ listener: labelOf({ kind: 'listener', name }) }, value]);
+}
+
+const maxExpiries = 1000;
+
+function expiries({ units }: Runtime): [labels: { certificate: string }, seconds: number][] {
+  const now = Date.now();
+  return [...units.certificateEnds]
+    .toSorted(([, a], [, b]) => a - b)
+    .slice(0, maxExpiries)
+    .map(([name, notAfter]) => {
+      const certificate = labelOf({ kind: 'certificate', name });
+      return [{ certificate }, Math.round((notAfter - now) / 1000)];
+    });
+}
+
+export function registerStreamMetrics(
+  metrics: Metrics,
+  source: { status(): StreamStatus },
+  freshness: { readonly age: number | null },
+): void {
+  metrics.gauge(
+    { name: 'easegress_proxy_operator_connected', help: '1 while the proxy is connected to an operator.' },
+    () => (source.status().connected ? 1 : 0),
+  );
+  metrics.gauge(
+    {
+      name: 'easegress_proxy_snapshot_age_seconds',
+      help: 'Seconds since an operator last confirmed the served configuration, across restarts. Absent if none ever did.',
+    },
+    () => {
+      const { age } = freshness;
+      return age === null ? [] : age;
+    },
+  );
+  metrics.counter(
+    { name: 'easegress_proxy_operator_connects_total', help: 'Attempts to connect to an operator.' },
+    () => source.status().attempts,
+  );
+  metrics.counter(
+    {
+      name: 'easegress_proxy_operator_older_total',
+      help: 'Operators with older data than this proxy: refused in favour of another, or accepted because there was no other.',
+    },
+    () => Object.entries(source.status().older).map(([outcome, value]): Sample => [{ outcome }, value]),
+  );
+  metrics.counter(
+    {
+      name: 'easegress_proxy_large_units_received_bytes_total',
+      help: 'Content of large units received from operators. Resumed: bytes kept from an interrupted connection.',
+    },
+    () => {
+      const { received, resumed } = source.status().large;
+      return [
+        [{ event: 'received' }, received],
+        [{ event: 'resumed' }, resumed],
+      ];
+    },
+  );
+  metrics.gauge(
+    {
+      name: 'easegress_proxy_large_units_incomplete_bytes',
+      help: 'Content of large units that waits for the rest of a change.',
+    },
+    () => source.status().large.waiting,
+  );
+}

@@ -1,0 +1,52 @@
+// Tracks the DNS names that the table's upstreams use, so that the main thread resolves exactly those. Names are
+// reference-counted, because the cost of a change must not grow with the table.
+
+import { isIP } from 'node:net';
+import type { WireUnit } from '#proxy/common/contract/messages.ts';
+import { upstreamContent } from '#proxy/common/contract/units/units.ts';
+import type { Resolver } from '#proxy/common/primitives/net/resolver.ts';
+
+export class NamesInUse {
+  private readonly byUnit = new Map<string, readonly string[]>();
+  private readonly counts = new Map<string, number>();
+
+  hasAll(names: Iterable<string>): boolean {
+    for (const name of names) if (!this.counts.has(name)) return false;
+    return true;
+  }
+
+  /** After a change, limits resolution to the names of the running units. */
+  settle(accepted: readonly WireUnit[], removes: readonly string[], resolver: Resolver): void {
+    let touched = false;
+    for (const unit of accepted) touched = this.set(unit.name, namesOfUnit(unit)) || touched;
+    for (const name of removes) touched = this.set(name, []) || touched;
+    if (touched) void resolver.use(this.all());
+  }
+
+  all(): Iterable<string> {
+    return this.counts.keys();
+  }
+
+  /** Returns true if the unit's names changed. */
+  private set(unit: string, names: readonly string[]): boolean {
+    const former = this.byUnit.get(unit) ?? [];
+    if (former.length === names.length && former.every((name) => names.includes(name))) return false;
+    for (const name of names) this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
+    for (const name of former) {
+      const count = (this.counts.get(name) ?? 0) - 1;
+      if (count > 0) this.counts.set(name, count);
+      else this.counts.delete(name);
+    }
+    if (names.length === 0) this.byUnit.delete(unit);
+    else this.byUnit.set(unit, names);
+    return true;
+  }
+}
+
+/** Empty for other kinds, and for content that the data threads will reject too. */
+export function namesOfUnit(unit: WireUnit): readonly string[] {
+  if (unit.kind !== 'upstream') return [];
+  const parsed = upstreamContent.safeParse(unit.content);
+  const hosts = parsed.success ? parsed.data.servers.map(({ host }) => host) : [];
+  return [...new Set(hosts.filter((host) => isIP(host) === 0))];
+}

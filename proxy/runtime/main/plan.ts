@@ -1,0 +1,102 @@
+// Prepares a change in the main thread before the data threads see it: determines where its listeners bind, resolves
+// its names, and assigns counter slots to its units.
+
+import type { Rejection, UnitChange, WireUnit } from '#proxy/common/contract/messages.ts';
+import type { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
+import type { Resolver } from '#proxy/common/primitives/net/resolver.ts';
+import type { Addresses } from './addresses.ts';
+import type { FilterEvents } from './metrics/filter-events.ts';
+import { namesOfUnit, type NamesInUse } from './names.ts';
+import { OtherListeners } from './other-listeners.ts';
+import { familyOf, labelOf } from '#proxy/telemetry/metrics/series-names.ts';
+import type { SharedMemory } from '#proxy/runtime/threads/shared-memory.ts';
+import type { BindAddress, PrepareStep, ResolvedNames, SharedBlock } from '#proxy/runtime/threads/thread-messages.ts';
+import { isRejection, readUnit } from '#proxy/runtime/worker/read-unit.ts';
+import { acceptedOf } from './unit-table.ts';
+
+export interface PlanDeps {
+  readonly addresses: Addresses;
+  readonly names: NamesInUse;
+  readonly resolver: Resolver;
+  readonly series: SeriesTable;
+  readonly events: FilterEvents;
+  readonly memory: SharedMemory;
+  readonly timer: (ms: number, fn: () => void) => () => void;
+}
+
+export interface Plan {
+  readonly change: UnitChange;
+  /** Units that need not be offered to the threads. */
+  readonly rejected: readonly Rejection[];
+  readonly step: (thread: number) => PrepareStep;
+}
+
+/** A name that resolves more slowly is delivered later. Until then its upstream has no endpoint. */
+const resolveTimeoutMs = 300;
+
+export async function planChange(change: UnitChange, deps: PlanDeps): Promise<Plan> {
+  const addresses: Record<string, BindAddress> = {};
+  const shared: SharedBlock[] = [];
+  const rejected: Rejection[] = [];
+  const others = new OtherListeners();
+  for (const unit of change.upserts) {
+    if (unit.kind !== 'listener') continue;
+    const place = await placeOf(unit, deps.addresses, others);
+    if ('diagnostics' in place) {
+      rejected.push(place);
+      continue;
+    }
+    addresses[unit.name] = place;
+    shared.push(deps.memory.addListener(unit.name));
+  }
+  const refused = new Map(rejected.map((rejection) => [rejection.unit, rejection]));
+  const offered = { ...change, upserts: acceptedOf(change.upserts, refused) };
+  const [resolved] = await Promise.all([resolveNames(offered.upserts, deps), deps.events.load(offered.upserts)]);
+  const series = { ...assignSeries(offered.upserts, deps.series), ...deps.events.assign(offered.upserts) };
+  return {
+    change,
+    rejected,
+    step: (thread) => ({
+      change: offered,
+      // Read when the step is sent, because earlier updates went to threads that did not need them yet.
+      resolved: resolved(),
+      shared: [...deps.memory.newPages(thread), ...shared],
+      series,
+      addresses,
+    }),
+  };
+}
+
+async function placeOf(wire: WireUnit, addresses: Addresses, others: OtherListeners): Promise<BindAddress | Rejection> {
+  const unit = readUnit(wire);
+  if (isRejection(unit)) return unit;
+  // The kind was already checked; this narrows the type.
+  if (unit.kind !== 'listener') throw new Error('not a listener');
+  return addresses.claim(unit, others);
+}
+
+/** Waits for new names; the returned function gives the addresses of all names of these units. */
+async function resolveNames(units: readonly WireUnit[], deps: PlanDeps): Promise<() => ResolvedNames> {
+  const names = new Set(units.flatMap(namesOfUnit));
+  if (names.size === 0) return () => ({});
+  if (!deps.names.hasAll(names)) {
+    let cancel = (): void => undefined;
+    const timeout = new Promise<void>((resolve) => (cancel = deps.timer(resolveTimeoutMs, resolve)));
+    await Promise.race([deps.resolver.use(new Set([...deps.names.all(), ...names])), timeout]);
+    cancel();
+  }
+  return () => {
+    const known = deps.resolver.current();
+    return Object.fromEntries([...names].flatMap((name) => (known[name] === undefined ? [] : [[name, known[name]]])));
+  };
+}
+
+function assignSeries(units: readonly WireUnit[], table: SeriesTable): Record<string, number> {
+  const slots: Record<string, number> = {};
+  for (const unit of units) {
+    const family = familyOf(unit);
+    const slot = family === null ? null : table.assign(unit.name, family, labelOf(unit));
+    if (slot !== null) slots[unit.name] = slot;
+  }
+  return slots;
+}

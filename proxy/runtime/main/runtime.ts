@@ -1,0 +1,448 @@
+// The main thread's side of serving: applies changes from a source, one at a time.
+//
+//   change ─▶ ports: lock, look ─▶ names: resolve ─▶ counters: slots ─▶ data threads: prepare, commit
+//                    │ rejected                                                │ rejected
+//                    └──────────────────────▶ table, disk, verdict ◀──────────┘
+//
+// A listener whose port is in use is retried every ten seconds. The proxy is ready once an operator has sent a change,
+// or once none has responded for five seconds and the units from disk are serving. In the second case a metric marks
+// the proxy as stale. Features can make a new proxy wait longer (addGate).
+
+import path from 'node:path';
+import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/common/contract/messages.ts';
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import type { TicketSecret, TicketSecrets } from '#proxy/common/primitives/crypto/ticket-keys.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
+import { loadUnits, openJournal, type Journal, type JournalStats } from '#proxy/runtime/sources/disk.ts';
+import type { ApplyResult, UnitSink, UnitTable as SentTable } from '#proxy/runtime/sources/source.ts';
+import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
+import type { Resolver } from '#proxy/common/primitives/net/resolver.ts';
+import { takeLock, type AddressLock } from './address-lock.ts';
+import { addressText, mayHeal } from '#proxy/runtime/threads/bind-rejection.ts';
+import { Addresses } from './addresses.ts';
+import { ChangeQueue, type QueuedChange } from './change-queue.ts';
+import { Fleet } from './fleet/fleet.ts';
+import { Breakers } from './metrics/breakers.ts';
+import { easegressCounters } from './metrics/easegress-slots.ts';
+import { FilterEvents } from './metrics/filter-events.ts';
+import type { MeshClient } from '#proxy/upstream/connections/mesh-client.ts';
+import { LiveStates } from './fleet/live-states.ts';
+import { NamesInUse } from './names.ts';
+import { planChange, type Plan, type PlanDeps } from './plan.ts';
+import { PoolMonitor } from './pool-monitor.ts';
+import { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
+import { SharedMemory } from '#proxy/runtime/threads/shared-memory.ts';
+import type { PrepareStep } from '#proxy/runtime/threads/thread-messages.ts';
+import type { ThreadGroup } from '#proxy/runtime/threads/threads.ts';
+import { isRejection, readUnit, reject } from '#proxy/runtime/worker/read-unit.ts';
+import { acceptedOf, UnitTable } from './unit-table.ts';
+
+export interface RuntimeSettings {
+  /** `` = nothing is kept on disk. */
+  readonly stateDir: string;
+  readonly portOffset: number;
+  /** How long a removed listener keeps serving. Its address stays locked for that time. */
+  readonly grace: number;
+  /** Milliseconds until a listener that could not bind is tried again. */
+  readonly retryMs?: number;
+  /** The operator in the same process reports rejected units, so they are not logged here. */
+  readonly tellsRejections?: boolean;
+  readonly easegressMetrics?: boolean;
+}
+
+export interface RuntimeDeps {
+  readonly log: Log;
+  /** Monotonic milliseconds. */
+  readonly now: () => number;
+  readonly timer: (ms: number, fn: () => void) => () => void;
+  readonly resolver: (changed: (names: Readonly<Record<string, readonly string[]>>) => void) => Resolver;
+  readonly series: SeriesTable;
+  /** For health checks. */
+  readonly connectPolicy: ConnectPolicy;
+  readonly mesh?: MeshClient;
+  /** Called with the number of units in each change. */
+  readonly applied?: (units: number) => void;
+  /** The ticket secrets for threads that start later; absent if no fleet secret is distributed. */
+  readonly tickets?: TicketSecrets;
+  readonly threads: (full: (index: number) => PrepareStep, memory: SharedMemory, pools: PoolMonitor) => ThreadGroup;
+}
+
+export interface Runtime extends UnitSink, AsyncDisposable {
+  /** Why the proxy is not ready, or null. */
+  notReady(): string | null;
+  addGate(gate: ReadinessGate): void;
+  /** Replaces the timer that has the same key. All timers end with the runtime. */
+  setTimer(key: string, ms: number, fn: () => void): void;
+  /** True while serving the units from disk because no operator has responded. */
+  readonly stale: boolean;
+  readonly units: UnitTable;
+  readonly fleet: Fleet;
+  readonly states: LiveStates;
+  readonly threads: ThreadGroup;
+  readonly memory: SharedMemory;
+  readonly breakers: Breakers;
+  readonly pools: PoolMonitor;
+  /** Statistics for the units on disk; null = none are stored. */
+  readonly disk: JournalStats | null;
+  /** The address of a listener, once it is bound. */
+  addressOf(listener: string): { readonly host: string; readonly port: number } | null;
+  /**
+   * Shuts down gracefully. Keeps accepting connections for the grace period, and stays ready for that time unless
+   * `readyUntil` overrides it. Then closes the listeners and gives requests `deadlineMs` to finish.
+   */
+  drain(graceMs: number, deadlineMs: number, readyUntil?: ReadyUntil): Promise<void>;
+}
+
+/** Keeps a new proxy unready. */
+export interface ReadinessGate {
+  /** Called when the first units are served, from disk or from an operator. */
+  begin(): void;
+  notReady(): string | null;
+}
+
+export type ReadyUntil = 'close' | 'sigterm';
+
+const defaultRetryMs = 10_000;
+const operatorTimeoutMs = 5_000;
+const expireMs = 30_000;
+
+/** Resolves once the units from disk, if any, are serving. */
+export async function createRuntime(settings: RuntimeSettings, deps: RuntimeDeps): Promise<Runtime> {
+  await using failed = new AsyncDisposableStack();
+  const runtime = failed.use(new MainRuntime(settings, deps));
+  await runtime.start();
+  failed.move();
+  return runtime;
+}
+
+class MainRuntime implements Runtime {
+  onVerdict: ((result: ApplyResult) => void) | null = null;
+  readonly units = new UnitTable();
+  readonly states = new LiveStates({
+    ofThreads: () => this.threads.states(),
+    unit: (name) => this.units.accepted.get(name),
+  });
+  readonly fleet: Fleet;
+  readonly threads: ThreadGroup;
+  readonly memory: SharedMemory;
+  readonly breakers: Breakers;
+  readonly pools: PoolMonitor;
+  private readonly settings: RuntimeSettings;
+  private readonly deps: RuntimeDeps;
+  private readonly addresses: Addresses;
+  private readonly names = new NamesInUse();
+  private readonly events: FilterEvents;
+  private readonly resolver: Resolver;
+  private readonly planDeps: PlanDeps;
+  private readonly queue = new ChangeQueue<ApplyResult>((change) => this.applyOne(change));
+  private readonly timers = new Map<string, () => void>();
+  /** Listeners whose address has been logged. */
+  private readonly open = new Set<string>();
+  private readonly gates: ReadinessGate[] = [];
+  private journal: Journal | null = null;
+  private stateLock: AddressLock | null = null;
+  private fromOperator = false;
+  private fromDisk = false;
+  private waitedForOperator = false;
+  private ending = false;
+
+  constructor(settings: RuntimeSettings, deps: RuntimeDeps) {
+    this.settings = settings;
+    this.deps = deps;
+    this.fleet = new Fleet(deps);
+    this.addresses = new Addresses(settings.portOffset);
+    this.memory = new SharedMemory(deps.series, deps.series.threadCount);
+    this.pools = new PoolMonitor({
+      log: deps.log,
+      upstream: {
+        now: deps.now,
+        timer: deps.timer,
+        random: Math.random,
+        connectPolicy: deps.connectPolicy,
+        mesh: deps.mesh,
+      },
+      // A full arena is reported by the data threads.
+      arena: new SharedArena(this.memory.arena, () => {}),
+      unit: (name) => this.units.accepted.get(name),
+      resolved: () => this.resolver.current(),
+      post: (news) => this.threads.post({ type: 'servers', news }),
+    });
+    this.resolver = deps.resolver((names) => {
+      this.threads.post({ type: 'resolved', names });
+      this.pools.namesResolved(names);
+    });
+    this.threads = deps.threads((index) => this.fullStep(index), this.memory, this.pools);
+    this.breakers = new Breakers(this.memory.arena);
+    this.events = new FilterEvents(deps.series, settings.easegressMetrics === true ? easegressCounters : undefined);
+    const { addresses, names, resolver, events, memory } = this;
+    this.planDeps = { addresses, names, resolver, series: deps.series, events, memory, timer: deps.timer };
+  }
+
+  async start(): Promise<void> {
+    const { stateDir } = this.settings;
+    const { log, now } = this.deps;
+    await this.threads.started();
+    if (stateDir !== '') {
+      this.stateLock = await takeLock(`state/${sha256(path.resolve(stateDir)).toString('hex', 0, 16)}`);
+      if (this.stateLock === null) throw new Error(`another proxy already uses ${stateDir}`);
+      const { version, units } = await loadUnits(stateDir, log);
+      this.units.keep(units.values());
+      if (units.size > 0) {
+        const { rejected } = await this.queue.push({ version, upserts: [...units.values()], removes: [] });
+        log.info({ units: units.size, rejected: rejected.length }, 'serving units from disk');
+        this.fromDisk = true;
+      }
+      this.journal = await openJournal({
+        dir: stateDir,
+        log,
+        now,
+        state: () => ({ version: this.units.lastGoodVersion, units: this.units.lastGood() }),
+      });
+    }
+    this.setTimer('operator', operatorTimeoutMs, () => {
+      this.waitedForOperator = true;
+      if (this.stale) log.warn({}, 'no operator responds; serving units from disk');
+    });
+    this.setTimer('expire', expireMs, () => this.expireSeries());
+  }
+
+  async apply(change: UnitChange): Promise<ApplyResult> {
+    const result = await this.queue.push(change);
+    if (!this.fromOperator && this.notReady() !== null) for (const gate of this.gates) gate.begin();
+    this.fromOperator = true;
+    return result;
+  }
+
+  live(offered: LiveChange): void {
+    const change = this.units.lasting(offered, Date.now());
+    this.threads.post({ type: 'live', change });
+    this.units.applyLive(change);
+    this.pools.apply(change);
+    this.journal?.append({ version: this.units.lastGoodVersion, upserts: change.upserts, removes: change.removes });
+  }
+
+  tickets(secret: TicketSecret): void {
+    if (this.deps.tickets?.take(secret, Date.now()) === true) this.threads.post({ type: 'tickets', secret });
+  }
+
+  table(): SentTable {
+    return this.units.sent();
+  }
+
+  largeContent(digest: string): unknown {
+    return this.units.largeContent(digest);
+  }
+
+  addGate(gate: ReadinessGate): void {
+    this.gates.push(gate);
+    if (this.fromDisk) gate.begin();
+  }
+
+  notReady(): string | null {
+    if (this.ending) return 'shutting down';
+    const [awaited] = this.gates.flatMap((gate) => gate.notReady() ?? []);
+    if (awaited !== undefined) return awaited;
+    if (this.fromOperator) return null;
+    if (!this.waitedForOperator) return 'waiting for an operator';
+    return this.fromDisk ? null : 'no operator has responded, and there are no units on disk';
+  }
+
+  get stale(): boolean {
+    return this.fromDisk && !this.fromOperator && this.waitedForOperator;
+  }
+
+  get disk(): JournalStats | null {
+    return this.journal;
+  }
+
+  addressOf(listener: string): { readonly host: string; readonly port: number } | null {
+    return this.units.accepted.has(listener) ? this.addresses.of(listener) : null;
+  }
+
+  async drain(graceMs: number, deadlineMs: number, readyUntil: ReadyUntil = 'close'): Promise<void> {
+    if (readyUntil === 'sigterm' || graceMs === 0) this.ending = true;
+    else this.setTimer('ending', graceMs, () => (this.ending = true));
+    const { connections, requests, tunnels } = await this.threads.drain(graceMs, deadlineMs);
+    const fields = { cutConnections: connections, cutRequests: requests, cutTunnels: tunnels };
+    if (requests + tunnels === 0) this.deps.log.info(fields, 'proxy has drained');
+    else this.deps.log.warn(fields, 'proxy has drained; the deadline aborted requests that were still in progress');
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.ending = true;
+    for (const cancel of this.timers.values()) cancel();
+    this.timers.clear();
+    this.fleet[Symbol.dispose]();
+    this.resolver.dispose();
+    this.pools[Symbol.dispose]();
+    await this.threads[Symbol.asyncDispose]();
+    await this.journal?.[Symbol.asyncDispose]();
+    await this.addresses[Symbol.asyncDispose]();
+    await this.stateLock?.release();
+  }
+
+  private async applyOne(change: QueuedChange): Promise<ApplyResult> {
+    // Too late: data threads are closing their listeners. The operator sees that this version is not the one it sent.
+    if (this.ending) return this.units.verdict();
+    const offered = this.units.lasting(change, Date.now());
+    const news = this.units.news({ ...offered, version: change.version ?? this.units.version });
+    if (news.upserts.length === 0 && news.removes.length === 0) {
+      this.units.apply(news, []);
+      this.journal?.append({ version: this.units.lastGoodVersion, upserts: [], removes: [] });
+      return this.units.verdict();
+    }
+    for (const name of news.removes) this.cancelTimer(releaseOf(name));
+    for (const unit of news.upserts) this.cancelTimer(releaseOf(unit.name));
+    const plan = await planChange(news, this.planDeps);
+    const rejected = await this.applyPlan(plan);
+    this.settle(news, rejected);
+    this.deps.applied?.(news.upserts.length);
+    return this.units.verdict();
+  }
+
+  /**
+   * A change that crashes a thread is retried once, because the crash may be unrelated. A unit that crashes a thread
+   * again is rejected. If that unit cannot be identified, all units of the change are rejected.
+   */
+  private async applyPlan(plan: Plan): Promise<readonly Rejection[]> {
+    const refused = new Map<string, Rejection>();
+    const ended = new Set<string | null>();
+    const accept = (rejected: readonly Rejection[]): void =>
+      this.units.apply(plan.change, [...plan.rejected, ...refused.values(), ...rejected]);
+    for (let attempt = 0; ; attempt++) {
+      // With no thread running to refuse it, any change would be accepted.
+      if (attempt > 0 || this.threads.serving === 0) await this.threads.started();
+      const outcome = await this.threads.apply((index) => this.without(refused, plan.step(index)), accept);
+      if (!outcome.died) return [...plan.rejected, ...refused.values(), ...outcome.rejected];
+      const { unit: culprit } = outcome;
+      if (!ended.has(culprit)) {
+        ended.add(culprit);
+        continue;
+      }
+      const blamed = plan.change.upserts.filter(
+        ({ name }) => !refused.has(name) && (culprit === null || culprit === name),
+      );
+      if (blamed.length === 0) break;
+      const units = blamed.slice(0, 10).map(({ name }) => name);
+      this.deps.log.error({ units, count: blamed.length }, 'a change crashed a data thread; rejecting these units');
+      for (const unit of blamed) {
+        refused.set(unit.name, reject(unit, 'BuildFailed', '', 'a data thread crashed twice while building the unit'));
+      }
+    }
+    // Threads keep crashing even without new units. The table that they restart with is still correct.
+    accept([]);
+    return [...plan.rejected, ...refused.values()];
+  }
+
+  /** The step with these units rolled back to their previous versions, since some threads may already serve them. */
+  private without(refused: ReadonlyMap<string, Rejection>, step: PrepareStep): PrepareStep {
+    if (refused.size === 0) return step;
+    const { version, upserts, removes } = step.change;
+    const names = [...refused.keys()];
+    const { accepted } = this.units;
+    const change = {
+      version,
+      upserts: [
+        ...upserts.filter(({ name }) => !refused.has(name)),
+        ...names.flatMap((name) => accepted.get(name) ?? []),
+      ],
+      removes: [...removes, ...names.filter((name) => !accepted.has(name))],
+    };
+    return { ...step, change, resolved: this.resolver.current() };
+  }
+
+  /** Bookkeeping after a change has taken effect. */
+  private settle(change: UnitChange, rejections: readonly Rejection[]): void {
+    const accepted = acceptedOf(change.upserts, new Map(rejections.map((rejection) => [rejection.unit, rejection])));
+    const { version, removes } = change;
+    this.journal?.append({ version: this.units.lastGoodVersion, upserts: accepted, removes });
+    this.names.settle(accepted, removes, this.resolver);
+    this.breakers.settle(accepted, removes);
+    this.events.settle(accepted, removes);
+    this.pools.apply({ upserts: accepted, removes });
+    for (const unit of accepted) this.tellOpen(unit);
+    for (const name of removes) {
+      this.deps.series.remove(name);
+      if (this.addresses.of(name) !== null) {
+        this.setTimer(releaseOf(name), this.settings.grace, () => void this.release(name));
+      }
+    }
+    for (const rejection of rejections) {
+      // Release an address that a thread could not bind. Others may take it, and the retry checks it again.
+      if (!this.units.accepted.has(rejection.unit)) void this.release(rejection.unit);
+      const level = this.settings.tellsRejections === true ? 'debug' : 'warn';
+      this.deps.log[level]({ unit: rejection.unit, diagnostics: rejection.diagnostics, version }, 'unit is rejected');
+    }
+    if ([...this.units.rejected.values()].some(({ rejection }) => mayHeal(rejection))) {
+      this.setTimer('retry', this.settings.retryMs ?? defaultRetryMs, () => void this.retry());
+    }
+  }
+
+  private tellOpen(wire: WireUnit): void {
+    const address = this.addresses.of(wire.name);
+    if (address === null || this.open.has(wire.name)) return;
+    const unit = readUnit(wire);
+    if (isRejection(unit) || unit.kind !== 'listener') return;
+    this.open.add(wire.name);
+    const scheme = `${unit.content.mqtt === undefined ? 'http' : 'mqtt'}${unit.content.tls === undefined ? '' : 's'}`;
+    const url = `${scheme}://${addressText(address.host === '' ? 'localhost' : address.host, address.port)}/`;
+    this.deps.log.info({ address: addressText(address.host, address.port), url }, 'listening');
+  }
+
+  /** Called once the data threads have closed the listener. */
+  private async release(listener: string): Promise<void> {
+    const address = this.addresses.of(listener);
+    if (this.open.delete(listener) && address !== null) {
+      this.deps.log.info({ address: addressText(address.host, address.port) }, 'no longer listening');
+    }
+    this.memory.remove(listener);
+    await this.addresses.release(listener);
+  }
+
+  /** Offers the data threads the rejected units that may succeed on a retry. */
+  private async retry(): Promise<void> {
+    const healing = [...this.units.rejected.values()].filter(({ rejection }) => mayHeal(rejection));
+    const before = this.units.rejected.size;
+    const result = await this.queue.again(healing.map(({ unit }) => unit));
+    if (result.rejected.length !== before) this.onVerdict?.(result);
+  }
+
+  private fullStep(index: number): PrepareStep {
+    return {
+      change: { version: this.units.version, upserts: [...this.units.accepted.values()], removes: [] },
+      resolved: this.resolver.current(),
+      shared: this.memory.blocks(index),
+      series: this.deps.series.assignments(),
+      addresses: this.addresses.all(),
+      servers: this.pools.verdicts(),
+    };
+  }
+
+  private expireSeries(): void {
+    const names = this.deps.series.expire();
+    if (names.length > 0) this.threads.post({ type: 'releaseSeries', names });
+    this.setTimer('expire', expireMs, () => this.expireSeries());
+  }
+
+  setTimer(key: string, ms: number, fn: () => void): void {
+    this.cancelTimer(key);
+    if (this.ending) return;
+    this.timers.set(
+      key,
+      this.deps.timer(ms, () => {
+        this.timers.delete(key);
+        fn();
+      }),
+    );
+  }
+
+  private cancelTimer(key: string): void {
+    this.timers.get(key)?.();
+    this.timers.delete(key);
+  }
+}
+
+function releaseOf(listener: string): string {
+  return `release ${listener}`;
+}

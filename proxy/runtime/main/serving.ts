@@ -1,0 +1,202 @@
+// Assembles the main thread's side from the settings: counters, resolver, threads, runtime.
+
+import { randomBytes, randomUUID } from 'node:crypto';
+import { lookup } from 'node:dns/promises';
+import { CacheManager } from '#proxy/toolkit/cache/store/manager.ts';
+import type { ThreadFeature } from '#proxy/runtime/worker/thread-feature.ts';
+import type { ThreadSettings } from '#proxy/runtime/worker/thread-settings.ts';
+import { startPlane, type ThreadStart } from '#proxy/runtime/worker/thread.ts';
+import { ClientSlots } from '#proxy/listeners/client-slots.ts';
+import { processNow } from '#proxy/pipeline/clock.ts';
+import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts';
+import { selfMadeCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
+import { newTicketSecret, TicketSecrets } from '#proxy/common/primitives/crypto/ticket-keys.ts';
+import { createResolver } from '#proxy/common/primitives/net/resolver.ts';
+import { clientsFor, descriptorLimit } from '#proxy/common/process/descriptors.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { memoryFor, memoryLimit } from '#proxy/common/process/memory-room.ts';
+import { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
+import { threadCell } from '#proxy/common/process/metrics/series.ts';
+import { trimAfter } from '#proxy/common/process/trim.ts';
+import { checkAccessLog } from '#proxy/telemetry/access-log/access-log-settings.ts';
+import { seriesFamilies } from '#proxy/telemetry/metrics/series-names.ts';
+import { keepRequestsYoung } from '#proxy/runtime/threads/engine-flags.ts';
+import { localPort, workerPort } from '#proxy/runtime/threads/thread-port.ts';
+import { ThreadGroup } from '#proxy/runtime/threads/threads.ts';
+import { cacheBytesFor } from './cache.ts';
+import { FailingServers } from './failing-servers.ts';
+import { filterFamilies } from './metrics/filter-events.ts';
+import { shareStats } from './fleet/fleet-stats.ts';
+import { shareLimits } from './fleet/fleet-limits.ts';
+import { MeshHolder } from './mesh-holder.ts';
+import { poolStates } from './metrics/pool-reports.ts';
+import { createRuntime, type Runtime } from './runtime.ts';
+import { openSharedData, type SharedData } from './shared-data.ts';
+import { ThreadParts } from './fleet/thread-parts.ts';
+
+export interface ServingSettings extends ThreadSettings {
+  /** 0 = the main thread serves. */
+  readonly threads: number;
+  readonly stateDir: string;
+  readonly portOffset: number;
+  /** Bytes per data thread; 0 = derived from the process memory limit, absent = unlimited. */
+  readonly memoryBudget?: number;
+  /** Bytes; 0 or absent selects the default. */
+  readonly cacheSize?: number;
+  readonly grace: number;
+  readonly maxSeries: number;
+  /** See RuntimeSettings. */
+  readonly retryMs?: number;
+  /** See RuntimeSettings. */
+  readonly tellsRejections?: boolean;
+}
+
+export interface Serving {
+  readonly runtime: Runtime;
+  readonly series: SeriesTable;
+  readonly cache: CacheManager;
+  readonly parts: ThreadParts;
+  readonly mesh: MeshHolder;
+  readonly sharedData: SharedData;
+  /** The process's capacity for client connections. */
+  readonly clients: ClientSlots;
+}
+
+const keepSeriesMs = 300_000;
+const hourMs = 3_600_000;
+
+/** `fatal` is called when data threads keep crashing. `features` only apply without data threads, which load their own. */
+export async function startServing(
+  settings: ServingSettings,
+  log: Log,
+  fatal: (error: Error) => void,
+  features: readonly ThreadFeature[] = [],
+): Promise<Serving> {
+  keepRequestsYoung();
+  const count = threadCount(settings.threads, log);
+  checkAccessLog(settings.accessLog, settings.accessLogTuning);
+  const series = new SeriesTable(Math.max(1, count), {
+    families: [...seriesFamilies, ...filterFamilies],
+    cap: settings.maxSeries,
+    keepMs: keepSeriesMs,
+    now,
+  });
+  const selfMade = selfMadeCertificate(Date.now());
+  const tickets = new TicketSecrets(newTicketSecret());
+  // Rotate here too, or the main thread would keep the first secret for restarted threads.
+  setInterval(() => tickets.at(Date.now()), hourMs).unref();
+  const { memoryBudget: stated } = settings;
+  const budget = stated === undefined ? {} : { memoryBudget: memoryFor(stated, memoryLimit(), count, log) };
+  const maxClients = clientsFor(descriptorLimit(), count, log);
+  const cache = new CacheManager(cacheBytesFor(settings.cacheSize ?? 0));
+  const sharedData = await openSharedData(settings, log);
+  const groupId = randomUUID();
+  const mesh = new MeshHolder();
+  const failing = new FailingServers(log);
+  // Threads have nothing to report before they get units, which is after the runtime has started.
+  let parts: ThreadParts | null = null;
+  const runtime = await createRuntime(settings, {
+    log,
+    now,
+    timer,
+    series,
+    tickets,
+    mesh: mesh.client,
+    applied: trimAfter,
+    resolver: (changed) => createResolver({ lookup: allAddresses, timer, changed, failing: failingName(log) }),
+    connectPolicy: connectPolicyOf(settings),
+    threads: (full, memory, pools) => {
+      const startOf = (index: number): ThreadStart => ({
+        ...settings,
+        ...budget,
+        index,
+        count: Math.max(1, count),
+        groupId,
+        reusePort: count > 1 || reusable,
+        graceMs: settings.grace,
+        firstPage: series.pages(index)[0] as SharedArrayBuffer,
+        arena: memory.arena,
+        cache: cache.memory,
+        addresses: memory.addresses,
+        clients: memory.clients,
+        maxClients,
+        ticketSecret: tickets.at(Date.now()),
+        selfMade,
+        meshCredentials: mesh.client.credentials,
+      });
+      return new ThreadGroup({
+        count: Math.max(1, count),
+        start: (index) =>
+          count === 0
+            ? localPort((answer) => startPlane(startOf(index), answer, features))
+            : workerPort(startOf(index)),
+        full,
+        building: (index) => series.threadValue(index, threadCell.building),
+        log,
+        now,
+        timer,
+        lost: (index) => {
+          memory.forgetThread(index);
+          pools.threadLost(index);
+          cache.forgetThread(index);
+          parts?.forgetThread(index);
+        },
+        ejected: (upstream, ejection) => pools.ejected(upstream, ejection),
+        failures: (failures) => failing.add(failures, now()),
+        part: (index, topic, values) => parts?.take(index, topic, values),
+        nameEvent: (name, event, text) => series.nameEvent(name, event, text),
+        openTable: (request) => sharedData.stores.open(request),
+        meshNeeded: () => mesh.needed.resolve(),
+        fatal,
+      });
+    },
+  });
+  parts = new ThreadParts({
+    fleet: runtime.fleet,
+    now,
+    toThreads: (topic, values) => runtime.threads.post({ type: 'topic', topic, values }),
+  });
+  mesh.toThreads = (credentials) => runtime.threads.post({ type: 'meshCredentials', credentials });
+  runtime.states.add(() => poolStates(runtime.pools, now()));
+  runtime.states.add(() => failing.states(now()));
+  shareStats(runtime, series, now);
+  shareLimits(runtime.fleet, runtime.memory.budgets, { now: processNow, name: randomBytes(6).toString('base64url') });
+  return {
+    runtime,
+    series,
+    cache,
+    parts,
+    mesh,
+    sharedData,
+    clients: new ClientSlots(maxClients, runtime.memory.clients),
+  };
+}
+
+/** Whether the kernel can share a port among sockets. If not, a single thread serves. */
+const reusable = process.platform === 'linux';
+
+function threadCount(wanted: number, log: Log): number {
+  if (wanted <= 1 || reusable) return wanted;
+  log.warn({ wanted }, 'threads cannot share ports on this platform; using one data thread');
+  return 1;
+}
+
+function failingName(log: Log): (name: string, reason: string | null) => void {
+  return (name, reason) => {
+    if (reason === null) log.info({ name }, 'an upstream host name resolves again');
+    else log.warn({ name, reason }, 'cannot resolve an upstream host name; keeping its previous addresses');
+  };
+}
+
+async function allAddresses(name: string): Promise<string[]> {
+  return (await lookup(name, { all: true })).map(({ address }) => address);
+}
+
+function now(): number {
+  return performance.now();
+}
+
+function timer(ms: number, fn: () => void): () => void {
+  const handle = setTimeout(fn, ms);
+  return () => clearTimeout(handle);
+}

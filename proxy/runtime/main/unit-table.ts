@@ -1,0 +1,138 @@
+// The proxy's units. `accepted` are running. `rejected` were refused; an accepted unit of the same name keeps running.
+// `lastGood` is stored on disk: all accepted units, plus units from disk that cannot run now (a port in use), until
+// they are replaced or removed. Contents are packed, because most are read only when a thread restarts.
+
+import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/common/contract/messages.ts';
+import { PackedUnits } from './packed-units.ts';
+import { lacksInstances, withKeptInstances } from './kept-instances.ts';
+import type { ApplyResult, UnitTable as SentTable } from '#proxy/runtime/sources/source.ts';
+import type { Packed } from '#proxy/runtime/sources/unit-blocks.ts';
+
+interface Refused {
+  readonly unit: WireUnit;
+  readonly rejection: Rejection;
+}
+
+export class UnitTable {
+  /** Version of the last applied view; `` = none. */
+  version = '';
+  readonly accepted = new PackedUnits();
+  readonly rejected = new Map<string, Refused>();
+  /** Expiry of accepted certificates: name → milliseconds since 1970. */
+  readonly certificateEnds = new Map<string, number>();
+  /** From disk, and not accepted. */
+  private readonly kept = new PackedUnits();
+
+  /** Stores the units from disk, before any of them has been tried. */
+  keep(units: Iterable<WireUnit>): void {
+    for (const unit of units) this.kept.set(unit);
+  }
+
+  /** A snapshot that later changes do not affect. */
+  lastGood(): Iterable<Packed> {
+    const parts = [this.accepted.snapshot(), this.kept.snapshot()];
+    return {
+      *[Symbol.iterator]() {
+        for (const part of parts) yield* part;
+      },
+    };
+  }
+
+  /** The change without the units that are already accepted unchanged. */
+  news(change: UnitChange): UnitChange {
+    const upserts = change.upserts.filter((unit) => {
+      return this.rejected.has(unit.name) || this.accepted.hashOf(unit.name) !== unit.hash;
+    });
+    const removes = change.removes.filter((name) => this.accepted.has(name) || this.rejected.has(name));
+    return { version: change.version, upserts, removes };
+  }
+
+  /**
+   * Removes unusable certificates from the change where they would replace a working one, which serves until it
+   * expires. The old hash stays too, so the operator resends the unit when the proxy reconnects. Instances of registries
+   * that the operator does not know yet are kept as well.
+   */
+  lasting<C extends LiveChange>(offered: C, wallClock: number): C {
+    const complete = (unit: WireUnit): WireUnit =>
+      lacksInstances(unit) ? withKeptInstances(unit, this.accepted.get(unit.name)) : unit;
+    const change = offered.upserts.some(lacksInstances)
+      ? { ...offered, upserts: offered.upserts.map(complete) }
+      : offered;
+    const unusable = change.upserts.filter(({ kind, content }) => kind === 'certificate' && isEmpty(content));
+    if (unusable.length === 0) return change;
+    const ended = unusable.filter(({ name }) => (this.certificateEnds.get(name) ?? 0) <= wallClock);
+    const removes = [...change.removes, ...ended.map(({ name }) => name)];
+    return { ...change, upserts: change.upserts.filter((unit) => !unusable.includes(unit)), removes };
+  }
+
+  apply(change: UnitChange, rejections: readonly Rejection[]): void {
+    const refused = new Map(rejections.map((rejection) => [rejection.unit, rejection]));
+    for (const name of change.removes) this.remove(name);
+    this.accept(acceptedOf(change.upserts, refused));
+    for (const unit of refused.size === 0 ? [] : change.upserts) {
+      const rejection = refused.get(unit.name);
+      if (rejection !== undefined) this.rejected.set(unit.name, { unit, rejection });
+    }
+    this.version = change.version;
+  }
+
+  applyLive(change: LiveChange): void {
+    for (const name of change.removes) this.remove(name);
+    this.accept(change.upserts);
+  }
+
+  /** The version that a restart may rely on; never that of an incomplete view. */
+  get lastGoodVersion(): string {
+    return this.rejected.size === 0 ? this.version : '';
+  }
+
+  verdict(): ApplyResult {
+    return { version: this.version, rejected: [...this.rejected.values()].map(({ rejection }) => rejection) };
+  }
+
+  /** Rejected units are reported as they were offered, since resending them would change nothing. */
+  sent(): SentTable {
+    const entries: Record<string, string> = {};
+    for (const [name, hash] of this.accepted.hashes()) entries[name] = hash;
+    for (const { unit } of this.rejected.values()) entries[unit.name] = unit.hash;
+    return { version: this.version, entries };
+  }
+
+  /** The content of a large unit, whether the unit was accepted, rejected or kept from disk. */
+  largeContent(digest: string): unknown {
+    for (const { unit } of this.rejected.values()) if (unit.large?.digest === digest) return unit.content;
+    return this.accepted.largeContent(digest) ?? this.kept.largeContent(digest);
+  }
+
+  private accept(units: readonly WireUnit[]): void {
+    this.accepted.setAll(units);
+    for (const { kind, name, content } of units) {
+      this.kept.delete(name);
+      this.rejected.delete(name);
+      if (kind === 'certificate') this.certificateEnds.set(name, endOf(content));
+    }
+  }
+
+  private remove(name: string): void {
+    this.accepted.delete(name);
+    this.rejected.delete(name);
+    this.kept.delete(name);
+    this.certificateEnds.delete(name);
+  }
+}
+
+/** Returns the same array if nothing was refused, so that its packed form can be reused. */
+export function acceptedOf(units: readonly WireUnit[], refused: ReadonlyMap<string, unknown>): readonly WireUnit[] {
+  return refused.size === 0 ? units : units.filter(({ name }) => !refused.has(name));
+}
+
+// Only the data threads validate contents against a schema.
+
+function isEmpty(content: unknown): boolean {
+  return (content as { readonly certificate?: unknown }).certificate === '';
+}
+
+function endOf(content: unknown): number {
+  const { notAfter } = (content ?? {}) as { readonly notAfter?: unknown };
+  return typeof notAfter === 'number' ? notAfter : 0;
+}

@@ -1,0 +1,14 @@
+// Writes the cause of a failed request into its record.
+
+import { proxyErrors } from '#proxy/protocols/exchange/error.ts';
+import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import type { Refusal } from './own-response.ts';
+
+export function blame(record: RequestRecord, cause: Refusal | null): void {
+  if (cause === null) return;
+  const { code, message = '' } = cause;
+  record.error = code;
+  record.errorLayer = proxyErrors[code].layer;
+  record.errorDetail = message;
+  if (code === 'PayloadTooLarge' || code === 'UpstreamTooLarge') record.tags = [...record.tags, 'bodyLimit'];
+}

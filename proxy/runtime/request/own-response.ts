@@ -1,0 +1,46 @@
+// Responses that the gateway generates after routing but before a flow starts, such as 413 or the redirect to HTTPS.
+// They get the headers that the route's pipelines add to all responses. No other filter runs, so nothing is counted or
+// called.
+
+import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { Context } from '#proxy/pipeline/context.ts';
+import type { PipelineResponse } from '#proxy/pipeline/filter.ts';
+import { misuse } from '#proxy/pipeline/misuse.ts';
+import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
+import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
+import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
+
+interface Decorators {
+  readonly pipelines: readonly PipelineInstance[];
+  readonly after: PipelineInstance | null;
+}
+
+export interface Refusal {
+  readonly code: ProxyErrorCode;
+  /** For the access log. */
+  readonly message?: string;
+}
+
+/**
+ * `ctx` must not be used for anything else. `after` sees the response, as it would after a flow. If a filter fails, the
+ * response keeps its status and goes out without the headers.
+ */
+export function decorate(response: PipelineResponse, ctx: Context, { pipelines, after }: Decorators): void {
+  try {
+    pipelines.reduce((isAdmitted, pipeline) => pipeline.decorate(ctx, isAdmitted), true);
+    ctx.answer = response;
+    after?.decorate(ctx, true);
+    ctx.runResponseHooks(response);
+  } catch (error) {
+    if (!(error instanceof EffortError || error instanceof PathError)) misuse.failures++;
+  }
+}
+
+export function emptyResponse(status: number, headers = new HeaderList()): PipelineResponse {
+  return { status, reason: '', headers, body: null };
+}
+
+export function internalError(error: unknown): ProxyError {
+  return new ProxyError('Internal', error instanceof Error ? error.message : String(error), { cause: error });
+}

@@ -1,0 +1,68 @@
+// Prepares the request head for the pipeline: applies the changes of the route and adds forwarding headers. The header list
+// of the exchange is modified in place, because nothing else reads it afterwards.
+
+import type { Exchange, Scheme } from '#proxy/protocols/exchange/exchange.ts';
+import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { CidrSet } from '#proxy/common/primitives/net/ip.ts';
+import { applyRoute } from '#proxy/router/apply.ts';
+import { nearestElement, readForwarded } from '#proxy/router/clients/forwarded-elements.ts';
+import { writeForwarded } from '#proxy/router/clients/forwarded.ts';
+import type { RouteMatch } from '#proxy/router/route-match.ts';
+
+/** Facts about the request that are not in its head. */
+export interface Named {
+  readonly realIp: string;
+  readonly requestId: string;
+}
+
+/** Null if the rewritten path would leave its prefix. */
+export function prepareRequest<T>(
+  exchange: Exchange,
+  match: RouteMatch<T>,
+  named: Named,
+  trusted: CidrSet,
+): PipelineRequest | null {
+  // Forwarding headers come first, so that variables of the route see the corrected values and headers that the route sets
+  // are not overwritten.
+  const request = forwardedRequest(exchange, named, trusted);
+  return applyRoute(match, request, named.realIp, exchange) ? request : null;
+}
+
+/** The request with forwarding headers, but without the changes of a route. */
+export function forwardedRequest(exchange: Exchange, { requestId }: Named, trusted: CidrSet): PipelineRequest {
+  const { head, body, peer, tunnel } = exchange;
+  const { authority: host, headers, scheme: received } = head;
+  const scheme = schemeOf(exchange, trusted);
+  const request: PipelineRequest = {
+    method: head.method,
+    target: head.target,
+    authority: host,
+    scheme,
+    headers,
+    version: exchange.version,
+    body,
+    tunnel,
+  };
+  writeForwarded(headers, { peer: peer.address, scheme: received, host, requestId }, trusted);
+  return request;
+}
+
+/** The client's protocol, from a trusted peer or from the connection. Must be called before the headers are changed. */
+export function schemeOf({ head, peer }: Exchange, trusted: CidrSet): Scheme {
+  const isTrusted = trusted.size > 0 && trusted.has(peer.address);
+  return isTrusted ? forwardedScheme(head.headers, head.scheme, trusted) : head.scheme;
+}
+
+/** What a trusted peer reports about the client's connection. */
+function forwardedScheme(headers: HeaderList, received: Scheme, trusted: CidrSet): Scheme {
+  const stated = headers.get('x-forwarded-proto') ?? forwardedProto(headers, trusted);
+  const lower = stated.toLowerCase();
+  return lower === 'http' || lower === 'https' ? lower : received;
+}
+
+function forwardedProto(headers: HeaderList, trusted: CidrSet): string {
+  if (!headers.has('forwarded')) return '';
+  const elements = readForwarded(headers.getAll('forwarded').join(','));
+  return (elements === null ? null : nearestElement(elements, trusted))?.proto ?? '';
+}

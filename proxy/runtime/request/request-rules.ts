@@ -1,0 +1,40 @@
+// Small rules that apply to requests of all owners and routes.
+
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { isAmbiguous } from '#proxy/common/primitives/paths/path-readings.ts';
+import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
+
+const acmePrefix = '/.well-known/acme-challenge/';
+
+/**
+ * RFC 8555 8.3. Only Ingresses answer challenges, never HTTPServers. `path` may be raw or decoded, with or without a query.
+ */
+export function isAcmeChallenge(path: string): boolean {
+  return path.startsWith(acmePrefix);
+}
+
+/**
+ * Only a plain challenge target gets the exceptions for challenges. Any other may resolve elsewhere, for example
+ * through `..`.
+ */
+export function isPlainChallenge(target: string): boolean {
+  return isAcmeChallenge(target) && !isAmbiguous(rawPathOf(target));
+}
+
+/** For the gateway's own responses to OPTIONS, and to TRACE, which it refuses (RFC 9110 9.3.7, 9.3.8). */
+export function allowedMethods(): HeaderList {
+  return HeaderList.of(['Allow', 'GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS']);
+}
+
+/** Max-Forwards as a number; -1 if it is missing or invalid, which RFC 9110 7.6.2 says to ignore. */
+export function maxForwards(headers: HeaderList): number {
+  const value = headers.get('max-forwards');
+  if (value === undefined || value === '' || value.length > 9) return -1;
+  let hops = 0;
+  for (let i = 0; i < value.length; i++) {
+    const digit = value.charCodeAt(i) - 0x30;
+    if (digit < 0 || digit > 9) return -1;
+    hops = hops * 10 + digit;
+  }
+  return hops;
+}

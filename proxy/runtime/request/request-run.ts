@@ -1,0 +1,504 @@
+// A request in progress: runs the pipelines, sends the response and reports to the observer. It keeps the pipelines
+// that it started with until the exchange ends, even if they are replaced meanwhile.
+//
+//   refuse, respondEmpty, respondEarly ──────────────────────┐
+//   start ─▶ before ─▶ through ─▶ main ─▶ after ─▶ answer ───┼─▶ exchange.onDone ─▶ record
+//              └ client gone, limit crossed ─▶ ctx.abort ────┘
+
+import { requestOver } from '#proxy/protocols/exchange/body-size.ts';
+import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/protocols/exchange/error.ts';
+import type { Body, Exchange, Outcome, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import { grpcAnswer, grpcNotFound, isGrpc, readTimeout } from '#proxy/protocols/exchange/grpc.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { type Arrival, arrivalOf } from '#proxy/pipeline/arrival.ts';
+import { anyPath, Context, defaultNamespace, type FlowEnd } from '#proxy/pipeline/context.ts';
+import type { PipelineRequest, PipelineResponse, UpstreamNote } from '#proxy/pipeline/filter.ts';
+import { LimitedBody, declaredOver, needsCounting } from '#proxy/pipeline/bodies/limited-body.ts';
+import { misuse } from '#proxy/pipeline/misuse.ts';
+import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
+import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
+import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
+import type { RouteMatch } from '#proxy/router/route-match.ts';
+import { blame } from './blame.ts';
+import { GrpcDeadline, maxTimerMs } from './grpc-deadline.ts';
+import { GrpcStatus } from './grpc-status.ts';
+import { decorate, emptyResponse, internalError, type Refusal } from './own-response.ts';
+import { forwardedRequest } from './request-head.ts';
+import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import type { TracedRequest } from '#proxy/telemetry/tracing/traced-request.ts';
+import { RoutedTunnel } from './routed-tunnel.ts';
+import type { ListenerRuntime } from './listener-runtime.ts';
+
+/**
+ * The limit that 0 selects, as in Easegress. gRPC calls are unlimited by default, because they may stream messages
+ * forever.
+ */
+export const defaultMaxBody = 4 * 1024 * 1024;
+const noLimit = -1;
+
+type Stage = 'before' | 'through' | 'main' | 'after';
+
+const unmatched: ReadonlySet<ProxyErrorCode> = new Set(['NoRoute', 'ConditionFailed', 'MethodNotAllowed']);
+const noPipelines: readonly PipelineInstance[] = [];
+
+interface Fallthrough {
+  readonly beforePipeline: boolean;
+  readonly pipeline: boolean;
+}
+
+export class RequestRun {
+  readonly realIp: string;
+  /** `` if requests have no IDs. */
+  requestId = '';
+  /** A CORS preflight on a route that does not match OPTIONS. */
+  isPreflightOnly = false;
+  /** A gRPC call that matches no rule gets NOT_FOUND instead of UNIMPLEMENTED. */
+  grpcNotFound = false;
+  private readonly listener: ListenerRuntime;
+  private readonly exchange: Exchange;
+  private readonly method: string;
+  private readonly target: string;
+  private readonly authority: string;
+
+  private owner = '';
+  private rule = '';
+  private settersKey = '';
+  private pathIndex = -1;
+  private routePath = anyPath;
+  private settledTarget: string | null = null;
+  private matchesAsSent = false;
+  private accessLogFormat = '';
+  private ownerLog: RequestRecord['ownerLog'] = undefined;
+  private pathLog: RequestRecord['pathLog'] = undefined;
+  private before: PipelineInstance | null = null;
+  private through = noPipelines;
+  /** How many of the `through` pipelines have started. */
+  private throughIndex = 0;
+  /** The response that existed when the latest `through` pipeline started. */
+  private earlierAnswer: PipelineResponse | null = null;
+  private main: PipelineInstance | null = null;
+  private pipeline = '';
+  private pipelineTitle = '';
+  private after: PipelineInstance | null = null;
+  private fallthrough: Fallthrough | null = null;
+  private stage: Stage = 'before';
+  private ctx: Context | null = null;
+  private arrival: Arrival | null = null;
+  /** Undefined until the route is known. */
+  private trace: TracedRequest | null | undefined = undefined;
+  private answered = false;
+  private over = false;
+  /** The protocol that the request asks to upgrade to. */
+  private tunnel: RoutedTunnel | null = null;
+  private responseHeaders: HeaderList | null = null;
+  /** Why the gateway responded itself. */
+  private refusal: ProxyErrorCode | null = null;
+  private refusalDetail = '';
+  /** Why the gateway aborted the request: the body limit or the client's deadline. */
+  private ended: ProxyError | null = null;
+  private deadline: GrpcDeadline | null = null;
+  private earlierTimer: NodeJS.Timeout | undefined = undefined;
+  private grpcStatus: GrpcStatus | null = null;
+  /** The response is the gateway's own, converted to a gRPC status. */
+  private translated = false;
+
+  constructor(listener: ListenerRuntime, exchange: Exchange, realIp: string) {
+    const { head } = exchange;
+    this.listener = listener;
+    this.exchange = exchange;
+    this.realIp = realIp;
+    this.method = head.method;
+    this.target = head.target;
+    this.authority = head.authority;
+    listener.port.requests.add();
+    exchange.onAbort = this.onAbort;
+    exchange.onDone = this.onDone;
+  }
+
+  // These are fields because V8 allocates a function written as `a.b = () => …` in the old generation, where it would
+  // keep the whole request alive until the next full collection.
+  private readonly onAbort = (cause: ProxyError): void => this.ctx?.abort(cause);
+  private readonly onDone = (outcome: Outcome): void => this.done(outcome);
+
+  /** Stores the router's result for the record, even if the router refused the request. */
+  noteRoute(match: RouteMatch<PipelineInstance>): void {
+    const { owner, rule, path } = match;
+    this.owner = owner?.name ?? '';
+    this.rule = rule?.name ?? '';
+    this.settersKey = path?.settersKey ?? '';
+    this.pathIndex = path?.index ?? -1;
+    this.routePath = path ?? anyPath;
+    this.settledTarget = match.target;
+    this.matchesAsSent = owner?.content.matchesAsSent === true;
+    this.accessLogFormat = owner?.content.accessLogFormat ?? '';
+    this.ownerLog = owner?.content.accessLog;
+    this.pathLog = path?.accessLog;
+    const { exchange, listener } = this;
+    this.trace ??= listener.tracing?.begin(exchange.head.headers, match) ?? null;
+    if (exchange.tunnel !== null) this.tunnel = new RoutedTunnel(exchange, listener.hosts, this.realIp);
+  }
+
+  /** Acquires the pipelines that run before the main one. Call it before usePipelines(). False if one is not built. */
+  passThrough(slots: readonly PipelineSlot<PipelineInstance>[]): boolean {
+    const built = slots.flatMap(({ current }) => current ?? []);
+    if (built.length < slots.length) return false;
+    for (const pipeline of built) pipeline.retain();
+    this.through = built;
+    return true;
+  }
+
+  /** Acquires the pipelines. Returns false if one of them is not built, so that the request must be refused. */
+  usePipelines(
+    main: PipelineInstance,
+    before: PipelineInstance | null | undefined,
+    after: PipelineInstance | null | undefined,
+    fallthrough: Fallthrough,
+  ): boolean {
+    this.main = main;
+    this.pipeline = main.name;
+    this.pipelineTitle = main.title;
+    main.retain();
+    if (before === undefined || after === undefined) return false;
+    this.before = before;
+    this.after = after;
+    this.fallthrough = fallthrough;
+    before?.retain();
+    after?.retain();
+    const { through } = this;
+    const cachesEarlier = through !== noPipelines && through.some(({ caches }) => caches);
+    if (main.caches || cachesEarlier || before?.caches === true || after?.caches === true) {
+      this.arrival = arrivalOf(this.exchange, `${this.owner} ${this.settersKey}`, [before, ...through, main, after]);
+    }
+    return true;
+  }
+
+  refuse(code: ProxyErrorCode, headers: HeaderList = new HeaderList(), detail = ''): void {
+    this.refusal = code;
+    this.refusalDetail = detail;
+    this.respondEmpty(proxyErrors[code].status, headers);
+  }
+
+  respondEmpty(status: number, headers: HeaderList): void {
+    this.send(emptyResponse(status, headers));
+  }
+
+  /** Like refuse() or respondEmpty(), with the headers that `pipelines` add to all responses. */
+  respondEarly(
+    outcome: PipelineResponse | Refusal,
+    pipelines: readonly (PipelineInstance | null | undefined)[],
+    prepared: PipelineRequest | null = null,
+  ): void {
+    const response = 'code' in outcome ? this.refused(outcome) : outcome;
+    this.decorate(
+      response,
+      pipelines.filter((pipeline) => pipeline !== null && pipeline !== undefined),
+      prepared,
+    );
+    this.send(response);
+  }
+
+  private decorate(response: PipelineResponse, pipelines: PipelineInstance[], prepared: PipelineRequest | null): void {
+    const after = this.fallthrough?.pipeline === true && this.stage !== 'after' ? this.after : null;
+    if (pipelines.length === 0 && after === null) return;
+    const request = prepared ?? forwardedRequest(this.exchange, this, this.listener.port.trustedPeers);
+    const ctx = this.contextOf({ ...request, headers: request.headers.clone(), body: null });
+    decorate(response, ctx, { pipelines, after });
+  }
+
+  private refused({ code, message = '' }: Refusal): PipelineResponse {
+    this.refusal = code;
+    this.refusalDetail = message;
+    return emptyResponse(proxyErrors[code].status);
+  }
+
+  /** Handles a bug: the client gets 500 unless the response has started, and the record contains the error. */
+  break(error: ProxyError): void {
+    misuse.failures++;
+    const response = this.refused(error);
+    if (this.answered) return;
+    const { ctx } = this;
+    ctx?.close(error)?.body?.cancel(error);
+    this.send(ctx === null ? response : this.runHooks(ctx, response));
+  }
+
+  start(request: PipelineRequest, maxBodySize: number): void {
+    const grpc = request.body !== null && this.isCall;
+    if (grpc) this.keepTime(request);
+    const limit = maxBodySize !== 0 ? maxBodySize : grpc ? noLimit : defaultMaxBody;
+    if (declaredOver(request.body, limit)) {
+      const pipelines = [this.before, ...this.through, this.main];
+      return this.respondEarly({ code: 'PayloadTooLarge', message: requestOver(limit) }, pipelines, request);
+    }
+    if (needsCounting(request.body, limit)) {
+      request.body = new LimitedBody(request.body, {
+        bytes: limit,
+        exceeded: (error) => this.endEarly(error),
+      });
+    }
+    this.ctx = this.contextOf(request);
+    this.ctx.maxBodySize = limit;
+    this.ctx.arrival = this.arrival;
+    this.ctx.trace = this.trace ?? null;
+    if (this.through !== noPipelines) this.limitEarlierPipelines();
+    if (this.before === null) this.runRoute();
+    else this.runStage('before', this.before);
+  }
+
+  private contextOf(request: PipelineRequest): Context {
+    const ctx = new Context(request, this.exchange, this.realIp);
+    ctx.requestId = this.requestId;
+    ctx.sentTarget = this.target;
+    ctx.sentAuthority = this.authority;
+    ctx.settledTarget = this.settledTarget;
+    ctx.matchesAsSent = this.matchesAsSent;
+    ctx.routePath = this.routePath;
+    ctx.isPreflightOnly = this.isPreflightOnly;
+    return ctx;
+  }
+
+  /**
+   * A route's timeout also covers its logins and rate limits. The main pipeline's pool enforces the time that remains.
+   */
+  private limitEarlierPipelines(): void {
+    const ms = this.main?.requestTimeout ?? 0;
+    if (ms === 0) return;
+    const expire = (): void => this.endEarly(new ProxyError('UpstreamTimeout', `no response within ${ms} ms`));
+    this.earlierTimer = setTimeout(expire, Math.min(ms, maxTimerMs));
+  }
+
+  private readonly stageDone = (end: FlowEnd): void => {
+    try {
+      this.next(end);
+    } catch (error) {
+      // The caller may be an unrelated upstream socket, which must not see the exception.
+      this.break(internalError(error));
+    }
+  };
+
+  /** If a flow has ended early, the following pipelines are skipped unless the owner has `fallthrough`. */
+  private next(end: FlowEnd): void {
+    const passed = end === 'passed';
+    if (end === 'aborted' || this.stage === 'after') return this.finish();
+    if (this.stage === 'before') {
+      if (passed || this.fallthrough?.beforePipeline === true) this.runRoute();
+      else this.finish();
+      return;
+    }
+    if (this.stage === 'through' && passed) {
+      const answer = this.ctx?.answer ?? null;
+      if (answer === null || answer === this.earlierAnswer) return this.runRoute();
+    }
+    if (this.after !== null && (passed || this.fallthrough?.pipeline === true)) this.runStage('after', this.after);
+    else this.finish();
+  }
+
+  /** Runs the next of the route's own pipelines. */
+  private runRoute(): void {
+    if (this.throughIndex === this.through.length) return this.runStage('main', this.main);
+    this.earlierAnswer = this.ctx?.answer ?? null;
+    this.runStage('through', this.through[this.throughIndex++] ?? null);
+  }
+
+  private runStage(stage: Stage, pipeline: PipelineInstance | null): void {
+    this.stage = stage;
+    if (this.ctx === null || pipeline === null) return this.finish();
+    if (this.after !== null) this.ctx.laterReaders = stage === 'after' ? [] : this.after.nodes;
+    if (stage === 'main' && this.earlierTimer !== undefined) {
+      clearTimeout(this.earlierTimer);
+      this.ctx.waited = this.listener.now() - this.exchange.startedAt;
+    }
+    pipeline.run(this.ctx, this.stageDone);
+  }
+
+  /** All flows have ended. Callbacks of filters may throw, which fails the request. */
+  private finish(): void {
+    const { ctx } = this;
+    clearTimeout(this.earlierTimer);
+    if (ctx === null || this.answered) return;
+    if (this.ended !== null || ctx.aborted !== null) {
+      ctx.close(ctx.aborted)?.body?.cancel(ctx.aborted);
+      // If the client has gone, there is no response, and the exchange ends by itself.
+      if (this.ended === null) return;
+      const refusal = this.refused(this.ended);
+      this.decorate(refusal, [], ctx.requests.get(defaultNamespace) ?? null);
+      return this.send(this.runHooks(ctx, refusal));
+    }
+    let response = ctx.answer;
+    if (response === null) {
+      // If a filter failed in another namespace, that is the reason.
+      this.refusal = ctx.failure?.code ?? 'NoResponse';
+      this.refusalDetail = ctx.failure?.message ?? '';
+      response = emptyResponse(proxyErrors.NoResponse.status);
+      ctx.answer = response;
+    }
+    response = this.runHooks(ctx, response);
+    ctx.close(null);
+    this.send(response);
+  }
+
+  /** If a callback throws, the response becomes a 500, which the remaining callbacks still see. */
+  private runHooks(ctx: Context, first: PipelineResponse): PipelineResponse {
+    let response = first;
+    for (;;) {
+      try {
+        ctx.runResponseHooks(response);
+        return response;
+      } catch (error) {
+        misuse.failures++;
+        this.refusal = 'FilterFailed';
+        this.refusalDetail = error instanceof Error ? error.message : String(error);
+        response.body?.cancel(null);
+        response = emptyResponse(proxyErrors.FilterFailed.status);
+      }
+    }
+  }
+
+  private endEarly(error: ProxyError): void {
+    this.ended ??= error;
+    // Once the head has been sent, the failure of the upstream body ends the response instead.
+    if (!this.answered) this.ctx?.abort(error);
+  }
+
+  /** Forwards the remaining time to the upstream server, and ends the request when the deadline passes. */
+  private keepTime(request: PipelineRequest): void {
+    const ms = readTimeout(request.headers.get('grpc-timeout'));
+    if (ms < 0) return;
+    request.deadline = this.exchange.startedAt + ms;
+    const left = Math.max(0, request.deadline - this.listener.now());
+    this.deadline = new GrpcDeadline(left, (cause) => this.endEarly(cause));
+  }
+
+  private send(response: PipelineResponse): void {
+    if (this.answered) return;
+    this.answered = true;
+    const own = this.ownFailure(response);
+    let { body } = response;
+    let head: ResponseHead = response;
+    if (own !== null && this.isCall) {
+      this.translated = true;
+      head = grpcAnswer(own, response.status, response.headers);
+      if (this.grpcNotFound && unmatched.has(own)) head.headers.set('grpc-status', String(grpcNotFound));
+      body?.cancel(null);
+      body = null;
+    }
+    if (own !== null) body ??= this.describe(head, own);
+    this.responseHeaders = head.headers;
+    if (head.status === 101) this.openTunnel();
+    if (body === null) this.deadline?.stop();
+    else body = this.deadline?.wrap(body) ?? body;
+    if (this.isCall) this.grpcStatus = new GrpcStatus(head.headers, body);
+    this.exchange.respond(head, body === null ? null : (this.grpcStatus ?? body));
+  }
+
+  private describe(head: ResponseHead, code: ProxyErrorCode): Body | null {
+    const { describeFailure } = this.listener;
+    if (describeFailure === undefined) return null;
+    const { ctx, authority, pipelineTitle } = this;
+    const detail = this.refusal === null ? (ctx?.failure?.message ?? '') : this.refusalDetail;
+    const endpoint = ctx?.upstreamNotes?.at(-1)?.endpoint ?? '';
+    return describeFailure(head, { code, detail, peer: this.exchange.peer, authority, pipelineTitle, endpoint });
+  }
+
+  /** From now on, bytes are relayed between the sockets. The pipelines are released. */
+  private openTunnel(): void {
+    if (this.tunnel === null || this.over) return;
+    this.listener.tunnels?.add(this.tunnel);
+    this.letGo();
+  }
+
+  private letGo(): void {
+    this.before?.release();
+    this.main?.release();
+    this.after?.release();
+    if (this.through !== noPipelines) for (const pipeline of this.through) pipeline.release();
+    this.through = noPipelines;
+    this.before = null;
+    this.main = null;
+    this.after = null;
+  }
+
+  /** The content type alone is not enough: a GET must not turn a 404 into a 200 that may be cached. */
+  private get isCall(): boolean {
+    const { head, version } = this.exchange;
+    return version === '2' && head.method === 'POST' && isGrpc(head.headers);
+  }
+
+  /** The error behind the gateway's own response; null for responses of upstream servers and filters. */
+  private ownFailure({ status, headers, body }: PipelineResponse): ProxyErrorCode | null {
+    if (this.refusal !== null) return this.refusal;
+    const failure = this.ctx?.failure ?? null;
+    if (failure?.status !== status) return null;
+    // An error page is of no use to a gRPC client.
+    return body === null || (this.isCall && !isGrpc(headers)) ? failure.code : null;
+  }
+
+  private done(outcome: Outcome): void {
+    const { listener } = this;
+    listener.port.requests.remove();
+    this.deadline?.stop();
+    this.over = true;
+    this.ctx?.runDoneHooks();
+    if (this.tunnel !== null) listener.tunnels?.remove(this.tunnel);
+    this.letGo();
+    const record = this.record(outcome);
+    // A request that was refused before it had a route has no trace yet.
+    if (this.trace === undefined) this.trace = listener.tracing?.begin(record.requestHeaders, null) ?? null;
+    if (this.trace !== null) listener.tracing?.end(this.trace, record);
+    listener.observer.done(record);
+  }
+
+  private record(outcome: Outcome): RequestRecord {
+    const { ctx, exchange, listener } = this;
+    const durationMs = listener.now() - exchange.startedAt;
+    const status = outcome.status === 0 && outcome.error?.code === 'ClientAbort' ? 499 : outcome.status;
+    const record: RequestRecord = {
+      listener: listener.name,
+      owner: this.owner,
+      rule: this.rule,
+      pathIndex: this.pathIndex,
+      pipeline: this.pipeline,
+      pipelineTitle: this.pipelineTitle,
+      accessLogFormat: this.accessLogFormat,
+      ownerLog: this.ownerLog,
+      pathLog: this.pathLog,
+      method: this.method,
+      target: this.target,
+      authority: this.authority,
+      scheme: exchange.head.scheme,
+      version: exchange.version,
+      peer: exchange.peer,
+      realIp: this.realIp,
+      requestId: this.requestId,
+      traceId: '',
+      spanId: '',
+      isSampled: false,
+      requestHeaders: exchange.head.headers,
+      responseHeaders: this.responseHeaders,
+      status,
+      grpcStatus: this.grpcStatus?.code,
+      error: null,
+      errorLayer: '',
+      errorDetail: '',
+      time: listener.wallClock() - durationMs,
+      durationMs,
+      bytesIn: outcome.bytesIn,
+      bytesOut: outcome.bytesOut,
+      traces: ctx?.traces ?? noTraces,
+      tags: ctx?.tags ?? noTags,
+      isLogged: ctx?.isLogged ?? true,
+      upstreams: ctx?.upstreamNotes ?? noNotes,
+    };
+    const refusal = this.refusal === null ? null : { code: this.refusal, message: this.refusalDetail };
+    const failure = ctx?.failure ?? null;
+    // The cause of an abort takes precedence over the gateway's refusal: a client disconnect is never a server's fault.
+    blame(
+      record,
+      this.ended ?? outcome.error ?? refusal ?? (this.translated || failure?.status === status ? failure : null),
+    );
+    return record;
+  }
+}
+
+const noTraces: readonly PipelineTrace[] = [];
+const noTags: readonly string[] = [];
+const noNotes: readonly UpstreamNote[] = [];

@@ -1,0 +1,37 @@
+// An open tunnel and its original request, which is used to check whether the tunnel would still be routed. Owned by the
+// RequestRun, and called by Tunnels.
+
+import type { Exchange, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
+import type { HostTable } from '#proxy/router/hosts/host-table.ts';
+import { RouteMatch } from '#proxy/router/route-match.ts';
+import type { OpenTunnel } from './tunnels.ts';
+
+type Hosts = Pick<HostTable<PipelineInstance>, 'choose' | 'route'>;
+
+export class RoutedTunnel implements OpenTunnel {
+  unroutedAt = 0;
+  private readonly exchange: Exchange;
+  private readonly hosts: Hosts;
+  private readonly realIp: string;
+  private readonly asked: RequestHead;
+
+  /** Must be created before the request is changed. */
+  constructor(exchange: Exchange, hosts: Hosts, realIp: string) {
+    const { head } = exchange;
+    this.exchange = exchange;
+    this.hosts = hosts;
+    this.realIp = realIp;
+    this.asked = { ...head, headers: head.headers.clone() };
+  }
+
+  /** A route whose pipeline is not built still counts: only removed routes end tunnels. */
+  isRouted(): boolean {
+    const owner = this.hosts.choose(this.asked.authority);
+    return this.hosts.route(owner, this.asked, this.realIp, new RouteMatch()) === null;
+  }
+
+  end(): void {
+    this.exchange.endTunnel?.();
+  }
+}

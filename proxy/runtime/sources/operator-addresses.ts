@@ -1,0 +1,80 @@
+// Chooses the operator that a proxy tries next. Each round tries every resolved address once, in random order, so
+// proxies spread over the replicas and move on from one that is down or lagging. Names are resolved again each round,
+// because Pods come and go. While DNS does not respond, the last known addresses are used.
+
+import { lookup } from 'node:dns/promises';
+import type { Log } from '#proxy/common/process/log.ts';
+
+export interface AddressesOptions {
+  /** `host:port`. */
+  readonly addresses: readonly string[];
+  readonly random: () => number;
+  /** Addresses of a name. */
+  readonly resolve: (host: string) => Promise<readonly string[]>;
+  readonly log: Log;
+}
+
+/**
+ * Milliseconds to wait for DNS when an operator's addresses are already known. An unreachable DNS server would take ten
+ * seconds for each of the cluster's search domains.
+ */
+const timeoutMs = 2_000;
+
+export class OperatorAddresses {
+  private readonly options: AddressesOptions;
+  /** The last resolved addresses of each name. */
+  private readonly known = new Map<string, string[]>();
+  private round: string[] = [];
+  private last = '';
+
+  constructor(options: AddressesOptions) {
+    this.options = options;
+  }
+
+  async next(): Promise<string> {
+    if (this.round.length === 0) {
+      const found = await Promise.all(this.options.addresses.map((address) => this.locate(address)));
+      this.round = shuffled([...new Set(found.flat())], this.options.random);
+      // Do not start with the address that just failed.
+      if (this.round.length > 1 && this.round[0] === this.last) this.round.push(this.round.shift() ?? '');
+    }
+    this.last = this.round.shift() ?? '';
+    return this.last;
+  }
+
+  private async locate(address: string): Promise<string[]> {
+    const resolved = this.resolve(address);
+    const known = this.known.get(address);
+    if (known === undefined) return resolved;
+    const late = Promise.withResolvers<string[]>();
+    const timer = setTimeout(() => late.resolve(known), timeoutMs);
+    return Promise.race([resolved, late.promise]).finally(() => clearTimeout(timer));
+  }
+
+  private async resolve(address: string): Promise<string[]> {
+    const colon = address.lastIndexOf(':');
+    const [host, port] = [address.slice(0, colon), address.slice(colon + 1)];
+    try {
+      const all = await this.options.resolve(host.replace(/^\[|\]$/g, ''));
+      const found = all.map((each) => (each.includes(':') ? `[${each}]:${port}` : `${each}:${port}`));
+      this.known.set(address, found);
+      return found;
+    } catch (error) {
+      this.options.log.debug({ host, err: error }, 'cannot resolve the host name of the operator');
+      const isNone = error instanceof Error && 'code' in error && error.code === 'ENOTFOUND';
+      // With the unresolved name, connecting fails in the same way and reports the error.
+      return (isNone ? undefined : this.known.get(address)) ?? [address];
+    }
+  }
+}
+
+export async function lookUp(host: string): Promise<readonly string[]> {
+  return (await lookup(host, { all: true })).map(({ address }) => address);
+}
+
+function shuffled(items: string[], random: () => number): string[] {
+  return items
+    .map((item): [number, string] => [random(), item])
+    .toSorted(([a], [b]) => a - b)
+    .map(([, item]) => item);
+}

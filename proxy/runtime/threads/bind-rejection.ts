@@ -1,0 +1,49 @@
+// Turns a bind failure into a rejection of its listener. Used by both the main thread and the data threads.
+
+import { diagnostic, type DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
+import type { Rejection } from '#proxy/common/contract/messages.ts';
+import type { Unit } from '#proxy/common/contract/units/units.ts';
+import type { BindAddress } from './thread-messages.ts';
+
+/** The rejection for a bind that failed, here or in a data thread. */
+export function bindRejection(unit: Unit<'listener'>, address: BindAddress, error: unknown): Rejection {
+  const where = addressText(address.host, address.port);
+  const code = error instanceof Error && 'code' in error ? error.code : undefined;
+  switch (code) {
+    case 'EADDRINUSE':
+      return inUse(unit, address);
+    case 'EACCES':
+      return rejectionOf(unit, 'PortNotPermitted', `this process is not permitted to listen on ${where}`);
+    case 'EADDRNOTAVAIL':
+      return rejectionOf(unit, 'PortNotPermitted', `${address.host} is not an address of this machine`);
+    default: {
+      const reason = error instanceof Error ? error.message : String(error);
+      return rejectionOf(unit, 'BuildFailed', `cannot listen on ${where}: ${reason}`);
+    }
+  }
+}
+
+export function inUse(unit: Unit<'listener'>, { host, port }: BindAddress): Rejection {
+  const message = `another process listens on ${addressText(host, port)}; stop it, or use another port`;
+  return rejectionOf(unit, 'PortInUse', message);
+}
+
+const portField = 'spec.port';
+
+/**
+ * True for a rejection that may clear without a new unit: any failure to bind a port, including a lack of descriptors.
+ */
+export function mayHeal(rejection: Rejection): boolean {
+  return rejection.diagnostics.some(({ path }) => path === portField);
+}
+
+export function rejectionOf(unit: Unit<'listener'>, code: DiagnosticCode, message: string): Rejection {
+  const origin = unit.origins[0] ?? { kind: 'listener', namespace: '', name: unit.name };
+  return { unit: unit.name, diagnostics: [diagnostic(code, origin, portField, message)] };
+}
+
+/** `*:80`, `[::1]:80`. */
+export function addressText(host: string, port: number): string {
+  const shown = host === '' ? '*' : host.includes(':') ? `[${host}]` : host;
+  return `${shown}:${port}`;
+}

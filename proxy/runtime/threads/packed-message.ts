@@ -1,0 +1,26 @@
+// Packs messages for a worker, sending large sets of units as compressed blocks. Cloned as objects, the units of ten
+// thousand Ingresses would need a 34 MB allocation at each end, after which the allocator never releases small ones.
+
+import { blocksOf, unitsPerBlock, unpackUnits } from '#proxy/runtime/sources/unit-blocks.ts';
+import type { ToThread } from './thread-messages.ts';
+
+type WithUnits = Extract<ToThread, { type: 'prepare' | 'live' }>;
+
+/** A message whose units are in blocks. */
+type InBlocks<M extends WithUnits> = Omit<M, 'change'> & {
+  readonly change: Omit<M['change'], 'upserts'> & { readonly blocks: readonly Uint8Array[] };
+};
+
+export type SentMessage = ToThread | InBlocks<WithUnits>;
+
+export function packedMessage(message: ToThread): SentMessage {
+  if (!('change' in message) || message.change.upserts.length <= unitsPerBlock) return message;
+  const { upserts, ...change } = message.change;
+  return { ...message, change: { ...change, blocks: blocksOf(upserts) } };
+}
+
+export function unpackedMessage(message: SentMessage): ToThread {
+  if (!('change' in message) || !('blocks' in message.change)) return message as ToThread;
+  const { blocks, ...change } = message.change;
+  return { ...message, change: { ...change, upserts: blocks.flatMap((block) => unpackUnits(block)) } } as WithUnits;
+}

@@ -1,0 +1,92 @@
+// The shared memory that the main thread provides to all data threads: the counter arena, pages of request counters,
+// the stats of each listener (proxy/listeners/stats.ts), and the connection counts per client and in total.
+
+import { randomInt } from 'node:crypto';
+import { createAddressTable, forgetAddresses } from '#proxy/listeners/address-slots.ts';
+import { createClientCounters, forgetClients } from '#proxy/listeners/client-slots.ts';
+import { statIndex, statsOf, sumOf, wordsFor } from '#proxy/listeners/stats.ts';
+import { BudgetTable, budgetTableKey, budgetTableWords } from '#proxy/upstream/limits/budget-table.ts';
+import { processNow } from '#proxy/pipeline/clock.ts';
+import type { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
+import { createArena, SharedArena } from './shared-arena.ts';
+import type { SharedBlock } from './thread-messages.ts';
+
+export const seriesKey = 'series/';
+export const connectionsKey = 'connections/';
+
+export class SharedMemory {
+  readonly arena = createArena();
+  /** The budgets of fleet-wide rate limits. As the arena's first entry, they always fit. */
+  readonly budgets = new BudgetTable(new SharedArena(this.arena, () => {}).counters(budgetTableKey, budgetTableWords));
+  /** Connections of each client. */
+  readonly addresses: SharedArrayBuffer;
+  /** Connections of all clients. */
+  readonly clients: SharedArrayBuffer;
+  private readonly series: SeriesTable;
+  private readonly threads: number;
+  private readonly connections = new Map<string, SharedArrayBuffer>();
+  /** The number of pages already sent to each thread. */
+  private readonly told: number[] = [];
+
+  constructor(series: SeriesTable, threads: number) {
+    this.budgets.initialize(Date.now() - processNow(), randomInt(2 ** 32));
+    this.series = series;
+    this.threads = threads;
+    this.addresses = createAddressTable(threads);
+    this.clients = createClientCounters(threads);
+  }
+
+  /** A listener's connection counter. A re-added listener reuses it, because its old connections may still be open. */
+  addListener(name: string): SharedBlock {
+    let buffer = this.connections.get(name);
+    if (buffer === undefined) {
+      buffer = new SharedArrayBuffer(wordsFor(this.threads) * Int32Array.BYTES_PER_ELEMENT);
+      this.connections.set(name, buffer);
+    }
+    return { key: connectionsKey + name, buffer };
+  }
+
+  remove(name: string): void {
+    this.connections.delete(name);
+  }
+
+  /** Called when a thread has died, which also closes its connections. */
+  forgetThread(thread: number): void {
+    forgetAddresses(this.addresses, thread);
+    forgetClients(this.clients, thread);
+    for (const buffer of this.connections.values()) {
+      const counts = new Int32Array(buffer);
+      Atomics.sub(counts, 0, Atomics.exchange(counts, 1 + thread, 0));
+      const stats = statsOf(counts, thread);
+      stats[statIndex.waiting] = 0;
+      stats[statIndex.inFlight] = 0;
+    }
+  }
+
+  *openConnections(): Generator<[listener: string, count: number]> {
+    for (const [name, buffer] of this.connections) yield [name, Atomics.load(new Int32Array(buffer), 0)];
+  }
+
+  /** One field of `statIndex` for each listener, summed over all threads. */
+  *stats(index: number): Generator<[listener: string, value: number]> {
+    for (const [name, buffer] of this.connections) yield [name, sumOf(new Int32Array(buffer), index)];
+  }
+
+  /** Counter pages not yet sent to the thread. */
+  newPages(thread: number): SharedBlock[] {
+    const pages = this.series.pages(thread);
+    const from = this.told[thread] ?? 0;
+    this.told[thread] = pages.length;
+    return pages.slice(from).map((buffer, index) => ({ key: `${seriesKey}${from + index}`, buffer }));
+  }
+
+  /** All blocks, for a starting thread. */
+  blocks(thread: number): SharedBlock[] {
+    this.told[thread] = 0;
+    return [...this.newPages(thread), ...[...this.connections.keys()].map((name) => this.addListener(name))];
+  }
+}
+
+export function blockOf(shared: readonly SharedBlock[], key: string): SharedArrayBuffer | null {
+  return shared.find((block) => block.key === key)?.buffer ?? null;
+}

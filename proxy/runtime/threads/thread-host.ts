@@ -1,0 +1,129 @@
+// Hosts a data plane at the thread's end of a port: turns the main thread's messages into calls and replies to them.
+// Used both for worker threads and for the data path in the main thread.
+
+import { measure } from './measure.ts';
+import type { FleetValues, TopicName } from '#proxy/common/contract/reports/fleet-topics.ts';
+import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
+import type { Segment } from '#proxy/toolkit/cache/store/memory.ts';
+import type { LiveChange, Rejection } from '#proxy/common/contract/messages.ts';
+import type { Cut } from '#proxy/protocols/exchange/cut.ts';
+import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
+import type { TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts';
+import type { FromThread, PrepareStep, ResolvedNames, ServerNews, ToThread } from './thread-messages.ts';
+
+/** The serving part of a data plane, without the thread's own concerns. */
+export type ServingPlane = Omit<DataPlane, 'reopenLog' | 'tickets'>;
+
+/**
+ * Everything that one data thread does. Between prepare() and commit() or abort(), no part of the change serves
+ * traffic.
+ */
+export interface DataPlane {
+  /** Builds the change next to the running state. Units that fail are returned and do not affect the others. */
+  prepare(step: PrepareStep): Promise<readonly Rejection[]>;
+  /** Atomically activates everything prepared, except units that any thread rejected. */
+  commit(rejected: readonly Rejection[]): void;
+  abort(): void;
+  live(change: LiveChange): void;
+  resolved(names: ResolvedNames): void;
+  servers(news: ServerNews): void;
+  releaseSeries(names: readonly string[]): void;
+  /** Live states of the running units. */
+  states(): readonly UnitState[];
+  /** Sets the fleet's session ticket secret. */
+  tickets(secret: TicketSecret): void;
+  meshCredentials?(credentials: MeshCredentials): void;
+  /** Receives what other threads or proxies have reported. */
+  topic?(topic: TopicName, values: FleetValues): void;
+  cacheSegments?(segments: readonly Segment[]): void;
+  takeTable?(id: number, table: SharedArrayBuffer | string): void;
+  /** Handlers for `ThreadGroup.ask()`, by question. The input is not validated again. */
+  readonly answers?: Readonly<Record<string, (input: never) => unknown>>;
+  /** Reopens the access log after rotation. */
+  reopenLog(): void;
+  /** Keeps accepting for `graceMs`, then resolves once all requests have ended. Aborts those left at the deadline. */
+  drain(graceMs: number, deadlineMs: number): Promise<Cut>;
+}
+
+/**
+ * Returns the handler for the main thread's messages. A throw is a bug and ends the thread; `failed` gets asynchronous
+ * errors.
+ */
+export function hostDataPlane(
+  plane: DataPlane,
+  answer: (message: FromThread) => void,
+  failed: (error: unknown) => void = rethrow,
+): (message: ToThread) => void {
+  return (message) => {
+    switch (message.type) {
+      case 'prepare': {
+        const { id } = message;
+        plane
+          .prepare(message)
+          .then((rejected) => answer({ type: 'prepared', id, rejected }))
+          .catch(failed);
+        return;
+      }
+      case 'commit':
+        plane.commit(message.rejected);
+        answer({ type: 'committed', id: message.id });
+        return;
+      case 'abort':
+        plane.abort();
+        return;
+      case 'live':
+        plane.live(message.change);
+        return;
+      case 'resolved':
+        plane.resolved(message.names);
+        return;
+      case 'servers':
+        plane.servers(message.news);
+        return;
+      case 'releaseSeries':
+        plane.releaseSeries(message.names);
+        return;
+      case 'tickets':
+        plane.tickets(message.secret);
+        return;
+      case 'meshCredentials':
+        plane.meshCredentials?.(message.credentials);
+        return;
+      case 'topic':
+        plane.topic?.(message.topic, message.values);
+        return;
+      case 'cacheSegments':
+        plane.cacheSegments?.(message.segments);
+        return;
+      case 'table':
+        plane.takeTable?.(message.id, message.table);
+        return;
+      case 'reopenLog':
+        plane.reopenLog();
+        return;
+      case 'measure':
+        answer({ type: 'stats', values: measure() });
+        return;
+      case 'states':
+        answer({ type: 'states', id: message.id, states: plane.states() });
+        return;
+      case 'ask':
+        // The main thread has validated the input for this question.
+        Promise.resolve(plane.answers?.[message.question]?.(message.input as never))
+          .then((value) => answer({ type: 'answer', id: message.id, value }))
+          .catch(failed);
+        return;
+      case 'crash':
+        throw new Error('the thread was asked to crash');
+      case 'drain':
+        void plane.drain(message.graceMs, message.deadlineMs).then((cut) => answer({ type: 'drained', cut }));
+        return;
+      default:
+        message satisfies never;
+    }
+  };
+}
+
+function rethrow(error: unknown): never {
+  throw error;
+}

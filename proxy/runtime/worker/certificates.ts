@@ -1,0 +1,134 @@
+// The certificates of a data thread, and for each listener a table that finds them by host name. A changed certificate is
+// replaced in place, and only its names are updated. If a unit is removed while an owner still refers to it, its Secret was
+// probably deleted, so the last certificate is still served.
+
+import type { CertificateContent, OwnerContent, Unit } from '#proxy/common/contract/units/units.ts';
+import { ManyMap } from '#proxy/common/primitives/many-map.ts';
+import { type HostOwner, SniTable } from '#proxy/listeners/tls/sni-table.ts';
+import type { CertificateSource } from '#proxy/listeners/tls/tls-acceptor.ts';
+import type { ServedCertificate } from '#proxy/listeners/tls/tls-contexts.ts';
+
+/** Certificates that an owner has added to its listener. */
+interface Held {
+  readonly listener: string;
+  readonly order: string;
+  readonly isGateway: boolean;
+  readonly certificates: readonly string[];
+}
+
+export class Certificates {
+  private readonly ownerOf: (listener: string, host: string) => HostOwner | null;
+  private readonly served = new Map<string, ServedCertificate>();
+  private readonly tables = new Map<string, SniTable>();
+  private readonly held = new Map<string, Held>();
+  /** Owners by certificate. */
+  private readonly holders = new ManyMap();
+  /** Still served although their units were removed. */
+  private readonly missing = new Set<string>();
+
+  /** `ownerOf` returns the owner of a host on a listener. */
+  constructor(ownerOf: (listener: string, host: string) => HostOwner | null) {
+    this.ownerOf = ownerOf;
+  }
+
+  /** Null if the unit was removed. */
+  set(name: string, content: CertificateContent | null): void {
+    if (content === null && this.holders.has(name)) {
+      if (this.served.has(name)) this.missing.add(name);
+      return;
+    }
+    this.missing.delete(name);
+    const former = this.served.get(name)?.content.names ?? [];
+    const owners = this.holders.of(name);
+    for (const owner of owners) this.table(this.held.get(owner)?.listener ?? '').remove(former, name, owner);
+    if (content === null) {
+      this.served.delete(name);
+      return;
+    }
+    this.served.set(name, { name, content });
+    for (const owner of owners) this.index(owner, name);
+  }
+
+  setOwner({ name, content }: Pick<Unit<'owner'>, 'name' | 'content'>): void {
+    const { certificates = [], listener } = content;
+    this.hold(name, { listener, certificates, order: orderOf(content), isGateway: content.serverNames !== undefined });
+  }
+
+  /** An MQTT listener has no owners, and names its certificates itself. */
+  setListener({ name, content: { mqtt } }: Unit<'listener'>): void {
+    if (mqtt !== undefined)
+      this.hold(name, { listener: name, certificates: mqtt.certificates, order: '', isGateway: false });
+  }
+
+  private hold(name: string, held: Held): void {
+    const former = this.withdraw(name);
+    const { certificates } = held;
+    if (certificates.length === 0) return this.forget(former);
+    this.held.set(name, held);
+    for (const certificate of certificates) {
+      this.holders.add(certificate, name);
+      this.index(name, certificate);
+    }
+    this.forget(former);
+  }
+
+  removeOwner(name: string): void {
+    this.forget(this.withdraw(name));
+  }
+
+  /** Returns the certificates that the owner had added. */
+  private withdraw(name: string): readonly string[] {
+    const held = this.held.get(name);
+    if (held === undefined) return [];
+    this.held.delete(name);
+    for (const certificate of held.certificates) {
+      const names = this.served.get(certificate)?.content.names ?? [];
+      this.table(held.listener).remove(names, certificate, name);
+      this.holders.remove(certificate, name);
+    }
+    return held.certificates;
+  }
+
+  /** Drops certificates whose unit was removed and that no owner refers to any more. */
+  private forget(certificates: readonly string[]): void {
+    for (const name of certificates) {
+      if (this.missing.has(name) && !this.holders.has(name)) this.set(name, null);
+    }
+  }
+
+  table(listener: string): SniTable {
+    let table = this.tables.get(listener);
+    if (table === undefined) {
+      table = new SniTable((host) => this.ownerOf(listener, host));
+      this.tables.set(listener, table);
+    }
+    return table;
+  }
+
+  source(listener: string): CertificateSource {
+    const find = (unit: string): ServedCertificate | null => this.served.get(unit) ?? null;
+    const select = (host: string): ServedCertificate | null => {
+      const unit = this.table(listener).select(host);
+      return unit === null ? null : find(unit);
+    };
+    return { select, find, isServed: (host) => this.ownerOf(listener, host) !== null };
+  }
+
+  private index(owner: string, certificate: string): void {
+    const held = this.held.get(owner);
+    const served = this.served.get(certificate);
+    if (held === undefined || served === undefined) return;
+    const place = String(held.certificates.indexOf(certificate)).padStart(6, '0');
+    this.table(held.listener).add(served.content.names, {
+      certificate,
+      owner,
+      order: `${held.order} ${place}`,
+      isGateway: held.isGateway,
+    });
+  }
+}
+
+/** Sorts in order of precedence. */
+function orderOf({ precedence: { rank, createdAt, key } }: OwnerContent): string {
+  return `${rank} ${createdAt} ${key}`;
+}

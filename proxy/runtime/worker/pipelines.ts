@@ -1,0 +1,77 @@
+// The pipelines of a data thread and their slots. Instances are reference-counted: the slot holds the current one, and each
+// running request holds its own. The last release disposes of the filters that no newer instance has taken over.
+
+import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
+import type { Unit } from '#proxy/common/contract/units/units.ts';
+import { preparePipeline, type PipelineInstance, type PipelineDeps } from '#proxy/pipeline/pipeline.ts';
+import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
+import { References } from './references.ts';
+import type { Staged } from './staged.ts';
+
+type Slot = PipelineSlot<PipelineInstance>;
+
+export class Pipelines {
+  readonly slots = new References<Slot>((name) => ({ name, current: null }));
+  private readonly deps: Omit<PipelineDeps, 'previous'>;
+
+  constructor(deps: Omit<PipelineDeps, 'previous'>) {
+    this.deps = deps;
+  }
+
+  /** Throws or rejects if the build fails. */
+  prepare(unit: Unit<'pipeline'>): Staged | Promise<Staged> {
+    const previous = this.slots.find(unit.name)?.current ?? null;
+    const built = preparePipeline(unit, { ...this.deps, previous });
+    return built instanceof Promise
+      ? built.then((late) => this.staged(unit.name, late))
+      : this.staged(unit.name, built);
+  }
+
+  staged(name: string, instance: PipelineInstance): Staged {
+    return {
+      commit: () => {
+        const slot = this.slots.slot(name);
+        const former = slot.current;
+        slot.current = instance;
+        for (const filter of instance.filters) filter.activate();
+        if (former !== null) retire(former);
+      },
+      discard: () => instance.release(),
+    };
+  }
+
+  *states(): Generator<UnitState> {
+    for (const { name: unit, current } of this.slots.values()) {
+      for (const { instance } of current?.filters ?? []) {
+        if (instance.states !== undefined) for (const state of instance.states()) yield { ...state, unit };
+      }
+    }
+  }
+
+  /**
+   * Waits until filters have finished work left over from requests, such as queued messages. Resolves with false if
+   * `ms` elapses first.
+   */
+  async flush(ms: number): Promise<boolean> {
+    const filters = [...this.slots.values()].flatMap(({ current }) => current?.filters ?? []);
+    const flushes = filters.flatMap(({ instance }) => instance.flush?.() ?? []);
+    if (flushes.length === 0) return true;
+    const { promise: late, resolve } = Promise.withResolvers<boolean>();
+    const cancel = this.deps.timer(ms, () => resolve(false));
+    const isDone = await Promise.race([Promise.allSettled(flushes).then(() => true), late]);
+    cancel();
+    return isDone;
+  }
+
+  remove(name: string): void {
+    const slot = this.slots.find(name);
+    if (slot === null || slot.current === null) return;
+    retire(slot.current);
+    slot.current = null;
+  }
+}
+
+function retire(pipeline: PipelineInstance): void {
+  for (const filter of pipeline.filters) filter.retire();
+  pipeline.release();
+}

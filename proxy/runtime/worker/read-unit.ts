@@ -1,0 +1,71 @@
+// Validates received units, or creates a rejection with the reason. A unit with an unknown kind or field is rejected,
+// because ignoring the field could change its meaning.
+
+import { diagnostic, type Diagnostic, type DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
+import type { Rejection, WireUnit } from '#proxy/common/contract/messages.ts';
+import { unitKinds, type AnyUnit, type Origin, type UnitKind } from '#proxy/common/contract/units/units.ts';
+import { PipelineBuildError } from '#proxy/pipeline/pipeline.ts';
+import { RouterBuildError } from '#proxy/router/build-error.ts';
+
+export function isUnitKind(kind: string): kind is UnitKind {
+  return Object.hasOwn(unitKinds, kind);
+}
+
+export function readUnit(wire: WireUnit): AnyUnit | Rejection {
+  if (!isUnitKind(wire.kind)) return reject(wire, 'UnsupportedByProxy', '', `unit kind ${wire.kind} is not supported`);
+  const parsed = unitKinds[wire.kind].content.safeParse(wire.content);
+  if (parsed.success) {
+    // Type-safe because the content was checked against the schema of this kind.
+    return {
+      kind: wire.kind,
+      name: wire.name,
+      hash: wire.hash,
+      origins: wire.origins,
+      content: parsed.data,
+    } as AnyUnit;
+  }
+  const [issue] = parsed.error.issues;
+  const path = pathText(issue?.path ?? []);
+  return reject(wire, 'UnsupportedByProxy', path, `${path === '' ? 'content' : path}: ${issue?.message ?? 'invalid'}`);
+}
+
+export function isRejection(result: AnyUnit | Rejection): result is Rejection {
+  return 'diagnostics' in result;
+}
+
+/** Converts the error of a builder to a rejection. */
+export function rejectionOf(unit: Named, error: unknown): Rejection {
+  if (error instanceof PipelineBuildError) {
+    return reject(unit, error.unsupported ? 'UnsupportedByProxy' : 'BuildFailed', error.path, error.message);
+  }
+  if (error instanceof RouterBuildError) {
+    return reject(unit, 'BuildFailed', pathInObject(unit.name, error.path), error.message);
+  }
+  return reject(unit, 'BuildFailed', '', error instanceof Error ? error.message : String(error));
+}
+
+/** The name of a rule unit ends with its index in `rules` of the object (common/contract/units/units.ts), but not for routes. */
+function pathInObject(unit: string, path: string): string {
+  const index = /^rule\/(?!(?:HTTP|GRPC)Route\/).*\/(\d+)$/.exec(unit)?.[1];
+  return index === undefined ? path : `spec.rules[${index}].${path}`;
+}
+
+/** The parts of a unit that a rejection needs. */
+export interface Named {
+  readonly name: string;
+  readonly origins: readonly Origin[];
+}
+
+/** One diagnostic for each source object of the unit, so that all of them show it. */
+export function reject(unit: Named, code: DiagnosticCode, path: string, message: string): Rejection {
+  const origins = unit.origins.length > 0 ? unit.origins : [{ kind: 'Unit', namespace: '', name: unit.name }];
+  const diagnostics: Diagnostic[] = origins.map((origin) => diagnostic(code, origin, path, message));
+  return { unit: unit.name, diagnostics };
+}
+
+function pathText(path: readonly PropertyKey[]): string {
+  return path
+    .map((key) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`))
+    .join('')
+    .replace(/^\./, '');
+}

@@ -1,0 +1,42 @@
+// What a feature adds to each data thread: a kind of unit, listeners that do not speak HTTP, or both.
+
+import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
+import type { AnyUnit, ListenerContent } from '#proxy/common/contract/units/units.ts';
+import type { RawService } from '#proxy/listeners/raw-connection.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { Pipelines } from './pipelines.ts';
+import type { Staged } from './staged.ts';
+import { type PipelineDeps } from '#proxy/pipeline/pipeline.ts';
+
+export type ThreadFeature = (context: ThreadContext) => ThreadPart;
+
+export interface ThreadContext {
+  readonly index: number;
+  /** Absent = this is the only data thread. */
+  readonly group: ThreadGroupFacts | undefined;
+  readonly pipelines: Pipelines;
+  readonly outbound: PipelineDeps['outbound'];
+  readonly log: Log;
+}
+
+export interface ThreadPart {
+  /** Builds a unit next to the running one. Returns null for the kinds of others. */
+  prepare?(unit: AnyUnit): Promise<Staged> | null;
+  /** Takes the name of any unit. */
+  remove?(name: string): void;
+  /** The service that takes the connections of a listener instead of HTTP, if there is one. */
+  listener?(name: string, content: ListenerContent): RawService | undefined;
+  states?(): Iterable<UnitState>;
+  /** Answers to `ThreadGroup.ask()`, by question. */
+  readonly answers?: Readonly<Record<string, (input: never) => unknown>>;
+  /** Runs while the listeners drain. */
+  drain?(graceMs: number, deadlineMs: number): Promise<void>;
+  /** Called after the listeners have closed. */
+  close?(): Promise<void>;
+}
+
+export interface ThreadGroupFacts {
+  /** Unique for each proxy, because several can share a process. */
+  readonly id: string;
+  readonly count: number;
+}

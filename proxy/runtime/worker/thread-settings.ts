@@ -1,0 +1,47 @@
+// The proxy settings that each data thread gets unchanged.
+
+import type { ProxyTracing } from '#proxy/common/contract/units/tracing.ts';
+import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
+import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
+import type { DescribeFailure } from '#proxy/runtime/request/listener-runtime.ts';
+import type { AccessLogStart } from './open-access-log.ts';
+import type { AroundHandler } from './ports.ts';
+
+/** Functions cannot be copied to a worker, so these need `threads: 0`. */
+export interface RequestHooks {
+  readonly around: AroundHandler;
+  readonly failuresOf: (listener: string) => DescribeFailure;
+  readonly observer: RequestObserver;
+}
+
+export interface ThreadSettings extends AccessLogStart {
+  readonly trustedPeers: readonly string[];
+  /** Default: true. */
+  readonly requestIds?: boolean;
+  readonly tracing?: ProxyTracing;
+  readonly proxyProtocolFrom?: readonly string[];
+  /** 0 means unlimited. */
+  readonly maxConnectionsPerAddress?: number;
+  /** Share of the budget per client address, in percent. */
+  readonly memoryShare?: number;
+  /** Idle timeout while streaming a response, in milliseconds; 0 disables it. */
+  readonly upstreamIdle?: number;
+  /** Idle timeout before the response head once the endpoint is withdrawn, in milliseconds; 0 disables it. */
+  readonly withdrawnIdle?: number;
+  readonly restrictUpstreams: boolean;
+  readonly allowUpstreams: readonly string[];
+  readonly refuseUpstreams?: readonly string[];
+  readonly clusterNetworks?: readonly string[];
+  /** Folders whose files may be served. Null allows all. */
+  readonly fileRoots?: readonly string[] | null;
+  /** Whether users other than the owner of the process can write pipelines; see FilterScope. */
+  readonly isShared?: boolean;
+  /** How long tunnels stay open after their route was removed. */
+  readonly deadline?: number;
+  /** Idle timeout of tunnels in milliseconds; 0 disables it. */
+  readonly tunnelIdle?: number;
+  /** Overrides the default connection limits. It has no flag; tests use it to shorten timeouts. */
+  readonly limits?: Partial<ConnectionLimits>;
+  readonly easegressMetrics?: boolean;
+  readonly hooks?: RequestHooks;
+}

@@ -1,0 +1,293 @@
+// Starts a data thread and connects its parts. Without data threads, the main thread uses the same composition.
+
+import { parentPort, workerData } from 'node:worker_threads';
+import type { CacheMemory } from '#proxy/toolkit/cache/store/memory.ts';
+import { CacheStore } from '#proxy/toolkit/cache/store/store.ts';
+import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
+import { upstreamEvents, upstreamEventSeries } from '#proxy/common/contract/reports/upstream-events.ts';
+import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import { openStats } from '#proxy/telemetry/traffic/open-stats.ts';
+import { loadedFilters, loadFilters } from '#proxy/filters/index.ts';
+import { AddressSlots } from '#proxy/listeners/address-slots.ts';
+import { ClientSlots } from '#proxy/listeners/client-slots.ts';
+import { processNow } from '#proxy/pipeline/clock.ts';
+import { DataThread } from '#proxy/pipeline/data-thread.ts';
+import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts';
+import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
+import type { TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts';
+import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
+import { logTo } from '#proxy/common/process/log.ts';
+import {
+  addOne,
+  meterOf,
+  type SeriesHandle,
+  SeriesPages,
+  threadCell,
+  tunnelCells,
+} from '#proxy/common/process/metrics/series.ts';
+import { isLarge, trimHeap } from '#proxy/common/process/trim.ts';
+import { easegressCounter } from '#proxy/telemetry/metrics/easegress-counts.ts';
+import { createObserver } from '#proxy/telemetry/observer.ts';
+import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
+import { RequestKeeper } from '#proxy/telemetry/samples/request-keeper.ts';
+import { type SentMessage, unpackedMessage } from '#proxy/runtime/threads/packed-message.ts';
+import { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
+import { TableRequests } from '#proxy/runtime/threads/table-requests.ts';
+import { hostDataPlane, type DataPlane, type ServingPlane } from '#proxy/runtime/threads/thread-host.ts';
+import type { FromThread } from '#proxy/runtime/threads/thread-messages.ts';
+import { countSpans } from '#proxy/telemetry/tracing/span-metrics.ts';
+import { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
+import { IdleConnections } from '#proxy/upstream/connections/idle.ts';
+import { MeshClient } from '#proxy/upstream/connections/mesh-client.ts';
+import { Outbound } from '#proxy/upstream/outbound.ts';
+import { createDataPlane } from './data-plane.ts';
+import { openAccessLog } from './open-access-log.ts';
+import { PortTls } from './port-tls.ts';
+import type { ThreadFeature } from './thread-feature.ts';
+import type { ThreadSettings } from './thread-settings.ts';
+
+/** Start options. Copied to the worker, except for shared memory. */
+export interface ThreadStart extends ThreadSettings {
+  readonly index: number;
+  /** Number of data threads. Default: 1. */
+  readonly count?: number;
+  /** The same in all threads of a proxy, and in no others. */
+  readonly groupId?: string;
+  /** False if threads cannot share a port. */
+  readonly reusePort: boolean;
+  /** Memory budget of the thread for clients and buffered bodies, in bytes. */
+  readonly memoryBudget?: number;
+  /** How long a removed listener keeps answering. */
+  readonly graceMs: number;
+  readonly firstPage: SharedArrayBuffer;
+  readonly arena: SharedArrayBuffer;
+  readonly cache: CacheMemory;
+  /** Connection counters per client, shared by all threads. */
+  readonly addresses: SharedArrayBuffer;
+  /** Connection counter of all clients, shared by all threads. */
+  readonly clients: SharedArrayBuffer;
+  /** The maximum number of client connections; 0 means unlimited. */
+  readonly maxClients: number;
+  /** Secret for session tickets, which all threads accept. */
+  readonly ticketSecret: TicketSecret;
+  /** Certificate for ports without one, the same in all threads. */
+  readonly selfMade: KeyedCertificate;
+  readonly meshCredentials?: MeshCredentials | null;
+}
+
+export function startPlane(
+  start: ThreadStart,
+  answer: (message: FromThread) => void,
+  features: readonly ThreadFeature[],
+): DataPlane {
+  const log = logTo((level, fields, message) => answer({ type: 'log', level, fields: plain(fields), message }));
+  const series = new SeriesPages(start.firstPage);
+  const arena = new SharedArena(start.arena, (key) => log.warn({ key }, 'out of memory for shared counters'));
+  const cache = new CacheStore(start.cache, start.index);
+  const tables = new TableRequests(answer);
+  const accessLog = openAccessLog(start, { cells: series.thread, arena, log, threads: start.count ?? 1 });
+  const figures = openStats({ series, memoryBudget: start.memoryBudget, now: processNow, timer: runInBackground });
+  const requests = new RequestKeeper(processNow);
+  const optional = start.easegressMetrics === true ? [easegressCounter(series)] : [];
+  if (start.hooks !== undefined) optional.push(start.hooks.observer);
+  const observer = createObserver(series, accessLog.lines, [figures.counter, requests, ...optional]);
+  const clock = { now: () => performance.now(), timer: runLater };
+  memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
+  memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;
+  const connectPolicy = connectPolicyOf(start);
+  const tracing = new Tracing(start.tracing, {
+    outbound: new Outbound(connectPolicy),
+    log,
+    counted: countSpans(series.thread),
+  });
+  const { ticketSecret: secret, selfMade } = start;
+  const mesh = new MeshClient(start.meshCredentials, () => answer({ type: 'meshNeeded' }));
+  const tls = new PortTls({
+    secret,
+    selfMade,
+    mesh: () => mesh.credentials,
+    cells: series.thread,
+    log,
+    wallClock: () => Date.now(),
+  });
+  const thread = new DataThread({
+    index: start.index,
+    count: start.count ?? 1,
+    now: processNow,
+    timer: runInBackground,
+    shared: (key, slots) => arena.counters(key, slots),
+    warn: (fields, message) => log.warn(fields, message),
+    report: (topic, values) => answer({ type: 'part', topic, values }),
+  });
+  const plane = createDataPlane({
+    log,
+    series,
+    features,
+    group: { id: start.groupId ?? '', count: start.count ?? 1 },
+    upstream: {
+      ...clock,
+      random: Math.random,
+      connectPolicy,
+      mesh,
+      common: {
+        now: processNow,
+        counters: (key, slots) => arena.counters(key, slots),
+        count: (upstream, event) => addOne(series.handle(upstreamEventSeries(upstream)), upstreamEvents.indexOf(event)),
+        breakerChanged(name, reason) {
+          const upstream = labelOf({ kind: 'upstream', name });
+          if (reason === null) log.info({ upstream }, 'circuit breaker is closed again');
+          else log.warn({ upstream, reason }, 'circuit breaker is open');
+        },
+      },
+      idle: countedIdle(series.thread),
+      bodyIdleMs: start.upstreamIdle ?? 0,
+      ...(start.withdrawnIdle === undefined ? {} : { withdrawnMs: start.withdrawnIdle }),
+      thread: start.index,
+      onEjected: (upstream, ejection) => answer({ type: 'ejected', upstream, ejection }),
+      onFailures: (failures) => answer({ type: 'failures', failures }),
+      onStalled: () => addOne(series.thread, threadCell.stalledAnswers),
+    },
+    loadFilters,
+    pipeline: {
+      filters: loadedFilters,
+      cache,
+      now: processNow,
+      random: Math.random,
+      timer: runLater,
+      shared: (key, slots) => arena.counters(key, slots),
+      counter: (name) => {
+        const handle = series.handle(name);
+        return (event) => addOne(handle, event);
+      },
+      meter: (name) => meterOf(series.handle(name)),
+      thread,
+      nameEvent: (name, event, text) => answer({ type: 'event', series: name, event, name: text }),
+      outbound: new Outbound(connectPolicy),
+      fileRoots: start.fileRoots ?? null,
+      isShared: start.isShared ?? false,
+      warn: (fields, message) => log.warn(fields, message),
+      log: (level, fields, message) => log[level](fields, message),
+      openTable: (request) => tables.open(request),
+    },
+    port: {
+      index: start.index,
+      reusePort: start.reusePort,
+      tracing,
+      observer,
+      around: start.hooks?.around,
+      failuresOf: start.hooks?.failuresOf,
+      trustedPeers: new CidrSet(start.trustedPeers),
+      requestIds: start.requestIds ?? true,
+      relays: new CidrSet(start.proxyProtocolFrom ?? []),
+      addressSlots: new AddressSlots(start.maxConnectionsPerAddress ?? 0, start.addresses, start.index),
+      clients: new ClientSlots(start.maxClients, start.clients, start.index),
+      onShed: (what) => addOne(series.thread, shedCells[what]),
+      graceMs: start.graceMs,
+      ...(start.deadline === undefined ? {} : { drainMs: start.deadline }),
+      onTunnelEnded: (reason) => addOne(series.thread, tunnelCells[reason]),
+      limits: { ...(start.tunnelIdle === undefined ? {} : { tunnelTimeout: start.tunnelIdle }), ...start.limits },
+      tls,
+      log,
+      timer: runLater,
+    },
+  });
+  return {
+    ...bound(plane),
+    tickets: (secret) => tls.takeSecret(secret),
+    meshCredentials: (credentials) => mesh.take(credentials),
+    topic: (topic, values) => thread.hear(topic, values),
+    cacheSegments(segments) {
+      cache.replaceSegments(segments);
+      trimHeap();
+    },
+    takeTable: (id, table) => tables.take(id, table),
+    answers: {
+      ...requests.answers,
+      ...plane.answers,
+      traffic: figures.answer,
+    },
+    reopenLog: () => accessLog.reopen(),
+    async drain(graceMs, deadlineMs) {
+      const cut = await plane.drain(graceMs, deadlineMs);
+      await Promise.all([accessLog.close(), tracing.close()]);
+      return cut;
+    },
+  };
+}
+
+/** Resets the counter, which may still hold the value from a thread that crashed. */
+function countedIdle({ cells, base }: SeriesHandle): IdleConnections {
+  const at = base + threadCell.idleConnections;
+  cells[at] = 0;
+  return new IdleConnections((change) => void (cells[at] = (cells[at] as number) + change));
+}
+
+const shedCells = {
+  request: threadCell.shedRequests,
+  head: threadCell.shedHeads,
+  reader: threadCell.shedReaders,
+  inFlight: threadCell.overRequests,
+  address: threadCell.shedOfAddress,
+  greedy: threadCell.shedGreedy,
+} as const;
+
+/** Runs a worker. An uncaught error ends it, and the main thread starts a new one. */
+export function runThread(features: readonly ThreadFeature[]): void {
+  const port = parentPort;
+  if (port === null) throw new Error('only the main thread can start a data thread');
+  const answer = (message: FromThread): void => port.postMessage(message);
+  const plane = trimmedAtFirst(startPlane(workerData as ThreadStart, answer, features));
+  const receive = hostDataPlane(plane, answer);
+  port.on('message', (message: SentMessage) => receive(unpackedMessage(message)));
+  answer({ type: 'ready' });
+}
+
+/** Collects garbage after the initial load, while the thread has no clients that the pause could delay. */
+function trimmedAtFirst(plane: DataPlane): DataPlane {
+  let filling = 0;
+  let filled = false;
+  return {
+    ...plane,
+    prepare(step) {
+      filling = step.change.upserts.length;
+      return plane.prepare(step);
+    },
+    commit(rejected) {
+      plane.commit(rejected);
+      if (!filled && isLarge(filling)) setImmediate(trimHeap);
+      filled ||= filling > 0;
+    },
+  };
+}
+
+function runLater(ms: number, fn: () => void): () => void {
+  const timer = setTimeout(fn, ms);
+  return () => clearTimeout(timer);
+}
+
+/** Does not keep the process alive. */
+function runInBackground(ms: number, fn: () => void): () => void {
+  const timer = setTimeout(fn, ms).unref();
+  return () => clearTimeout(timer);
+}
+
+function bound(plane: ServingPlane): ServingPlane {
+  return {
+    prepare: (step) => plane.prepare(step),
+    commit: (rejected) => plane.commit(rejected),
+    abort: () => plane.abort(),
+    live: (change) => plane.live(change),
+    resolved: (names) => plane.resolved(names),
+    servers: (news) => plane.servers(news),
+    releaseSeries: (names) => plane.releaseSeries(names),
+    states: () => plane.states(),
+    drain: (graceMs, deadlineMs) => plane.drain(graceMs, deadlineMs),
+  };
+}
+
+/** Errors are sent to the main thread as text, because their cause may not be copyable. */
+function plain(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
+  return Object.fromEntries(
+    Object.entries(fields).map(([key, value]) => [key, value instanceof Error ? value.message : value]),
+  );
+}

@@ -1,0 +1,167 @@
+// The upstreams of a data thread, their slots and their addresses. Addresses come from DNS names, which the main thread
+// resolves, and from endpoints units. They are updated in place, and only in the upstreams that use them.
+
+import { isIP } from 'node:net';
+import type { HasStates, UnitState } from '#proxy/common/contract/reports/live-state.ts';
+import type { EndpointsContent, UpstreamContent, Unit } from '#proxy/common/contract/units/units.ts';
+import { ManyMap } from '#proxy/common/primitives/many-map.ts';
+import type { ConnectDeps } from '#proxy/upstream/connections/connect.ts';
+import { ForwardingUpstream } from '#proxy/upstream/forwarding-upstream.ts';
+import { PoolRate } from '#proxy/upstream/resilience/pool-rate.ts';
+import { UpstreamSlot } from '#proxy/upstream/slot.ts';
+import type { Forwarder, ForwarderSettings } from '#proxy/upstream/upstream.ts';
+import { createQueues, disposeQueues, type UpstreamDeps, type UpstreamQueues } from '#proxy/upstream/deps.ts';
+import { createUpstream, type UpstreamInstance } from '#proxy/upstream/upstream-instance.ts';
+import { References } from './references.ts';
+import type { Staged } from './staged.ts';
+import type { ResolvedNames, ServerNews } from '#proxy/runtime/threads/thread-messages.ts';
+
+export class Upstreams {
+  readonly slots = new References((name) => new UpstreamSlot(name));
+  private readonly deps: UpstreamDeps;
+  private readonly queues: UpstreamQueues;
+  private readonly endpoints = new Map<string, EndpointsContent>();
+  private readonly contents = new Map<string, UpstreamContent>();
+  /** Upstreams by host name or endpoints unit. */
+  private readonly users = new ManyMap();
+  /** Key: the upstream. A starting thread receives this data before it has built the upstream. */
+  private readonly unhealthy = new Map<string, readonly string[]>();
+
+  /** Addresses that the main thread sent while the current change was being prepared. */
+  private news: Record<string, readonly string[]> = {};
+
+  constructor(deps: UpstreamDeps) {
+    this.queues = createQueues(deps);
+    this.deps = { ...deps, shared: this.queues };
+  }
+
+  get connectDeps(): ConnectDeps {
+    return this.queues.connect;
+  }
+
+  endpointsOf(unit: string): EndpointsContent | null {
+    return this.endpoints.get(unit) ?? null;
+  }
+
+  begin(): void {
+    this.news = {};
+  }
+
+  forwarder(name: string, settings: ForwarderSettings, outside: boolean): Forwarder {
+    // Clients choose these servers, so their failures say nothing about the gateway.
+    const shared = { ...this.queues, failures: null };
+    return new ForwardingUpstream(name, { ...settings, outside }, { ...this.deps, shared });
+  }
+
+  /** Throws if the build fails. */
+  prepare(unit: Unit<'upstream'>, resolved: ResolvedNames): Staged {
+    const { name, content } = unit;
+    const instance = createUpstream(name, content, this.deps);
+    instance.setResolved(resolved);
+    return {
+      commit: () => {
+        const slot = this.slots.slot(name);
+        const previous = slot.current;
+        instance.setResolved(this.news);
+        if (content.endpoints !== null) instance.setEndpoints(this.endpoints.get(content.endpoints) ?? null);
+        if (previous !== null) instance.inherit(previous);
+        instance.selector?.setUnhealthy(this.unhealthy.get(name) ?? []);
+        slot.current = instance;
+        this.setRate(slot, content.rate);
+        previous?.dispose();
+        this.forgetUses(name);
+        this.contents.set(name, content);
+        for (const used of uses(content)) this.users.add(used, name);
+        slot.changed();
+      },
+      discard: () => instance.dispose(),
+    };
+  }
+
+  remove(name: string): void {
+    const slot = this.slots.find(name);
+    if (slot === null || slot.current === null) return;
+    slot.current.dispose();
+    slot.current = null;
+    this.setRate(slot, undefined);
+    this.forgetUses(name);
+  }
+
+  /** Null if the unit was removed. */
+  setEndpoints(name: string, content: EndpointsContent | null): void {
+    if (content === null) this.endpoints.delete(name);
+    else this.endpoints.set(name, content);
+    for (const user of this.instancesOf(name)) {
+      user.setEndpoints(content);
+      this.slots.find(user.name)?.changed();
+    }
+  }
+
+  setResolved(names: ResolvedNames): void {
+    Object.assign(this.news, names);
+    const touched = new Set<UpstreamInstance>();
+    for (const name of Object.keys(names)) for (const user of this.instancesOf(`name ${name}`)) touched.add(user);
+    for (const user of touched) {
+      user.setResolved(names);
+      this.slots.find(user.name)?.changed();
+    }
+  }
+
+  *states(): Generator<UnitState> {
+    for (const slot of this.slots.values()) {
+      const instance: (UpstreamInstance & HasStates) | null = slot.current;
+      for (const state of instance?.states?.() ?? []) yield { ...state, unit: slot.name };
+      for (const state of slot.rate?.states() ?? []) yield { ...state, unit: slot.name };
+    }
+  }
+
+  setServers(news: ServerNews): void {
+    const selector = this.slots.find(news.upstream)?.current?.selector;
+    if ('ejection' in news) {
+      selector?.eject(news.ejection);
+      return;
+    }
+    if (news.unhealthy.length === 0) this.unhealthy.delete(news.upstream);
+    else this.unhealthy.set(news.upstream, news.unhealthy);
+    selector?.setUnhealthy(news.unhealthy);
+  }
+
+  dispose(): void {
+    for (const name of this.contents.keys()) this.remove(name);
+    disposeQueues(this.queues);
+  }
+
+  private setRate(slot: UpstreamSlot, rate: UpstreamContent['rate']): void {
+    slot.rate?.dispose();
+    slot.rate = null;
+    if (rate === undefined) return;
+    const { deps } = this;
+    slot.rate = new PoolRate(slot.name, rate, {
+      now: () => (deps.common ?? deps).now(),
+      timer: (ms, run) => deps.timer(ms, run),
+      sharedByAll: (key, slots) => deps.common?.counters(key, slots) ?? new Int32Array(slots),
+      count: (event) => deps.common?.count?.(slot.name, `rate_limit_${event}`),
+    });
+  }
+
+  private *instancesOf(used: string): Generator<UpstreamInstance> {
+    for (const name of this.users.of(used)) {
+      const instance = this.slots.find(name)?.current;
+      if (instance !== null && instance !== undefined) yield instance;
+    }
+  }
+
+  private forgetUses(name: string): void {
+    const content = this.contents.get(name);
+    if (content === undefined) return;
+    this.contents.delete(name);
+    for (const used of uses(content)) this.users.remove(used, name);
+  }
+}
+
+function uses(content: UpstreamContent): Set<string> {
+  const names = new Set<string>();
+  for (const { host } of content.servers) if (isIP(host) === 0) names.add(`name ${host}`);
+  if (content.endpoints !== null) names.add(content.endpoints);
+  return names;
+}

@@ -1,0 +1,65 @@
+// An access log line under construction, with escaping for text from clients and upstreams. Control characters, quotes,
+// backslashes and non-ASCII characters are escaped, so that such text cannot split the line, control a terminal or end
+// a quoted field.
+
+import { fixed, TextBytes } from '#proxy/common/process/metrics/text-bytes.ts';
+
+/** `text` writes `\xHH` as nginx does, and `\u{H…}` above Latin-1. `json` writes the inside of a JSON string. */
+export type Escapes = 'text' | 'json';
+
+/** Easegress truncates the URI at this length. */
+export const maxValueLength = 512;
+/** Longer texts are checked and copied faster by native code than by a loop. */
+const maxLoopedLength = 32;
+/** Matches a quote, a backslash, or anything that is not printable ASCII. */
+const special = /[^ !#-[\]-~]/;
+const everySpecial = new RegExp(special, 'g');
+const ellipsis = fixed('...');
+
+export class LogLine extends TextBytes {
+  private escapes: Escapes = 'text';
+
+  constructor() {
+    super(4096);
+  }
+
+  /** Starts the next line. */
+  begin(escapes: Escapes): void {
+    this.length = 0;
+    this.escapes = escapes;
+  }
+
+  /** Adds a value with escapes. */
+  value(text: string): void {
+    const { length } = text;
+    if (length > maxLoopedLength) return this.utf8(escaped(text, this.escapes));
+    const at = this.reserve(length);
+    const { bytes } = this;
+    for (let i = 0; i < length; i++) {
+      const code = text.charCodeAt(i);
+      if (code < 0x20 || code > 0x7e || code === 0x22 || code === 0x5c) return this.utf8(escaped(text, this.escapes));
+      bytes[at + i] = code;
+    }
+    this.length = at + length;
+  }
+
+  /** Like value(), but truncates. For values whose length the client controls. */
+  short(text: string, maxLength = maxValueLength): void {
+    if (text.length <= maxLength) return this.value(text);
+    this.value(text.slice(0, maxLength));
+    this.fixed(ellipsis);
+  }
+}
+
+export function escaped(text: string, escapes: Escapes): string {
+  return special.test(text) ? text.replace(everySpecial, escapes === 'json' ? jsonEscape : textEscape) : text;
+}
+
+function textEscape(character: string): string {
+  const digits = character.charCodeAt(0).toString(16);
+  return digits.length > 2 ? `\\u{${digits}}` : `\\x${digits.padStart(2, '0')}`;
+}
+
+function jsonEscape(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+}

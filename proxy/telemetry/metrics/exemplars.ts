@@ -1,0 +1,16 @@
+// Links the duration histograms to traces: a request whose spans are exported becomes the exemplar of its buckets.
+
+import type { SeriesPages } from '#proxy/common/process/metrics/series.ts';
+import type { RequestRecord } from './record.ts';
+
+export function keepExemplars(record: RequestRecord, series: SeriesPages): void {
+  const { traceId } = record;
+  const time = record.time + record.durationMs;
+  const exemplar = { traceId, seconds: record.durationMs / 1000, time };
+  series.exemplar(record.listener, exemplar);
+  series.exemplar(record.owner, exemplar);
+  series.exemplar(record.rule, exemplar);
+  series.exemplar(record.pipeline, exemplar);
+  for (const { upstream, durationMs } of record.upstreams)
+    series.exemplar(upstream, { traceId, seconds: durationMs / 1000, time });
+}

@@ -1,0 +1,78 @@
+// Everything known about one request, for the access log and metrics. The request path fills it in as it goes and
+// passes it to the observer once, when the exchange ends. The observer must not retain it or any of its lists.
+
+import type { AccessLogContent } from '#proxy/common/contract/units/access-log.ts';
+import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { Peer } from '#proxy/protocols/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
+import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
+
+export interface RequestRecord {
+  /** Name of the listener's unit. */
+  listener: string;
+  /** Name of the owner's unit, `` when none claims the host. */
+  owner: string;
+  /** Name of the rule's unit and index of its path; `` and -1 when no route was found. */
+  rule: string;
+  pathIndex: number;
+  /** The pipeline's unit name and display name; `` when none ran. */
+  pipeline: string;
+  pipelineTitle: string;
+  /** The owner's format; `` = the default. */
+  accessLogFormat: string;
+  /** The access log settings of the owner and the path. */
+  ownerLog?: AccessLogContent | undefined;
+  pathLog?: AccessLogContent | undefined;
+
+  // As received, before filters and rewriting.
+  method: string;
+  target: string;
+  authority: string;
+  scheme: string;
+  version: string;
+  peer: Peer;
+  realIp: string;
+  /** `` = none. */
+  requestId: string;
+  /** 32 hexadecimal digits, and 16 for the gateway's span of the request. `` if the request is not traced. */
+  traceId: string;
+  spanId: string;
+  /** Its spans are exported, so that the trace can be looked up. */
+  isSampled: boolean;
+  /** The final headers, including changes by filters. */
+  requestHeaders: HeaderList;
+  /** null when no response was sent. */
+  responseHeaders: HeaderList | null;
+
+  /** 499 if the client left before the response head; 0 if the connection broke without one. */
+  status: number;
+  /** The status that the client of a gRPC call got, if any. */
+  grpcStatus?: number | undefined;
+  /** Why the response is not the one that an upstream or filter intended; null for a clean end. */
+  error: ProxyErrorCode | null;
+  /** `listener`, `router`, `pipeline`, `upstream`, `internal`; `` without an error. */
+  errorLayer: string;
+  errorDetail: string;
+
+  /** Milliseconds since 1970 when the request's head was complete. */
+  time: number;
+  durationMs: number;
+  bytesIn: number;
+  bytesOut: number;
+  traces: readonly PipelineTrace[];
+  tags: readonly string[];
+  /** False if a filter has left the request out of the access log. */
+  isLogged?: boolean;
+  upstreams: readonly UpstreamNote[];
+}
+
+/** The upstream call whose response the client got, if any. The request's bytes are attributed to its pool. */
+export function answeringCall({ upstreams, status }: RequestRecord): UpstreamNote | null {
+  const last = upstreams.at(-1);
+  return last !== undefined && last.error === null && last.status === status ? last : null;
+}
+
+export interface RequestObserver {
+  done(record: RequestRecord): void;
+}

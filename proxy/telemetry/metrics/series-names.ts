@@ -1,0 +1,37 @@
+// Decides which units are counted, and under which names they appear in the metrics.
+
+import type { SeriesFamily } from '#proxy/common/process/metrics/series-text.ts';
+import { upstreamReasons } from './failures.ts';
+
+const families = {
+  listener: { prefix: 'easegress_http', label: 'listener', what: 'received by the listener', bytes: true },
+  owner: { prefix: 'easegress_owner', label: 'owner', what: 'for hosts of the owner', bytes: true },
+  rule: { prefix: 'easegress_route', label: 'route', what: 'matched by the route', bytes: true },
+  pipeline: { prefix: 'easegress_pipeline', label: 'pipeline', what: 'processed by the pipeline', bytes: true },
+  upstream: {
+    prefix: 'easegress_upstream',
+    label: 'upstream',
+    what: 'sent to the upstream',
+    bytes: false,
+    failures: upstreamReasons,
+  },
+} as const satisfies Record<string, SeriesFamily>;
+
+export const listenerFamily: SeriesFamily = families.listener;
+export const seriesFamilies: readonly SeriesFamily[] = Object.values(families);
+
+interface KindAndName {
+  readonly kind: string;
+  readonly name: string;
+}
+
+/** null for units that are not counted. */
+export function familyOf(unit: KindAndName): SeriesFamily | null {
+  return Object.hasOwn(families, unit.kind) ? families[unit.kind as keyof typeof families] : null;
+}
+
+/** The unit's name without its kind, which the family already implies. */
+export function labelOf(unit: KindAndName): string {
+  const prefix = `${unit.kind}/`;
+  return unit.name.startsWith(prefix) ? unit.name.slice(prefix.length) : unit.name;
+}

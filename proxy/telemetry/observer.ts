@@ -1,0 +1,43 @@
+// Records a finished request: counts it for its listener, owner, route, pipeline, upstreams and error, and writes its
+// access log line. The request path calls it once per request. It costs a few lookups and additions.
+
+import { count, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
+import type { AccessLog } from '#proxy/telemetry/access-log/access-log.ts';
+import { keepExemplars } from '#proxy/telemetry/metrics/exemplars.ts';
+import { countError, countFailure } from '#proxy/telemetry/metrics/failures.ts';
+import { answeringCall, type RequestObserver, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+
+export function createObserver(
+  series: SeriesPages,
+  log: AccessLog | null,
+  others: readonly RequestObserver[] = [],
+): RequestObserver {
+  return {
+    done(record) {
+      countAll(record, series);
+      for (const other of others) other.done(record);
+      log?.add(record);
+    },
+  };
+}
+
+function countAll(record: RequestRecord, series: SeriesPages): void {
+  count(series.handle(record.listener), record);
+  if (record.owner !== '') count(series.handle(record.owner), record);
+  if (record.rule !== '') count(series.handle(record.rule), record);
+  if (record.pipeline !== '') count(series.handle(record.pipeline), record);
+  if (record.isSampled) keepExemplars(record, series);
+  if (record.error !== null) countError(series.errors, record.error);
+  const answering = answeringCall(record);
+  for (const note of record.upstreams) {
+    const upstream = series.handle(note.upstream);
+    if (note.error !== null) countFailure(upstream, note.error);
+    const hasAnswered = note === answering;
+    count(upstream, {
+      status: note.status,
+      durationMs: note.durationMs,
+      bytesIn: hasAnswered ? record.bytesIn : 0,
+      bytesOut: hasAnswered ? record.bytesOut : 0,
+    });
+  }
+}

@@ -1,0 +1,224 @@
+// Sends encoded batches to a collector, by HTTP or as unary gRPC calls (https://opentelemetry.io/docs/specs/otlp/).
+// OpenTelemetry's exporters have transports of their own, but those would bypass the connect policy, and that of gRPC
+// adds 474 KB. Queueing and retries are in export-queue.ts.
+
+import { Agent as HttpAgent, type IncomingMessage, request as requestPlainly } from 'node:http';
+import type { IncomingHttpHeaders } from 'node:http2';
+import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
+import type { Readable } from 'node:stream';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import type { Collector } from '#proxy/common/contract/units/collector.ts';
+import { connectHttp2, type Http2Client } from '#proxy/common/process/http2-client.ts';
+import type { Outbound } from '#proxy/upstream/outbound.ts';
+import { ExportError } from './export-error.ts';
+import { retryDelayIn } from './retry-info.ts';
+
+export interface CollectorClient {
+  /**
+   * Resolves to the number of items that the collector has rejected. Any error other than an ExportError is a
+   * connection error.
+   */
+  send(body: Uint8Array, signal: AbortSignal): Promise<number>;
+  close(): void;
+}
+
+const paths = {
+  traces: { http: '/v1/traces', grpc: '/opentelemetry.proto.collector.trace.v1.TraceService/Export' },
+  logs: { http: '/v1/logs', grpc: '/opentelemetry.proto.collector.logs.v1.LogsService/Export' },
+} as const;
+
+type Signal = keyof typeof paths;
+
+/** Finds the number of rejected items in the body of a response. */
+type RejectedIn = (body: Buffer) => Promise<number>;
+
+interface Posting {
+  /** For a URL without a path. */
+  readonly usualPath: string;
+  readonly type: string;
+  readonly rejectedIn?: RejectedIn;
+}
+
+/** Connects when the first batch is sent. Idle connections do not keep the process alive. */
+export function collectorClient(collector: Collector, signal: Signal, outbound: Outbound): CollectorClient {
+  const allowed = collector.outside === true ? outbound.within([]) : outbound;
+  const { protocol } = collector;
+  const rejectedIn: RejectedIn = async (body) =>
+    body.length === 0 || protocol === 'zipkin'
+      ? 0
+      : (await import('./partial-success.ts')).rejectedIn(body, protocol, signal);
+  if (protocol === 'grpc') return grpcClient(collector, { path: paths[signal].grpc, rejectedIn }, allowed);
+  const usualPath = protocol === 'zipkin' ? '/api/v2/spans' : paths[signal].http;
+  const type = protocol === 'http/protobuf' ? 'application/x-protobuf' : 'application/json';
+  return postingClient(collector, { usualPath, type, rejectedIn }, allowed);
+}
+
+const compress = promisify(gzip);
+const retryableStatuses: ReadonlySet<number> = new Set([429, 502, 503, 504]);
+/** CANCELLED, DEADLINE_EXCEEDED, ABORTED, OUT_OF_RANGE, UNAVAILABLE, DATA_LOSS. */
+const retryableCodes: ReadonlySet<number> = new Set([1, 4, 10, 11, 14, 15]);
+/** Only retryable if the collector specifies a delay. */
+const resourceExhausted = 8;
+
+export function postingClient(
+  collector: Omit<Collector, 'protocol'>,
+  { usualPath, type, rejectedIn }: Posting,
+  outbound: Outbound,
+): CollectorClient {
+  const url = new URL(collector.url);
+  if (url.pathname === '/') url.pathname = usualPath;
+  const isSecure = url.protocol === 'https:';
+  const options = { keepAlive: true, timeout: 30_000, lookup: outbound.lookup, ca: collector.ca };
+  const agent = isSecure ? new HttpsAgent(options) : new HttpAgent(options);
+  const headers = {
+    'user-agent': 'easegress',
+    ...collector.headers,
+    'content-type': type,
+    ...(collector.gzip ? { 'content-encoding': 'gzip' } : {}),
+  };
+  return {
+    async send(body, signal) {
+      outbound.checkHost(url.hostname);
+      const bytes = collector.gzip ? await compress(body) : body;
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        (isSecure ? requestSecurely : requestPlainly)(url, { method: 'POST', headers, agent, signal })
+          .on('response', resolve)
+          .on('error', (error) => reject(explained(error)))
+          .end(bytes);
+      });
+      // The body is not logged, because a tenant could otherwise read the response of any server.
+      const chunks = firstChunks(response);
+      await new Promise((resolve) => response.on('error', resolve).on('close', resolve));
+      checkStatus(response.statusCode ?? 0, response.headers['retry-after']);
+      if (isWebPage(response)) {
+        throw new ExportError('the server responded with a web page; check the port and path of the collector', null);
+      }
+      return rejectedIn?.(Buffer.concat(chunks)) ?? 0;
+    },
+    close: () => agent.destroy(),
+  };
+}
+
+const maxResponseBytes = 65_536;
+
+/** Reads a stream to its end. The list is filled meanwhile. */
+function firstChunks(stream: Readable): Buffer[] {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  stream.on('data', (chunk: Buffer) => {
+    length += chunk.length;
+    if (length <= maxResponseBytes) chunks.push(chunk);
+  });
+  return chunks;
+}
+
+/** The web interfaces of tracing systems, and login pages, respond to any path with 200. */
+function isWebPage({ statusCode, headers }: IncomingMessage): boolean {
+  return statusCode === 200 && /^text\/html/i.test(headers['content-type'] ?? '') && headers['content-length'] !== '0';
+}
+
+const noGrpc = 'the server does not speak gRPC; check the protocol and port';
+
+/** Node's own messages for a wrong port or scheme name only the parser that has failed. */
+function explained(error: NodeJS.ErrnoException): Error {
+  // A name with several addresses, such as localhost, fails with an error that has no message.
+  if (error instanceof AggregateError && error.errors[0] instanceof Error) return error.errors[0];
+  const { code = '', message } = error;
+  if (code.startsWith('HPE_')) {
+    return new ExportError('the server does not speak HTTP/1.1; port 4317 usually needs the protocol grpc', null);
+  }
+  if (code === 'ERR_HTTP2_ERROR') return new ExportError(noGrpc, 0);
+  const isPlain = /wrong version number|packet length too long/.test(message);
+  return isPlain ? new ExportError('the server does not speak TLS; start the endpoint with http://', null) : error;
+}
+
+function checkStatus(status: number, retryAfter: string | undefined): void {
+  if (status >= 200 && status < 300) return;
+  const wait = retryableStatuses.has(status) ? (delayOf(retryAfter) ?? 0) : null;
+  throw new ExportError(`the collector responded with status ${status}`, wait);
+}
+
+/** RFC 9110 10.2.3: seconds, or a date. */
+function delayOf(retryAfter: string | undefined): number | null {
+  const ms = retryAfter?.includes(' ') ? Date.parse(retryAfter) - Date.now() : Number(retryAfter) * 1000;
+  return Number.isNaN(ms) ? null : Math.max(0, ms);
+}
+
+function grpcClient(
+  collector: Collector,
+  { path, rejectedIn }: { readonly path: string; readonly rejectedIn: RejectedIn },
+  outbound: Outbound,
+): CollectorClient {
+  const { origin, hostname } = new URL(collector.url);
+  const headers = {
+    'user-agent': 'easegress',
+    ...collector.headers,
+    ':method': 'POST',
+    ':path': path,
+    'content-type': 'application/grpc',
+    te: 'trailers',
+    ...(collector.gzip ? { 'grpc-encoding': 'gzip' } : {}),
+  };
+  let client: Http2Client | null = null;
+  const close = (): void => {
+    client?.destroy();
+    client = null;
+  };
+  return {
+    async send(body, signal) {
+      outbound.checkHost(hostname);
+      const message = framed(collector.gzip ? await compress(body) : body, collector.gzip);
+      if (client === null || client.session.closed || client.session.destroyed) {
+        client = connectHttp2(origin, { lookup: outbound.lookup, ca: collector.ca });
+        // The error of a session also reaches its streams.
+        client.session.on('error', () => {}).unref();
+      }
+      const stream = client.session.request(headers, { signal });
+      const fields: IncomingHttpHeaders = {};
+      const chunks = firstChunks(stream);
+      try {
+        await new Promise((resolve, reject) => {
+          const take = (more: IncomingHttpHeaders): void => void Object.assign(fields, more);
+          stream.on('response', take).on('trailers', take).on('error', reject).on('close', resolve);
+          stream.end(message);
+        });
+      } catch (error) {
+        // A connection that has timed out may be silently dead.
+        close();
+        throw error instanceof Error ? explained(error.cause instanceof Error ? error.cause : error) : error;
+      }
+      checkCall(fields);
+      return rejectedIn(Buffer.concat(chunks));
+    },
+    close,
+  };
+}
+
+function framed(message: Uint8Array, isCompressed: boolean): Buffer {
+  const prefix = Buffer.of(isCompressed ? 1 : 0, 0, 0, 0, 0);
+  prefix.writeUInt32BE(message.length, 1);
+  return Buffer.concat([prefix, message]);
+}
+
+/** Explanations of the gRPC statuses that a user can act on. */
+const codeNames = new Map([
+  [7, ' (permission denied)'],
+  [8, ' (resource exhausted)'],
+  [12, ' (it has no receiver for this signal)'],
+  [16, ' (unauthenticated)'],
+]);
+
+function checkCall(fields: IncomingHttpHeaders): void {
+  if (fields[':status'] === undefined) throw new ExportError('the collector closed the connection', 0);
+  checkStatus(Number(fields[':status']), fields['retry-after']);
+  const code = Number(fields['grpc-status']);
+  if (code === 0) return;
+  if (Number.isNaN(code)) throw new ExportError(noGrpc, null);
+  const asked = retryDelayIn(String(fields['grpc-status-details-bin'] ?? '')) ?? delayOf(fields['retry-after']);
+  const isRetryable = retryableCodes.has(code) || (code === resourceExhausted && asked !== null);
+  throw new ExportError(
+    `the collector responded with gRPC status ${code}${codeNames.get(code) ?? ''}`,
+    isRetryable ? (asked ?? 0) : null,
+  );
+}

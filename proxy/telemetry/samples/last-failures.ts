@@ -1,0 +1,55 @@
+// The most recent failures of one kind on one thread. A route that fails constantly would push out every other failure
+// within a second, so each route's last failure is kept longer. Redacting takes a few microseconds, too much for every
+// request of a flood, so only some failures are admitted.
+
+import { shownFailures } from '#proxy/common/contract/reports/seen-requests.ts';
+import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { Recent, type Kept } from './recent.ts';
+
+const maxRoutes = 50;
+export const failuresPerSecond = 100;
+/** Includes the first failures of other routes. */
+const maxPerSecond = 500;
+
+export class LastFailures {
+  private readonly recent = new Recent(shownFailures);
+  /** Failures that have left `recent`, by route, oldest first. */
+  private readonly earlier = new Map<string, Kept>();
+  /** The paths, by unit, of the failures that were admitted in the current second. */
+  private readonly admitted = new Map<string, Set<number>>();
+  private count = 0;
+  private secondEnds = 0;
+
+  admits({ listener, owner, rule, pathIndex }: RequestRecord, now: number): boolean {
+    if (now >= this.secondEnds) {
+      this.secondEnds = now + 1000;
+      this.admitted.clear();
+      this.count = 0;
+    }
+    const unit = rule || owner || listener;
+    const paths = this.admitted.get(unit);
+    if (this.count >= (paths?.has(pathIndex) === true ? failuresPerSecond : maxPerSecond)) return false;
+    this.count++;
+    this.admitted.set(unit, (paths ?? new Set<number>()).add(pathIndex));
+    return true;
+  }
+
+  add(entry: Kept): void {
+    const replaced = this.recent.add(entry);
+    // The new failure supersedes the older failure of the same route.
+    if (replaced === undefined || isSameRoute(replaced, entry)) return;
+    const { listener, owner, rule, pathIndex } = replaced.request;
+    const route = `${rule || owner || listener} ${pathIndex}`;
+    this.earlier.delete(route);
+    this.earlier.set(route, replaced);
+    if (this.earlier.size > maxRoutes) this.earlier.delete(this.earlier.keys().next().value ?? '');
+  }
+
+  entries(): Kept[] {
+    return [...this.recent.entries, ...this.earlier.values()];
+  }
+}
+
+function isSameRoute({ request: a }: Kept, { request: b }: Kept): boolean {
+  return a.rule === b.rule && a.pathIndex === b.pathIndex && a.owner === b.owner && a.listener === b.listener;
+}

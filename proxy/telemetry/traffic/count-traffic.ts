@@ -1,0 +1,138 @@
+// Adds a finished request to the meters of everything that it passed through. Called by the observer. It only allocates
+// when a meter is created or grows.
+
+import { bucketOf } from '#proxy/common/contract/reports/histogram.ts';
+import type { StatsKind } from '#proxy/common/contract/reports/traffic.ts';
+import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
+import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
+import { answeringCall, type RequestObserver, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import type { MeterTable } from './meter-table.ts';
+import type { Sample } from './meter.ts';
+
+/** Custom filters can return any text as their result. */
+const maxResultLength = 64;
+
+export class TrafficCounter implements RequestObserver {
+  private readonly table: MeterTable;
+  /** Reused for every sample. */
+  private readonly sample: Sample = {
+    step: 0,
+    code: 0,
+    errors: 0,
+    failures: 0,
+    durationMs: 0,
+    bucket: 0,
+    bytesIn: 0,
+    bytesOut: 0,
+  };
+
+  constructor(table: MeterTable) {
+    this.table = table;
+  }
+
+  done(record: RequestRecord): void {
+    const { sample } = this;
+    sample.step = Math.floor(this.table.now());
+    this.setOutcome(record);
+    sample.bytesIn = record.bytesIn;
+    sample.bytesOut = record.bytesOut;
+    // The duration of a tunnel is up to its client, so it is not a latency.
+    if (record.status === 101) {
+      sample.durationMs = 0;
+      sample.bucket = -1;
+    }
+    this.addToUnit('listener', record.listener, '');
+    if (record.owner !== '') this.addToUnit('owner', record.owner, record.listener);
+    if (record.rule !== '' && record.pathIndex >= 0) this.addToRoute(record);
+    if (record.pipeline !== '') this.addToUnit('pipeline', record.pipeline, '');
+    const { errors, failures } = sample;
+    sample.bytesIn = sample.bytesOut = 0;
+    for (const trace of record.traces) this.addToFilters(trace, errors, failures);
+    for (const note of record.upstreams) this.addToPool(note, record);
+  }
+
+  private setOutcome({ status, error, durationMs }: UpstreamNote | RequestRecord): void {
+    const { sample } = this;
+    const isFailure = status >= 500 || (error !== null && isOurs(error, status));
+    sample.code = status;
+    sample.failures = isFailure ? 1 : 0;
+    sample.errors = isFailure || status >= 400 || status === 0 ? 1 : 0;
+    this.setDuration(durationMs);
+  }
+
+  private setDuration(ms: number): void {
+    this.sample.durationMs = ms > 0 ? ms : 0;
+    this.sample.bucket = bucketOf(this.sample.durationMs);
+  }
+
+  private addToUnit(kind: StatsKind, unit: string, from: string): void {
+    const { table, sample } = this;
+    const meter =
+      table.find(unit, '') ?? table.create({ kind, unit, part: '', from, owner: '', pipeline: '' }, sample.step);
+    meter?.add(sample);
+  }
+
+  private addToPart(kind: StatsKind, unit: string, part: string): void {
+    const { table, sample } = this;
+    const meter =
+      table.find(unit, part) ?? table.create({ kind, unit, part, from: unit, owner: '', pipeline: '' }, sample.step);
+    meter?.add(sample);
+  }
+
+  private addToRoute({ listener, owner, rule, pathIndex, pipeline }: RequestRecord): void {
+    const { table, sample } = this;
+    const part = String(pathIndex);
+    let meter = table.find(rule, part);
+    while (meter !== null && (meter.name.owner !== owner || meter.name.from !== listener)) meter = meter.sibling;
+    // After an edit, another path may have this index. Requests that are rejected before their pipeline runs have no
+    // pipeline name.
+    if (meter !== null && pipeline !== '' && meter.name.pipeline !== pipeline) {
+      if (meter.name.pipeline === '') {
+        meter.name.pipeline = pipeline;
+      } else {
+        table.remove(meter);
+        meter = null;
+      }
+    }
+    meter ??= table.create({ kind: 'route', unit: rule, part, from: listener, owner, pipeline }, sample.step);
+    meter?.add(sample);
+  }
+
+  /** The error of a request is attributed to the filter that ended the flow with a result. */
+  private addToFilters({ unit, steps }: PipelineTrace, errors: number, failures: number): void {
+    const { sample } = this;
+    for (let index = 0; index < steps.length; index++) {
+      const { node, result, durationMs } = steps[index] as PipelineTrace['steps'][number];
+      const isCause = result !== '' && index === steps.length - 1;
+      sample.code = result === '' ? 'ok' : result.length > maxResultLength ? 'other' : result;
+      sample.errors = isCause ? errors : 0;
+      sample.failures = isCause ? failures : 0;
+      this.setDuration(durationMs);
+      if (node !== '') this.addToPart('filter', unit, node);
+    }
+  }
+
+  private addToPool(note: UpstreamNote, record: RequestRecord): void {
+    const { table, sample } = this;
+    const hasAnswered = note === answeringCall(record);
+    this.setOutcome(note);
+    sample.bytesIn = hasAnswered ? record.bytesIn : 0;
+    sample.bytesOut = hasAnswered ? record.bytesOut : 0;
+    const pool = table.find(note.upstream, '');
+    if (pool === null) this.addToUnit('pool', note.upstream, pipelineOf(note, record));
+    else pool.add(sample);
+    if (note.endpoint !== '') this.addToPart('endpoint', note.upstream, note.endpoint);
+  }
+}
+
+/** Whether the error was neither caused by the client nor a deliberate rejection such as 429. */
+function isOurs(error: ProxyErrorCode, status: number): boolean {
+  return status < 400 && proxyErrors[error].source !== 'downstream' && proxyErrors[error].status >= 500;
+}
+
+/** A pool's name contains the name of its pipeline, which may run before or after the route's own pipeline. */
+function pipelineOf({ upstream }: UpstreamNote, { traces, pipeline }: RequestRecord): string {
+  const owns = ({ unit }: PipelineTrace): boolean => upstream.startsWith(`upstream${unit.slice('pipeline'.length)}/`);
+  return traces.find(owns)?.unit ?? pipeline;
+}

@@ -1,0 +1,166 @@
+// The meters of one data thread. A meter exists from its first request until 15 minutes after its last, so idle routes
+// cost nothing and removed routes need no explicit cleanup. Near the memory budget, the quietest meters are dropped.
+
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { column, historySteps, stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
+import { Meter, type MeterName } from './meter.ts';
+
+export interface MeterTableDeps {
+  /** Monotonic milliseconds. The wall clock is never used, so setting it does not affect the stats. */
+  readonly now: () => number;
+  readonly timer: (ms: number, run: () => void) => unknown;
+  readonly budgetBytes: number;
+  /** Receives the memory in use, and the number of meters that were dropped or refused since the last call. */
+  readonly counted: (bytes: number, dropped: number) => void;
+}
+
+/** The meters of one unit. */
+interface Entry {
+  own: Meter | null;
+  parts: Map<string, Meter> | null;
+}
+
+/** The assumed size of a meter until the next sweep measures it. */
+const newMeterBytes = 900;
+/** A slice of this many meters delays requests by about a millisecond. */
+const metersPerTurn = 1_000;
+
+export class MeterTable {
+  private readonly deps: MeterTableDeps;
+  private readonly entries = new Map<string, Entry>();
+  private readonly startedAt: number;
+  private bytes = 0;
+  private dropped = 0;
+  private lastLoss = Number.NEGATIVE_INFINITY;
+  private isSweepDue = false;
+
+  constructor(deps: MeterTableDeps) {
+    this.deps = deps;
+    this.startedAt = deps.now();
+    deps.counted(0, 0);
+  }
+
+  /** The current time in fractional steps. */
+  now(): number {
+    return (this.deps.now() - this.startedAt) / (stepSeconds * 1000);
+  }
+
+  /** Some requests of the last 15 minutes are missing for lack of memory. */
+  get isPartial(): boolean {
+    return this.now() - this.lastLoss <= historySteps;
+  }
+
+  /** For a route, returns the first of its sibling meters. */
+  find(unit: string, part: string): Meter | null {
+    const entry = this.entries.get(unit);
+    if (entry === undefined) return null;
+    return part === '' ? entry.own : (entry.parts?.get(part) ?? null);
+  }
+
+  /** Null if there is no room. Listeners are always counted, because the totals of the proxy come from them. */
+  create(name: MeterName, step: number): Meter | null {
+    if (!this.isSweepDue) this.scheduleSweep();
+    if (this.bytes >= this.deps.budgetBytes && name.kind !== 'listener') {
+      this.noteLoss(step);
+      return null;
+    }
+    this.bytes += newMeterBytes;
+    const meter = new Meter(name, step);
+    meter.sibling = this.find(name.unit, name.part);
+    this.setFirst(name, meter);
+    return meter;
+  }
+
+  /** Does nothing if the meter was already removed. */
+  remove(meter: Meter): void {
+    const first = this.find(meter.name.unit, meter.name.part);
+    if (first === meter) return this.setFirst(meter.name, meter.sibling);
+    for (let before = first; before !== null; before = before.sibling)
+      if (before.sibling === meter) before.sibling = meter.sibling;
+  }
+
+  /** Visits all meters, and lets the thread serve requests in between. */
+  async visit(visitor: (meter: Meter, now: number) => void): Promise<void> {
+    let now = this.now();
+    let visited = 0;
+    for (const { own, parts } of this.entries.values()) {
+      if (own !== null) visitor(own, now);
+      visited++;
+      for (const first of parts?.values() ?? []) {
+        for (let meter: Meter | null = first; meter !== null; meter = meter.sibling, visited++) visitor(meter, now);
+      }
+      if (visited < metersPerTurn) continue;
+      visited = 0;
+      await nextTurn();
+      now = this.now();
+    }
+  }
+
+  /** Frees expired data and measures the rest. Runs every step while there are meters. */
+  async sweep(): Promise<void> {
+    const before = this.bytes;
+    let bytes = 0;
+    await this.visit((meter, now) => {
+      if (Math.floor(now) - meter.step > historySteps) return this.remove(meter);
+      meter.expire(now);
+      bytes += meter.bytes;
+    });
+    // Meters created during the sweep may count twice until the next sweep.
+    this.bytes += bytes - before;
+    if (this.bytes > this.deps.budgetBytes * 0.95) await this.dropQuietest();
+    this.deps.counted(this.bytes, this.dropped);
+    this.dropped = 0;
+  }
+
+  /** Frees extra room, so that a route that becomes busy can get a meter. */
+  private async dropQuietest(): Promise<void> {
+    // Grouping rates by powers of two avoids sorting all meters in one event loop turn.
+    const classes = new Map<number, number>();
+    await this.visit((meter, now) => {
+      const rank = rankOf(meter, now);
+      classes.set(rank, (classes.get(rank) ?? 0) + meter.bytes);
+    });
+    const goal = this.deps.budgetBytes * 0.85;
+    let excess = this.bytes - goal;
+    const ranks = [...classes.keys()].toSorted((a, b) => a - b);
+    const last = ranks.find((rank) => (excess -= classes.get(rank) ?? 0) <= 0) ?? Number.POSITIVE_INFINITY;
+    for (const highest of [last - 1, last]) {
+      await this.visit((meter, now) => {
+        if (this.bytes <= goal || meter.name.kind === 'listener' || rankOf(meter, now) > highest) return;
+        this.bytes -= meter.bytes;
+        this.remove(meter);
+        this.noteLoss(now);
+      });
+    }
+  }
+
+  private noteLoss(now: number): void {
+    this.dropped++;
+    this.lastLoss = now;
+  }
+
+  private scheduleSweep(): void {
+    this.isSweepDue = true;
+    this.deps.timer(stepSeconds * 1000, () => {
+      void this.sweep().then(() => {
+        if (this.entries.size > 0) return this.scheduleSweep();
+        this.isSweepDue = false;
+      });
+    });
+  }
+
+  private setFirst({ unit, part }: MeterName, meter: Meter | null): void {
+    const entry = this.entries.get(unit) ?? { own: null, parts: null };
+    if (part === '') entry.own = meter;
+    else if (meter === null) entry.parts?.delete(part);
+    else (entry.parts ??= new Map()).set(part, meter);
+    if (entry.own === null && (entry.parts?.size ?? 0) === 0) this.entries.delete(unit);
+    else this.entries.set(unit, entry);
+  }
+}
+
+/** A meter with failures is kept longer, even if it has few requests. */
+function rankOf(meter: Meter, now: number): number {
+  const worth = meter.rate(now, 'm15', column.requests) + 100 * meter.rate(now, 'm15', column.failures);
+  return Math.floor(Math.log2(worth + 1e-6));
+}

@@ -1,0 +1,211 @@
+// What one data thread has counted for one listener, route, filter or the like in the last 15 minutes.
+//
+// Time is given in steps of 15 seconds since the thread started. Only steps with requests are stored. A window ends now,
+// so it starts in the middle of a step, which then counts in proportion.
+
+import { histogramOf } from '#proxy/common/contract/reports/histogram.ts';
+import {
+  columnCount,
+  historySteps,
+  rateWindows,
+  stepSeconds,
+  windowNames,
+  type StatsKind,
+  type RateWindow,
+  type TrafficRow,
+} from '#proxy/common/contract/reports/traffic.ts';
+import { Period, type Code } from './period.ts';
+
+/** One request, one filter run or one upstream attempt. */
+export interface Sample {
+  step: number;
+  code: Code;
+  /** 0 or 1, like `failures`. */
+  errors: number;
+  failures: number;
+  durationMs: number;
+  /** -1 if the duration is not a latency, as for a tunnel. */
+  bucket: number;
+  bytesIn: number;
+  bytesOut: number;
+}
+
+export interface MeterName {
+  readonly kind: StatsKind;
+  readonly unit: string;
+  readonly part: string;
+  /** The unit that its requests come from; '' for listeners and pipelines. */
+  readonly from: string;
+  /** Only set for routes, like `pipeline`; otherwise ''. */
+  readonly owner: string;
+  pipeline: string;
+}
+
+const stepsPerPeriod = 4;
+/** A stored step consists of its number and its columns. */
+const stride = 1 + columnCount;
+const noSteps = new Float32Array(0);
+const columns = Array.from({ length: columnCount }, (_, index) => index);
+
+export class Meter {
+  readonly name: MeterName;
+  /** The same route for another owner. */
+  sibling: Meter | null = null;
+  /** The step of the last request, and its columns. */
+  step: number;
+  private requests = 0;
+  private errors = 0;
+  private failures = 0;
+  private durationMs = 0;
+  /** Earlier steps, oldest first. */
+  private steps = noSteps;
+  private used = 0;
+  /** The period of the last request, and the previous period. */
+  private period: Period | null = null;
+  private previous: Period | null = null;
+  /** The totals exclude the columns of the last step. */
+  private totalRequests = 0;
+  private totalErrors = 0;
+  private totalMs = 0;
+  private bytesIn = 0;
+  private bytesOut = 0;
+
+  constructor(name: MeterName, step: number) {
+    this.name = name;
+    this.step = step;
+  }
+
+  /** Estimated memory use, including the meter's entry in the table. */
+  get bytes(): number {
+    const steps = this.steps === noSteps ? 0 : 200 + this.steps.byteLength;
+    return 440 + steps + (this.period?.bytes ?? 0) + (this.previous?.bytes ?? 0);
+  }
+
+  add(sample: Sample): void {
+    if (sample.step !== this.step) this.advance(sample.step);
+    this.requests++;
+    this.errors += sample.errors;
+    this.failures += sample.failures;
+    this.durationMs += sample.durationMs;
+    this.bytesIn += sample.bytesIn;
+    this.bytesOut += sample.bytesOut;
+    const period = (this.period ??= new Period(sample.code));
+    period.addCode(sample.code);
+    if (sample.bucket >= 0) period.addDuration(sample.bucket);
+  }
+
+  /** Frees the periods that no longer count. */
+  expire(now: number): void {
+    const age = periodOf(now) - periodOf(this.step);
+    if (age > 0) this.previous = null;
+    if (age > 1) this.period = null;
+  }
+
+  /** The rate per second. If the thread is younger than the window, the sum is divided by the thread's age. */
+  rate(now: number, window: RateWindow, column: number): number {
+    const length = rateWindows[window] / stepSeconds;
+    const current = Math.floor(now);
+    let sum = this.lastColumn(column) * shareOf(current - this.step, length, now);
+    const { steps } = this;
+    for (let at = this.used - stride; at >= 0; at -= stride) {
+      const age = current - (steps[at] as number);
+      if (age > length) break;
+      sum += (steps[at + 1 + column] as number) * shareOf(age, length, now);
+    }
+    return sum / Math.max(1, Math.min(length, now) * stepSeconds);
+  }
+
+  row(now: number, withHistory: boolean): TrafficRow {
+    this.expire(now);
+    const { kind, unit, part, pipeline, from } = this.name;
+    const periods = [this.period, this.previous].filter((period) => period !== null);
+    const codes = new Map<string, number>();
+    for (const period of periods) period.addCodesTo(codes);
+    const rates = windowNames.flatMap((window) => columns.map((column) => this.rate(now, window, column)));
+    return {
+      kind,
+      unit,
+      part,
+      pipeline,
+      rates: [[from, rates]],
+      totals: {
+        requests: this.totalRequests + this.requests,
+        errors: this.totalErrors + this.errors,
+        bytesIn: this.bytesIn,
+        bytesOut: this.bytesOut,
+        durationMs: this.totalMs + this.durationMs,
+      },
+      latency: histogramOf((counts) => {
+        for (const period of periods) period.addDurationsTo(counts);
+      }),
+      codes: [...codes],
+      history: withHistory ? this.history(now) : [],
+    };
+  }
+
+  private history(now: number): number[] {
+    const points = Array.from({ length: historySteps * columnCount }, () => 0);
+    const spread = (step: number, column: number, amount: number): void => {
+      const age = Math.floor(now) - step;
+      const later = age === 0 ? 0 : 1 - (now % 1);
+      const at = (historySteps - 1 - age) * columnCount + column;
+      const next = at + columnCount;
+      if (at >= 0) points[at] = (points[at] as number) + (amount * (1 - later)) / stepSeconds;
+      if (next >= 0 && later > 0) points[next] = (points[next] as number) + (amount * later) / stepSeconds;
+    };
+    for (const column of columns) {
+      spread(this.step, column, this.lastColumn(column));
+      for (let at = 0; at < this.used; at += stride)
+        spread(this.steps[at] as number, column, this.steps[at + 1 + column] as number);
+    }
+    return points;
+  }
+
+  /** In the order of `column`. */
+  private lastColumn(column: number): number {
+    if (column < 2) return column === 0 ? this.requests : this.errors;
+    return column === 2 ? this.failures : this.durationMs;
+  }
+
+  private advance(step: number): void {
+    const age = periodOf(step) - periodOf(this.step);
+    if (age > 0) {
+      this.previous = age === 1 ? this.period : null;
+      this.period = null;
+    }
+    if (this.used === this.steps.length) this.makeRoom(step);
+    const { steps, used } = this;
+    steps[used] = this.step;
+    for (const column of columns) steps[used + 1 + column] = this.lastColumn(column);
+    this.used += stride;
+    this.totalRequests += this.requests;
+    this.totalErrors += this.errors;
+    this.totalMs += this.durationMs;
+    this.step = step;
+    this.requests = this.errors = this.failures = this.durationMs = 0;
+  }
+
+  /** Drops the steps that are outside all windows, or else grows the array. */
+  private makeRoom(step: number): void {
+    let old = 0;
+    while (old < this.used && step - (this.steps[old] as number) > historySteps) old += stride;
+    if (old > 0) {
+      this.steps.copyWithin(0, old, this.used);
+      this.used -= old;
+      return;
+    }
+    const larger = new Float32Array(Math.min(Math.max(3 * stride, 3 * this.used), (historySteps + 1) * stride));
+    larger.set(this.steps);
+    this.steps = larger;
+  }
+}
+
+/** The fraction of a step of this age that lies within a window of `length` steps. */
+function shareOf(age: number, length: number, now: number): number {
+  if (age < length) return 1;
+  return age === length ? 1 - (now % 1) : 0;
+}
+
+function periodOf(step: number): number {
+  return Math.floor(step / stepsPerPeriod);
+}

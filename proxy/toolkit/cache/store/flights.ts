@@ -1,0 +1,126 @@
+// What the threads of a proxy know about each other's requests to servers. Four tables are indexed by the hash of a key. A
+// collision costs an additional request or a wait, never a wrong response.
+//
+//   leases       which thread is fetching the key, and whether others wait for it
+//   uncacheable  keys whose last response could not be shared, so that waiting for the next one is useless
+//   changes      counts purges and invalidations, so that a response that was under way meanwhile is not stored
+//   failures     when the server last failed to refresh a stale response, so that it is not asked for every request
+
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import { type CacheMemory, flightCount } from './memory.ts';
+
+/** A lease is one word: the tag of the key, the flag `awaited`, and the thread. */
+const threadMask = 0x3ff;
+const awaited = 0x400;
+const tagMask = ~(threadMask | awaited);
+
+export interface Flight {
+  readonly at: number;
+  readonly tag: number;
+}
+
+export function flightOf(key: string): Flight {
+  const digest = sha256(key);
+  return { at: digest.readUInt32LE(0) % flightCount, tag: digest.readInt32LE(4) & tagMask || tagMask };
+}
+
+export class Flights {
+  private readonly memory: CacheMemory;
+  private readonly thread: number;
+  private readonly waiting = new Map<number, Set<() => void>>();
+
+  constructor(memory: CacheMemory, thread: number) {
+    this.memory = memory;
+    this.thread = thread;
+  }
+
+  /** After `acquired`, the caller must call release() once. `collision`: another key occupies the slot. */
+  acquire({ at, tag }: Flight): 'acquired' | 'taken' | 'collision' {
+    const lease = Atomics.compareExchange(this.memory.leases, at, 0, tag | this.thread);
+    if (lease === 0) return 'acquired';
+    return (lease & tagMask) === tag ? 'taken' : 'collision';
+  }
+
+  release({ at }: Pick<Flight, 'at'>): void {
+    Atomics.store(this.memory.leases, at, 0);
+    Atomics.notify(this.memory.leases, at);
+  }
+
+  isTaken({ at, tag }: Flight): boolean {
+    return (Atomics.load(this.memory.leases, at) & tagMask) === tag;
+  }
+
+  isAwaited({ at }: Flight): boolean {
+    return (Atomics.load(this.memory.leases, at) & awaited) !== 0;
+  }
+
+  /**
+   * Calls `wake` asynchronously when the lease is released or the timeout expires. The returned function cancels the
+   * wait.
+   */
+  wait({ at }: Flight, timeoutMs: number, wake: () => void): () => void {
+    const group = this.waiting.get(at) ?? new Set();
+    group.add(wake);
+    if (!this.waiting.has(at)) {
+      this.waiting.set(at, group);
+      void this.released(at, timeoutMs).then(() => {
+        this.waiting.delete(at);
+        for (const member of group) member();
+      });
+    }
+    return () => void group.delete(wake);
+  }
+
+  isUncacheable({ at, tag }: Flight): boolean {
+    return Atomics.load(this.memory.uncacheable, at) === tag;
+  }
+
+  setUncacheable({ at, tag }: Flight, isUncacheable: boolean): void {
+    if (isUncacheable) Atomics.store(this.memory.uncacheable, at, tag);
+    else Atomics.compareExchange(this.memory.uncacheable, at, tag, 0);
+  }
+
+  /** Milliseconds since the last refresh failed; infinite if it succeeded. */
+  sinceFailure({ at, tag }: Flight, now: number): number {
+    const { failures } = this.memory;
+    if (Atomics.load(failures, 2 * at) !== tag) return Number.POSITIVE_INFINITY;
+    // The time wraps around at 32 bits, and another thread may have read a slightly later one.
+    return Math.abs((now - Atomics.load(failures, 2 * at + 1)) | 0);
+  }
+
+  noteFailure({ at, tag }: Flight, now: number): void {
+    Atomics.store(this.memory.failures, 2 * at + 1, now);
+    Atomics.store(this.memory.failures, 2 * at, tag);
+  }
+
+  noteSuccess({ at, tag }: Flight): void {
+    Atomics.compareExchange(this.memory.failures, 2 * at, tag, 0);
+  }
+
+  noteChange(key: string): void {
+    Atomics.add(this.memory.changes, flightOf(key).at, 1);
+  }
+
+  /** The returned function tells whether one of the keys has changed since this call. */
+  watch(keys: readonly string[]): () => boolean {
+    const places = keys.map((key) => flightOf(key).at);
+    const count = (): number => places.reduce((sum, at) => sum + Atomics.load(this.memory.changes, at), 0);
+    const before = count();
+    return () => count() !== before;
+  }
+
+  forgetThread(thread: number): void {
+    for (let at = 0; at < flightCount; at++) {
+      const lease = Atomics.load(this.memory.leases, at);
+      if (lease !== 0 && (lease & threadMask) === thread) this.release({ at });
+    }
+  }
+
+  private async released(at: number, timeoutMs: number): Promise<void> {
+    const { leases } = this.memory;
+    const lease = Atomics.load(leases, at);
+    if (lease === 0) return;
+    Atomics.compareExchange(leases, at, lease, lease | awaited);
+    await Atomics.waitAsync(leases, at, lease | awaited, timeoutMs).value;
+  }
+}

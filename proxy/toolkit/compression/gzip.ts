@@ -1,0 +1,74 @@
+// The fields `compress` and `decompress` of filters, which apply gzip to a body while it streams.
+
+import { createGunzip, createGzip } from 'node:zlib';
+import { CompressedBody } from './compressed-body.ts';
+import { negotiate } from './negotiate.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { noteDecompressed } from '#proxy/pipeline/build/built-memory.ts';
+import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
+import { transformRequest, transformResponse, wrapResponseBody } from '#proxy/pipeline/bodies/transform.ts';
+import { addVary } from '#proxy/toolkit/fields/vary.ts';
+
+export function compressRequest(request: PipelineRequest): void {
+  const { body, headers } = request;
+  if (isCoded(headers) || body === null) return;
+  if (transformRequest(request, () => createGzip({ level }))) headers.set('Content-Encoding', 'gzip');
+}
+
+/** `request` is the request that the response belongs to. */
+export function compressResponse(response: PipelineResponse, request: PipelineRequest | null): void {
+  const { headers } = response;
+  if (!mayCompress(headers)) return;
+  addVary(headers, 'Accept-Encoding');
+  if (request !== null && !acceptsGzip(request.headers)) return;
+  if (wrapResponseBody(response, (body) => new CompressedBody(body, 'gzip', level)))
+    headers.set('Content-Encoding', 'gzip');
+}
+
+/** Returns false if the body is not compressed with gzip. */
+export function decompressRequest(request: PipelineRequest): boolean {
+  const length = request.body?.length ?? 0;
+  if (!isGzip(request.headers) || !transformRequest(request, createGunzip)) return false;
+  noteDecompressed(request, length);
+  return decoded(request.headers);
+}
+
+export function decompressResponse(response: PipelineResponse): boolean {
+  const length = response.body?.length ?? 0;
+  if (!isGzip(response.headers) || !transformResponse(response, createGunzip)) return false;
+  noteDecompressed(response, length);
+  return decoded(response.headers);
+}
+
+/** The fastest compression level. */
+const level = 1;
+
+function decoded(headers: HeaderList): true {
+  headers.delete('content-encoding');
+  return true;
+}
+
+function isCoded(headers: HeaderList): boolean {
+  const coding = headers.get('content-encoding') ?? '';
+  return coding !== '' && coding.toLowerCase() !== 'identity';
+}
+
+export function isGzip(headers: HeaderList): boolean {
+  const codings = headers.getAll('content-encoding').join(',').trim().toLowerCase();
+  return codings === 'gzip' || codings === 'x-gzip';
+}
+
+/** `no-transform` forbids changes (RFC 9111 5.2.2.6), and gRPC has its own compression. */
+export function mayCompress(headers: HeaderList): boolean {
+  return !(
+    isCoded(headers) ||
+    /\bno-transform\b/i.test(headers.getAll('cache-control').join(',')) ||
+    /^application\/grpc/i.test(headers.get('content-type') ?? '')
+  );
+}
+
+/** Without Accept-Encoding, any coding is acceptable (RFC 9110 12.5.3). */
+function acceptsGzip(headers: HeaderList): boolean {
+  const stated = headers.getAll('accept-encoding');
+  return stated.length === 0 || negotiate(stated.join(','), ['gzip']).length > 0;
+}

@@ -1,0 +1,43 @@
+// TLS and SASL options for connections to brokers.
+
+import { type ConnectionOptions, createSecureContext } from 'node:tls';
+import type { FilterScope } from '#proxy/pipeline/filter.ts';
+import type { KafkaSpec } from './schema.ts';
+
+type Mechanism = NonNullable<KafkaSpec['sasl']>['mechanism'];
+
+export interface Security {
+  readonly tls?: ConnectionOptions;
+  readonly sasl?: { readonly mechanism: Mechanism; readonly username: string; readonly password: string };
+}
+
+/** Throws if a certificate or key is unusable. */
+export function securityOf({ tls, sasl }: Pick<KafkaSpec, 'tls' | 'sasl'>, scope: FilterScope): Security {
+  const transport = tls === undefined ? {} : { tls: tlsOptions(tls, scope) };
+  if (sasl === undefined) return transport;
+  // Files, and Secrets made from them, usually end with a line break.
+  const line = (field: typeof sasl.password): string => scope.value(field).replace(/\r?\n$/, '');
+  return {
+    ...transport,
+    sasl: { mechanism: sasl.mechanism, username: line(sasl.username), password: line(sasl.password) },
+  };
+}
+
+function tlsOptions(tls: NonNullable<KafkaSpec['tls']>, scope: FilterScope): ConnectionOptions {
+  const pem = (name: 'certBase64' | 'keyBase64' | 'rootCertBase64'): string | undefined => {
+    const field = tls[name];
+    if (field === undefined || field === '') return undefined;
+    const text = typeof field === 'string' ? Buffer.from(field, 'base64').toString() : scope.value(field);
+    if (text.includes('-----BEGIN ')) return text;
+    throw new Error(`\`tls.${name}\` is not in PEM format; convert it with openssl or keytool`);
+  };
+  const material = { ca: pem('rootCertBase64'), cert: pem('certBase64'), key: pem('keyBase64') };
+  try {
+    const secureContext = createSecureContext(material);
+    return { secureContext, servername: tls.serverName, rejectUnauthorized: !tls.insecureSkipVerify };
+  } catch (error) {
+    throw new Error('the client certificate in `tls` is unusable; check that its key matches and is not encrypted', {
+      cause: error,
+    });
+  }
+}

@@ -1,0 +1,68 @@
+// Active health checks of a pool.
+
+import { z } from 'zod';
+import { durationField } from '#proxy/common/primitives/schema/duration.ts';
+import { integer, list, map, statusCode, text } from '#proxy/common/primitives/schema/fields.ts';
+
+const headerMatchSchema = z.strictObject({
+  name: text('Name of the header.'),
+  value: text('Text or regular expression.'),
+  type: z.enum(['exact', 'regexp']).meta({ description: 'How to compare `value`.' }).default('exact'),
+});
+
+const healthMatchSchema = z.strictObject({
+  statusCodes: list(
+    z.array(statusCode('A status code.')).length(2).meta({ description: 'First and last code of a range.' }),
+    64,
+    'Ranges of status codes that count as healthy. Default: 200 to 399, and 101 for `ws`.',
+  ).optional(),
+  headers: list(headerMatchSchema, 64, 'Headers that must all match.').default([]),
+  body: z
+    .strictObject({
+      value: text('Text or regular expression.', 4096),
+      type: z.enum(['contains', 'regexp']).meta({ description: 'How to compare `value`.' }).default('contains'),
+    })
+    .meta({ description: 'Text that the body must contain.' })
+    .optional(),
+});
+
+const requestSchema = z.strictObject({
+  port: integer('Port to check. Default: the port of the server.', 1, 65535).optional(),
+  uri: text('Path and query to request. Default: the path of the server URL.', 2048).optional(),
+  path: text('Older name of `uri`.', 2048).optional(),
+  method: text('Request method.', 32).default('GET'),
+  headers: map(text('Value.', 8192), 64, 'Request headers; `Host` overrides the host.').default({}),
+  body: text('Request body.', 65_536).optional(),
+  username: text('User for basic authentication.').optional(),
+  password: text('Password for basic authentication.').meta({ secret: true }).optional(),
+  match: healthMatchSchema.meta({ description: 'Conditions that a healthy response meets.' }).optional(),
+});
+
+/** All kinds of checks. Each filter offers a subset of the fields. */
+export const anyHealthCheckSchema = z.strictObject({
+  interval: durationField('Interval between checks.').default('60s'),
+  timeout: durationField('Timeout of a check.').default('3s'),
+  fails: integer('Consecutive failures after which a server is unhealthy.', 1, 1000).default(1),
+  passes: integer('Consecutive successes after which it is healthy again.', 1, 1000).default(1),
+  pass: integer("Replaces `passes`; Easegress's manual uses this name.", 1, 1000).optional(),
+  ...requestSchema.shape,
+  http: requestSchema.meta({ description: 'Checks with a plain request. With `ws`, both must pass.' }).optional(),
+  ws: requestSchema.meta({ description: 'Checks with a WebSocket handshake.' }).optional(),
+  grpc: z
+    .strictObject({ service: text('Service to ask about. Default: the whole server.').optional() })
+    .meta({ description: 'Checks with the gRPC health protocol (`grpc.health.v1`).' })
+    .optional(),
+});
+
+const described = { description: 'Active health checks.' };
+const timing = { interval: true, timeout: true, fails: true, passes: true, pass: true } as const;
+
+export const healthCheckSchema = anyHealthCheckSchema.omit({ http: true, ws: true }).meta(described);
+export const webSocketHealthCheckSchema = anyHealthCheckSchema
+  .pick({ ...timing, http: true, ws: true })
+  .meta(described);
+export const grpcHealthCheckSchema = anyHealthCheckSchema
+  .pick({ ...timing, port: true, headers: true, grpc: true })
+  .meta(described);
+
+export type HealthCheck = z.infer<typeof anyHealthCheckSchema>;

@@ -1,0 +1,231 @@
+// How filters with pools send a request: choose a pool, call its upstream and take the response. The node ends when the
+// final head arrives; the body streams later. The upstream handles balancing, connections, retries on dead connections
+// and timeouts.
+//
+//   choose pool ─▶ upstream.send ─┬─▶ head ──▶ `` or failureCode       body flows to the client
+//                                 ├─▶ error ─▶ answer with its status, result by who is to blame
+//                                 └── client gone ─▶ cancel, clientError (noted as given up; no fault of the upstream)
+
+import { sendCached } from '#proxy/toolkit/cache/lookup.ts';
+import type { PoolCache } from '#proxy/toolkit/cache/pool-cache.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
+import { RateLimitError } from '#proxy/upstream/limits/limit-headers.ts';
+import type {
+  AbortListener,
+  Deferred,
+  FilterScope,
+  HandleResult,
+  PipelineRequest,
+  RequestContext,
+} from '#proxy/pipeline/filter.ts';
+import type {
+  ClientLink,
+  FailedAttempt,
+  RelayedClient,
+  Upstream,
+  UpstreamCall,
+  UpstreamCallbacks,
+} from '#proxy/upstream/upstream.ts';
+import type { AttemptSpan } from '#proxy/pipeline/request-trace.ts';
+import type { RequestTest } from './request-matcher.ts';
+import { baseOf, UpstreamResponse } from './upstream-response.ts';
+
+export interface CompiledPool {
+  readonly upstream: Upstream;
+  /** Null for the main pool. */
+  readonly takes: RequestTest | null;
+  /** By status: 1 = a failure. */
+  readonly failureCodes: Uint8Array;
+  readonly cache?: PoolCache | undefined;
+  readonly spanName?: string | undefined;
+}
+
+/** One main pool and any number of candidates. */
+export class Pools<P extends Pick<CompiledPool, 'takes'>> {
+  readonly main: P;
+  private readonly candidates: readonly P[];
+
+  constructor(pools: readonly P[]) {
+    const main = pools.find((pool) => pool.takes === null);
+    if (main === undefined) throw new Error('every pool has a `filter`');
+    this.main = main;
+    this.candidates = pools.length === 1 ? none : pools.filter((pool) => pool.takes !== null);
+  }
+
+  some(test: (pool: P) => boolean): boolean {
+    return test(this.main) || this.candidates.some(test);
+  }
+
+  choose(request: PipelineRequest, ctx: RequestContext): P {
+    for (const candidate of this.candidates) if (candidate.takes?.(request, ctx) === true) return candidate;
+    return this.main;
+  }
+}
+
+const none: readonly never[] = [];
+
+export function failuresOf(codes: readonly number[]): Uint8Array {
+  if (codes.length === 0) return serverErrors;
+  const failures = new Uint8Array(1000);
+  for (const code of codes) failures[code] = 1;
+  return failures;
+}
+
+/** The default, shared by all pools. */
+const serverErrors = new Uint8Array(1000).fill(1, 500);
+
+/** One request passing through this filter. */
+export class PoolCall implements UpstreamCallbacks, AbortListener {
+  protected readonly ctx: RequestContext;
+  private readonly pool: CompiledPool;
+  private readonly scope: FilterScope;
+  private startedAt: number;
+  private readonly turn: Deferred;
+  private call: UpstreamCall | null = null;
+  /** Only if the request is traced: the headers that are sent, and the span of the current attempt. */
+  private headers: HeaderList | null = null;
+  private span: AttemptSpan | undefined = undefined;
+
+  constructor(ctx: RequestContext, pool: CompiledPool, scope: FilterScope) {
+    this.ctx = ctx;
+    this.pool = pool;
+    this.scope = scope;
+    this.startedAt = scope.now();
+    this.turn = ctx.defer(this);
+  }
+
+  begin(request: PipelineRequest): HandleResult {
+    // A later node, or another attempt, may send it again.
+    this.ctx.keepBody(request);
+    if (this.ctx.trace !== null) this.passTraceOn(request.headers);
+    const { cache, upstream } = this.pool;
+    // The outcome, and with it the end of this node, may come before send() returns.
+    this.call =
+      cache === undefined
+        ? upstream.send(request, this, this.ctx.waited)
+        : sendCached(cache, { ctx: this.ctx, request }, this);
+    return this.turn;
+  }
+
+  get client(): RelayedClient {
+    return relayedClientOf(this.ctx);
+  }
+
+  /** Null if the connection carries requests of many clients, because they would all share one login. */
+  get link(): ClientLink | null {
+    const { memory } = this.ctx.peer;
+    return memory === undefined || memory.shared ? null : memory;
+  }
+
+  get account(): BodyAccount | null {
+    return this.ctx.peer.memory ?? null;
+  }
+
+  inform(status: number, headers: HeaderList): void {
+    this.ctx.inform(status, headers);
+  }
+
+  head(head: ResponseHead, body: Body | null): void {
+    this.note(head.status, null);
+    this.respond(head, body);
+  }
+
+  respond(head: ResponseHead, body: Body | null): void {
+    const { ctx } = this;
+    const response = new UpstreamResponse(head, body, baseOf(ctx.response));
+    response.upstream = this.pool.upstream;
+    ctx.response = response;
+    this.turn.complete(this.resultOf(head));
+  }
+
+  repeated({ endpoint, status, error, wait }: FailedAttempt): void {
+    this.note(status, error, endpoint);
+    this.startedAt = this.scope.now() + wait;
+    if (this.headers !== null) this.passTraceOn(this.headers);
+  }
+
+  error(cause: ProxyError): void {
+    this.note(0, cause);
+    this.turn.complete(this.failureOf(cause));
+  }
+
+  aborted(cause: ProxyError): string {
+    this.note(0, cause);
+    this.call?.cancel(cause);
+    return this.failureOf(cause);
+  }
+
+  /** Aborts a call that has no response yet. */
+  protected giveUp(cause: ProxyError): void {
+    this.call?.cancel(cause);
+    this.error(cause);
+  }
+
+  protected resultOf({ status }: ResponseHead): string {
+    return this.pool.failureCodes[status] === 1 ? 'failureCode' : '';
+  }
+
+  protected failureOf(cause: ProxyError): string {
+    return failCall(this.ctx, cause);
+  }
+
+  private passTraceOn(headers: HeaderList): void {
+    const { trace } = this.ctx;
+    const spanId = trace?.passOn(headers) ?? '';
+    if (trace?.mayBeKept !== true) return;
+    this.headers = headers;
+    this.span = { spanId, spanName: this.pool.spanName ?? '' };
+  }
+
+  private note(status: number, error: ProxyError | null, endpoint = this.call?.endpoint ?? ''): void {
+    const { upstream } = this.pool;
+    this.ctx.noteUpstream(
+      {
+        upstream: upstream.name,
+        title: upstream.title,
+        endpoint,
+        status,
+        // A client may disconnect during a back-off.
+        durationMs: Math.max(0, this.scope.now() - this.startedAt),
+        error: error === null ? null : error.code,
+      },
+      this.span,
+    );
+  }
+}
+
+/** The port of a client is unknown if its address comes from a forwarding header. */
+export function relayedClientOf({ realIp, peer }: RequestContext): RelayedClient {
+  const { address, port, localAddress, localPort } = peer;
+  return { address: realIp, port: realIp === address ? port : 0, localAddress, localPort };
+}
+
+/** Responds in place of the upstream. If another filter already made a response, only its status changes. */
+export function failCall(ctx: RequestContext, error: ProxyError): string {
+  const earlier = ctx.response;
+  if (earlier === null || earlier instanceof UpstreamResponse) {
+    const head = { status: error.status, reason: '', headers: new HeaderList() };
+    ctx.response = new UpstreamResponse(head, null, baseOf(earlier));
+  } else {
+    earlier.status = error.status;
+    earlier.reason = '';
+  }
+  ctx.fail(error);
+  if (error instanceof RateLimitError && ctx.response !== null) {
+    error.addHeaders(ctx.response.headers);
+    return 'shortCircuited';
+  }
+  return resultOf(error);
+}
+
+function resultOf(error: ProxyError): string {
+  if (error.source === 'downstream') return 'clientError';
+  if (error.source === 'internal') return 'internalError';
+  const { code } = error;
+  if (code === 'UpstreamTimeout') return 'timeout';
+  if (code === 'CircuitOpen') return 'shortCircuited';
+  return code === 'NoEndpoint' || code === 'UpstreamTooLarge' ? 'internalError' : 'serverError';
+}

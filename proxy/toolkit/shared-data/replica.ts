@@ -1,0 +1,224 @@
+// The main thread's copy of one filter's shared data, with the state needed to merge it with the copies of other
+// proxies (proxy/common/contract/reports/shared-data.ts). Data threads only see the resulting values, in the table.
+//
+//   table ──changed keys──▶ records ──▶ outbox ──▶ fleet          a key stays in the outbox until a result includes it
+//     ▲                       │  ▲                   │
+//     └────────values─────────┘  └───────join────────┘            summaries show what a proxy has missed
+
+import { crc32 } from 'node:zlib';
+import {
+  bucketCount,
+  type DataRecord,
+  type DataSummary,
+  joinRecords,
+  type Part,
+} from '#proxy/common/contract/reports/shared-data.ts';
+import { sum } from './numbers.ts';
+import { type Change, changes, createTableMemory, DataTable } from './table.ts';
+
+export interface ReplicaDeps {
+  /** Random, and regenerated each time the proxy starts. */
+  readonly proxy: string;
+  readonly wallClock: () => number;
+}
+
+const dayMs = 86_400_000;
+/** If a key has more parts than this, its parts from before yesterday are folded into one. */
+const foldAbove = 16;
+
+export class Replica {
+  readonly memory = createTableMemory();
+  readonly table = new DataTable(this.memory);
+  era = 0;
+  /** Increases with each change. */
+  revision = 0;
+  /** Records of other proxies that did not fit. */
+  dropped = 0;
+  readonly store: string;
+  private readonly deps: ReplicaDeps;
+  /** By base64 key. The sets use the same keys. */
+  private readonly records = new Map<string, DataRecord>();
+  private readonly checksums = new Int32Array(bucketCount);
+  private readonly buckets = Array.from({ length: bucketCount }, (): string[] => []);
+  private readonly fresh = new Set<string>();
+  private readonly repairs = new Set<string>();
+  private declared: Readonly<Record<string, string>> | null = null;
+
+  constructor(store: string, deps: ReplicaDeps) {
+    this.store = store;
+    this.deps = deps;
+  }
+
+  get unshared(): number {
+    return this.fresh.size;
+  }
+
+  /**
+   * Applies the values in the filter's spec to keys that have no value, and to keys whose declared value has changed
+   * since the last call.
+   */
+  declare(values: Readonly<Record<string, string>>): void {
+    const former = this.declared;
+    this.declared = values;
+    for (const [name, value] of Object.entries(values)) {
+      const [key, base] = [Buffer.from(name).toString('base64'), Buffer.from(value).toString('base64')];
+      const known = this.records.get(key);
+      // All proxies get the change. The mark shows that one of them has already applied it.
+      const mark = `spec${crc32(value)}`;
+      const hasChanged = former !== null && former[name] !== value && known?.stamp.endsWith(mark) !== true;
+      if (hasChanged) {
+        this.settle(key, { ...this.blank(key), base, stamp: this.stampAfter(known, mark) });
+        if (this.records.has(key)) this.fresh.add(key);
+      } else if (known === undefined) this.settle(key, { ...this.blank(key), base });
+    }
+  }
+
+  /** All keys and values, as UTF-8 text. */
+  texts(): Record<string, string> {
+    this.collect();
+    const decoded = (bytes: string): string => Buffer.from(bytes, 'latin1').toString();
+    return Object.fromEntries(this.all().map((record) => [decoded(bytesOf(record.key)), decoded(valueOf(record))]));
+  }
+
+  /** Collects the changes that data threads have made. */
+  collect(): void {
+    for (const key of this.table.takeChangedKeys()) this.settle(btoa(key), null);
+  }
+
+  /** Deletes all keys, in all proxies. */
+  clear(): void {
+    this.reach(Math.max(this.deps.wallClock(), this.era + 1));
+  }
+
+  all(): DataRecord[] {
+    return [...this.records.values()];
+  }
+
+  summary(): DataSummary {
+    return { store: this.store, era: this.era, turn: 0, buckets: this.records.size === 0 ? [] : [...this.checksums] };
+  }
+
+  /** Records that the fleet may lack, local changes first. */
+  *outbox(): Generator<DataRecord> {
+    for (const keys of [this.fresh, this.repairs]) for (const key of keys) yield this.records.get(key) as DataRecord;
+  }
+
+  hear(record: DataRecord): void {
+    this.reach(record.era);
+    if (record.era < this.era) return;
+    const { key } = record;
+    const text = textOf(record);
+    if (textOf(this.records.get(key)) !== text) this.settle(key, record);
+    if (textOf(this.records.get(key)) === text) {
+      this.fresh.delete(key);
+      this.repairs.delete(key);
+    } else if (this.fresh.delete(key)) {
+      // Move it to the end of the queue, or busy keys would starve the others.
+      this.fresh.add(key);
+    }
+  }
+
+  /** Queues the buckets that differ from those of another proxy. */
+  compare({ era, buckets }: DataSummary): void {
+    this.reach(era);
+    for (const [bucket, keys] of this.buckets.entries()) {
+      if (era === this.era && this.checksums[bucket] === (buckets[bucket] ?? 0)) continue;
+      for (const key of keys) if (!this.fresh.has(key)) this.repairs.add(key);
+    }
+  }
+
+  /** Deletes all keys if `era` is later than the current era. */
+  reach(era: number): void {
+    if (era <= this.era) return;
+    this.era = era;
+    this.revision++;
+    this.table.clear();
+    this.checksums.fill(0);
+    for (const keys of this.buckets) keys.length = 0;
+    for (const collection of [this.records, this.fresh, this.repairs]) collection.clear();
+    if (this.declared !== null) this.declare(this.declared);
+  }
+
+  private blank(key: string): DataRecord {
+    return { store: this.store, era: this.era, turn: 0, key, stamp: '', base: '', parts: [] };
+  }
+
+  /**
+   * Merges a key's record with the threads' latest change and with `heard`, and publishes the result to the threads.
+   */
+  private settle(key: string, heard: DataRecord | null): void {
+    const known = this.records.get(key);
+    let own = known;
+    let joined = known;
+    const fits = this.table.settle(bytesOf(key), (value, change) => {
+      if (change !== changes.none) own = this.changed(known ?? this.blank(key), value, change);
+      joined = own === undefined || heard === null ? (own ?? heard ?? undefined) : joinRecords(own, heard);
+      return joined === undefined ? value : valueOf(joined);
+    });
+    if (!fits) this.dropped++;
+    const next = fits ? joined : own;
+    if (next === undefined || next === known) return;
+    const kept = next.parts.length > foldAbove ? folded(next, dayText(this.today() - 1)) : next;
+    if (own !== known || kept !== next) this.fresh.add(key);
+    this.keep(kept, known);
+  }
+
+  private keep(record: DataRecord, former: DataRecord | undefined): void {
+    const bucket = crc32(record.key) % bucketCount;
+    if (former === undefined) this.buckets[bucket]?.push(record.key);
+    this.checksums[bucket] = (this.checksums[bucket] as number) - crc32(textOf(former)) + crc32(textOf(record));
+    this.records.set(record.key, record);
+    this.revision++;
+  }
+
+  /** Always later than the put that it replaces, even if that put came from a clock that is ahead. */
+  private stampAfter(record: DataRecord | undefined, writer: string): string {
+    const time = Math.max(this.deps.wallClock(), Number.parseInt(record?.stamp || '0', 10) + 1);
+    return `${String(time).padStart(15, '0')}.${writer}`;
+  }
+
+  private changed(record: DataRecord, value: string, change: Change): DataRecord {
+    if (change === changes.put) {
+      return { ...this.blank(record.key), stamp: this.stampAfter(record, this.deps.proxy), base: btoa(value) };
+    }
+    // A clock that is behind must not add to a part that has been folded.
+    const origin = `${dayText(Math.max(this.today(), Number(record.folded?.[0] ?? 0)))}.${this.deps.proxy}`;
+    const [, count, total] = record.parts.find(([name]) => name === origin) ?? [origin, 0, '0'];
+    const part: Part = [origin, count + 1, sum(total, sum(value, valueOf(record), -1))];
+    return joinRecords(record, { ...record, parts: [part] });
+  }
+
+  private today(): number {
+    return Math.floor(this.deps.wallClock() / dayMs);
+  }
+}
+
+function valueOf({ base, parts, folded: old }: DataRecord): string {
+  const all = old === undefined ? parts : [old, ...parts];
+  return all.reduce((value, [, , amount]) => sum(value, amount), bytesOf(base));
+}
+
+/** The parts of past days no longer change, so one total can replace them. */
+function folded(record: DataRecord, before: string): DataRecord {
+  const old = record.parts.filter(([origin]) => origin < before);
+  if (old.length === 0) return record;
+  const total = old.reduce(
+    ([, count, amount], part): Part => [before, count + part[1], sum(amount, part[2])],
+    record.folded ?? [before, 0, '0'],
+  );
+  return { ...record, folded: total, parts: record.parts.slice(old.length) };
+}
+
+function dayText(day: number): string {
+  return String(day).padStart(6, '0');
+}
+
+function bytesOf(base64: string): string {
+  return Buffer.from(base64, 'base64').toString('latin1');
+}
+
+function textOf(record: DataRecord | undefined): string {
+  return record === undefined
+    ? ''
+    : JSON.stringify([record.key, record.stamp, record.base, record.parts, record.folded]);
+}

@@ -1,0 +1,218 @@
+// Selects the server in pools that need more than a basic balancer; other pools have no selector. A selector passes from one
+// version of its upstream to the next, so loads, ejections and slow starts survive changes.
+//
+//   targets ─▶ without unhealthy ─▶ without ejected ─▶ sticky session, else policy ─▶ slow start, trial
+
+import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import type { ProxyError, ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { AwaitedCalls } from '../health/awaited.ts';
+import { type Balancer, type Choice, createBalancer } from './balancer.ts';
+import { createClientAffinity } from './client-affinity.ts';
+import { createConsistentHash, createModuloHash } from './hashing.ts';
+import { Outliers, type Ejection } from '../health/outliers.ts';
+import { StickySessions } from './sticky.ts';
+import type { Target } from './target.ts';
+import type { UpstreamRequest } from '../upstream.ts';
+
+interface SelectorDeps {
+  now(): number;
+  random(): number;
+  readonly onEjected?: (upstream: string, ejection: Ejection) => void;
+}
+
+interface Members {
+  readonly content: UpstreamContent;
+  readonly targets: readonly Target[];
+  /** The Service asks for client affinity, which replaces the policy. */
+  readonly byClient: boolean;
+  readonly awaited: AwaitedCalls | null;
+}
+
+/** The fraction of its normal traffic that a server gets at the beginning of a slow start. */
+const initialShare = 0.1;
+const maxSkips = 16;
+
+/** Errors that count against a server. */
+const failureKinds: Partial<Record<ProxyErrorCode, string>> = {
+  ConnectFailed: 'connection failures',
+  ConnectTimeout: 'connect timeouts',
+  TlsFailed: 'TLS failures',
+  UpstreamReset: 'connection resets',
+  UpstreamTimeout: 'timeouts',
+  UpstreamProtocol: 'protocol errors',
+};
+
+/** UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE and DATA_LOSS. */
+const grpcFailures: ReadonlySet<string> = new Set(['2', '4', '13', '14', '15']);
+
+export function needsSelector({ selection, sticky, slowStart, outliers, health }: UpstreamContent): boolean {
+  return (selection ?? sticky ?? slowStart ?? outliers ?? health) !== undefined;
+}
+
+export class Selector implements Balancer<Target> {
+  /** Targets that may get requests, each reduced to its usable addresses. */
+  usable: readonly Target[] = [];
+  private readonly name: string;
+  private readonly deps: SelectorDeps;
+  private readonly outliers = new Outliers();
+  private members: Members;
+  private unhealthy: ReadonlySet<string> = new Set();
+  private healthyCount = 0;
+  private policy: Balancer<Target>;
+  private sticky: StickySessions<Target> | null = null;
+  /** When the slow start of a target began, by its id. */
+  private readonly warming = new Map<string, number>();
+  private nextReturn = Number.POSITIVE_INFINITY;
+  /** Targets that exist before the first request need no slow start. */
+  private used = false;
+
+  constructor(name: string, content: UpstreamContent, deps: SelectorDeps) {
+    this.name = name;
+    this.deps = deps;
+    this.members = { content, targets: [], byClient: false, awaited: null };
+    this.policy = this.createPolicy(0);
+  }
+
+  get position(): number {
+    return this.policy.position;
+  }
+
+  update(members: Members): this {
+    const { content, targets } = members;
+    const loads = new Map(this.members.targets.map(({ id, load }) => [id, load]));
+    for (const target of targets) target.load = loads.get(target.id) ?? { active: 0 };
+    this.members = members;
+    if (content.health === undefined) this.unhealthy = new Set();
+    const watched = content.outliers === undefined ? [] : targets;
+    this.outliers.retain(new Set(watched.flatMap(({ pools }) => pools.map(({ endpoint }) => endpoint))));
+    this.refresh();
+    return this;
+  }
+
+  setUnhealthy(endpoints: readonly string[]): void {
+    if (this.members.content.health === undefined) return;
+    this.unhealthy = new Set(endpoints);
+    this.refresh();
+  }
+
+  pick(request: UpstreamRequest, choice?: Choice<Target>): Target | null {
+    this.used = true;
+    if (this.nextReturn !== Number.POSITIVE_INFINITY && this.deps.now() >= this.nextReturn) this.refresh();
+    const assigned = this.sticky?.find(request, choice?.passed) ?? null;
+    if (assigned !== null) return assigned;
+    const first = this.policy.pick(request, choice);
+    if (first === null || this.admits(first)) return first;
+    const passed = new Set(choice?.passed).add(first);
+    for (let skips = 0; skips < maxSkips && passed.size < this.usable.length; skips++) {
+      const target = this.policy.pick(request, { client: choice?.client, passed });
+      if (target === null) break;
+      if (this.admits(target)) return target;
+      passed.add(target);
+    }
+    return first;
+  }
+
+  responded(call: { target: Target; endpoint: string }, request: UpstreamRequest, head: ResponseHead): void {
+    const { status, headers } = head;
+    this.sticky?.mark(request, call.target, headers);
+    const spec = this.members.content.outliers;
+    if (spec === undefined) return;
+    const { endpoint } = call;
+    if (spec.codes.length === 0 ? status >= 500 : spec.codes.includes(status))
+      this.count(endpoint, `${status} responses`, false);
+    else if (grpcFailures.has(headers.get('grpc-status') ?? '')) this.count(endpoint, 'gRPC errors', false);
+    else if (this.outliers.some) this.outliers.succeeded(endpoint, spec, this.deps.now());
+  }
+
+  failed(endpoint: string, { code }: ProxyError): void {
+    const kind = failureKinds[code];
+    if (kind !== undefined) this.count(endpoint, kind, code === 'UpstreamTimeout');
+  }
+
+  /**
+   * Also applies ejections from other threads. Returns false if the endpoint is already ejected, or the pool needs it.
+   */
+  eject(ejection: Ejection): boolean {
+    const { endpoint } = ejection;
+    const { content, awaited } = this.members;
+    const now = this.deps.now();
+    if (now >= this.nextReturn) this.refresh();
+    const target = this.usable.find(({ pools }) => pools.some((pool) => pool.endpoint === endpoint));
+    if (content.outliers === undefined || target === undefined || this.outliers.isEjected(endpoint, now)) return false;
+    const allowed = Math.max(1, Math.floor((this.healthyCount * content.outliers.maxPercent) / 100));
+    const needed = this.usable.length === 1 || this.healthyCount - this.usable.length >= allowed;
+    if (target.pools.length === 1 && needed) return false;
+    this.outliers.eject(ejection, now);
+    this.refresh();
+    if (ejection.hangs === true) awaited?.endpointHangs(endpoint);
+    return true;
+  }
+
+  private count(endpoint: string, kind: string, hangs: boolean): void {
+    const spec = this.members.content.outliers;
+    const due = spec === undefined ? null : this.outliers.failed(endpoint, kind, { spec, now: this.deps.now() });
+    if (due === null) return;
+    const ejection = { ...due, hangs };
+    if (this.eject(ejection)) this.deps.onEjected?.(this.name, ejection);
+  }
+
+  /** A server that is back from an ejection gets one request at a time. A server in slow start gets a growing share. */
+  private admits(target: Target): boolean {
+    const { outliers, warming } = this;
+    const busy = outliers.some && (target.load?.active ?? 0) > 0;
+    if (busy && target.pools.every(({ endpoint }) => outliers.isSuspect(endpoint))) return false;
+    const since = warming.size === 0 ? undefined : warming.get(target.id);
+    if (since === undefined) return true;
+    const share = (this.deps.now() - since) / (this.members.content.slowStart ?? 1);
+    if (share >= 1) warming.delete(target.id);
+    return this.deps.random() < Math.max(initialShare, share);
+  }
+
+  private refresh(): void {
+    const { content, targets } = this.members;
+    const now = this.deps.now();
+    const healthy = without(targets, (endpoint) => this.unhealthy.has(endpoint));
+    const left = without(healthy, (endpoint) => this.outliers.isEjected(endpoint, now));
+    // The other servers may have been removed since the ejection.
+    const usable = left.length > 0 ? left : healthy;
+    this.trackSlowStarts(usable, now);
+    this.usable = usable;
+    this.healthyCount = healthy.length;
+    this.nextReturn = this.outliers.nextReturn(now);
+    this.policy = this.createPolicy(this.policy.position);
+    const { sticky } = content;
+    this.sticky =
+      sticky === undefined ? null : new StickySessions(sticky, { all: targets, usable }, () => this.deps.random());
+  }
+
+  private trackSlowStarts(usable: readonly Target[], now: number): void {
+    const { content, byClient } = this.members;
+    if (content.slowStart === undefined || byClient || !this.used) {
+      this.warming.clear();
+      return;
+    }
+    const before = new Set(this.usable.map(({ id }) => id));
+    const after = new Set(usable.map(({ id }) => id));
+    for (const id of before) if (!after.has(id)) this.warming.delete(id);
+    for (const id of after) if (!before.has(id)) this.warming.set(id, now);
+  }
+
+  private createPolicy(position: number): Balancer<Target> {
+    const { usable, members } = this;
+    if (members.byClient) return createClientAffinity(usable);
+    const options = { random: () => this.deps.random(), position };
+    const { policy, key } = members.content.selection ?? { policy: members.content.balancer, key: [] };
+    if (policy === 'moduloHash') return createModuloHash(usable, key);
+    if (policy !== 'consistentHash') return createBalancer(policy, usable, options);
+    return createConsistentHash(usable, key, createBalancer('weightedRoundRobin', usable, options));
+  }
+}
+
+function without(targets: readonly Target[], isOut: (endpoint: string) => boolean): Target[] {
+  return targets.flatMap((target) => {
+    const pools = target.pools.filter(({ endpoint }) => !isOut(endpoint));
+    if (pools.length === 0) return [];
+    return pools.length === target.pools.length ? target : target.with(...pools);
+  });
+}

@@ -1,0 +1,289 @@
+// The only place that opens a connection to an endpoint. It checks the resolved address, connects, does the TLS
+// handshake, and gives up after the timeout of its deadline queue. It never resolves names: addresses come from the
+// main thread. Only the pools call it.
+
+import { constants } from 'node:crypto';
+import { connect as connectTcp, type OnReadOpts, type Socket } from 'node:net';
+import {
+  type ConnectionOptions,
+  connect as connectTls,
+  createSecureContext,
+  type SecureContext,
+  TLSSocket,
+} from 'node:tls';
+import type { UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/units/units.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { authorityFault, readKeyPair } from '#proxy/common/primitives/crypto/key-pair.ts';
+import { tieTransport } from '#proxy/protocols/http/socket-events.ts';
+import { expectAltNames, type IdentityCheck } from './alt-names.ts';
+import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
+import type { Deadline, DeadlineQueue } from '../resilience/deadlines.ts';
+
+export const connectTimeoutMs = 10_000;
+const tcpKeepAliveMs = 60_000;
+/** The alert from an origin that supports none of the offered protocols (RFC 7301 3.2). */
+const noApplicationProtocol = 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
+export const notAgreed = 'the upstream server does not offer HTTP/2';
+const onlyHttp2 = 'the upstream server does not offer HTTP/1.1';
+const offers: Readonly<Record<UpstreamProtocol, string[]>> = {
+  http1: ['http/1.1'],
+  http2: ['h2'],
+  auto: ['h2', 'http/1.1'],
+};
+
+/** One endpoint under one TLS policy. It owns its session, which is never resumed for another target. */
+export class TlsTarget {
+  readonly context: SecureContext;
+  /** Name for SNI and for the certificate; `` = the address itself is checked and no SNI is sent. */
+  readonly servername: string;
+  readonly verify: boolean;
+  /** Replaces the check of `servername`. */
+  readonly checkIdentity: IdentityCheck | null;
+  /**
+   * Saved only after the certificate was verified, because Node does not check the name again on resumption.
+   */
+  session: Buffer | null = null;
+  readonly keep = (session: Buffer): void => {
+    this.session = session;
+  };
+
+  constructor(context: SecureContext, servername: string, verify: boolean, subjectAltNames?: readonly string[]) {
+    this.context = context;
+    this.servername = servername;
+    this.verify = verify;
+    this.checkIdentity = subjectAltNames === undefined ? null : expectAltNames(subjectAltNames);
+  }
+}
+
+export interface ConnectTarget {
+  readonly address: string;
+  readonly port: number;
+  readonly tls: TlsTarget | null;
+  /** The protocol, negotiated by ALPN over TLS. `auto` prefers HTTP/2 and also offers HTTP/1.1. */
+  readonly protocol: UpstreamProtocol;
+  /** See ConnectPolicy. */
+  readonly outside?: boolean;
+  /** The PROXY header, sent before anything else, including the TLS handshake. */
+  readonly relay?: Buffer;
+}
+
+export interface ConnectDeps {
+  readonly policy: ConnectPolicy;
+  readonly deadlines: DeadlineQueue;
+}
+
+export interface ConnectCallbacks {
+  /** The socket is connected, including TLS. The receiver must handle errors and close from here on. */
+  connected(socket: Socket): void;
+  failed(error: ProxyError): void;
+}
+
+/** Throws if a certificate or key is unusable, so that the unit is rejected and the previous version keeps serving. */
+export function tlsContext(settings: UpstreamContent['tls']): SecureContext {
+  const { ca, certificate, key } = settings;
+  checkAuthorities(ca);
+  const ordered = checkClient(certificate, key);
+  return createSecureContext({
+    ...(ca === '' ? {} : { ca }),
+    ...(certificate === '' ? {} : { cert: ordered }),
+    ...(key === '' ? {} : { key }),
+    minVersion: 'TLSv1.2',
+    secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+  });
+}
+
+/** A secure context accepts any text as CAs and then silently trusts nothing. */
+function checkAuthorities(ca: string): void {
+  const fault = ca === '' ? null : authorityFault(ca);
+  if (fault !== null) throw new Error(`\`mtls.rootCertBase64\` ${fault}; use the certificate of the CA in PEM format`);
+}
+
+/** Checks our client certificate, which origins may request. Returns the chain with the key's certificate first. */
+function checkClient(certificate: string, key: string): string {
+  if (certificate === '' && key === '') return '';
+  const read = readKeyPair(certificate, key);
+  if (!('part' in read)) return read.ordered ?? certificate;
+  const field = read.part === 'key' ? 'keyBase64' : 'certBase64';
+  throw new Error(`\`mtls.${field}\` ${read.message}; use the certificate with its unencrypted private key`);
+}
+
+/** Calls one of the callbacks asynchronously, unless the returned function is called first. */
+export function connect(
+  target: ConnectTarget,
+  onread: OnReadOpts | null,
+  deps: ConnectDeps,
+  callbacks: ConnectCallbacks,
+): () => void {
+  if (!deps.policy.allows(target.address, target.outside)) {
+    let cancelled = false;
+    queueMicrotask(() => {
+      if (cancelled) return;
+      const why =
+        target.outside === true
+          ? 'is inside the cluster; use `service` instead'
+          : 'is a forbidden address; use another one';
+      const message = `${target.address} ${why}, or allow it with \`--allow-upstreams\` (chart: \`proxy.allowUpstreams\`)`;
+      callbacks.failed(new ProxyError('ConnectForbidden', message));
+    });
+    return () => (cancelled = true);
+  }
+  const attempt = new ConnectAttempt(target, onread, deps, callbacks);
+  return () => attempt.cancel();
+}
+
+class ConnectAttempt implements Deadline {
+  due = 0;
+  previous: Deadline | null = null;
+  next: Deadline | null = null;
+  private readonly target: ConnectTarget;
+  private readonly deadlines: DeadlineQueue;
+  private readonly callbacks: ConnectCallbacks;
+  private readonly onread: OnReadOpts | null;
+  private socket: Socket;
+  private tcpDone = false;
+  private settled = false;
+
+  constructor(target: ConnectTarget, onread: OnReadOpts | null, deps: ConnectDeps, callbacks: ConnectCallbacks) {
+    this.target = target;
+    this.deadlines = deps.deadlines;
+    this.callbacks = callbacks;
+    this.onread = onread;
+    const { tls, relay } = target;
+    // Bytes sent before the TLS handshake need a separate TCP socket.
+    if (tls === null) this.socket = openTcp(target, onread);
+    else this.socket = relay === undefined ? openTls(target, tls, onread) : openTcp(target, null);
+    this.socket.on('connect', this.onConnect);
+    if (tls !== null) this.socket.on('secureConnect', this.onReady);
+    this.socket.on('error', this.onError);
+    this.socket.on('close', this.onClose);
+    this.deadlines.add(this);
+  }
+
+  expire(): void {
+    const stage = this.tcpDone ? 'TLS handshake' : 'connection';
+    this.fail(new ProxyError('ConnectTimeout', `no ${stage} within ${this.deadlines.ms} ms`, { retry: 'unsent' }));
+  }
+
+  cancel(): void {
+    this.settled = true;
+    this.deadlines.remove(this);
+    this.socket.destroy();
+  }
+
+  private readonly onConnect = (): void => {
+    const { tls, relay } = this.target;
+    this.tcpDone = true;
+    if (relay !== undefined) this.socket.write(relay);
+    if (tls === null) this.onReady();
+    else if (relay !== undefined) this.secure(tls);
+  };
+
+  private secure(tls: TlsTarget): void {
+    const transport = this.socket;
+    transport.off('close', this.onClose);
+    this.socket = openTls(this.target, tls, this.onread, transport);
+    tieTransport(this.socket, transport);
+    this.socket.on('secureConnect', this.onReady);
+    this.socket.on('error', this.onError);
+    this.socket.on('close', this.onClose);
+  }
+
+  private readonly onReady = (): void => {
+    if (this.settled) return;
+    if (this.target.protocol !== 'http1' && this.socket instanceof TLSSocket && this.socket.alpnProtocol !== 'h2') {
+      this.fail(new ProxyError('UpstreamProtocol', notAgreed, { retry: 'unsent' }));
+      return;
+    }
+    this.settled = true;
+    this.deadlines.remove(this);
+    const { socket } = this;
+    if (this.target.tls !== null && socket instanceof TLSSocket) keepSession(this.target.tls, socket);
+    socket.off('connect', this.onConnect);
+    socket.off('secureConnect', this.onReady);
+    socket.off('error', this.onError);
+    socket.off('close', this.onClose);
+    const { onread } = this;
+    if (this.target.tls !== null && this.target.relay !== undefined && onread !== null) feed(socket, onread);
+    this.callbacks.connected(socket);
+  };
+
+  private readonly onError = (error: NodeJS.ErrnoException): void => {
+    if (error.code === noApplicationProtocol) {
+      const text = this.target.protocol === 'http1' ? onlyHttp2 : notAgreed;
+      this.fail(new ProxyError('UpstreamProtocol', text, { retry: 'unsent', cause: error }));
+      return;
+    }
+    // Running out of descriptors, ports or memory is a local failure, so another address would not help.
+    const own = ownLack.has(error.code ?? '');
+    const code = this.tcpDone ? 'TlsFailed' : own ? 'PoolExhausted' : 'ConnectFailed';
+    this.fail(new ProxyError(code, error.code ?? error.message, { retry: 'unsent', cause: error }));
+  };
+
+  private readonly onClose = (): void => {
+    const code = this.tcpDone ? 'TlsFailed' : 'ConnectFailed';
+    this.fail(new ProxyError(code, 'connection closed during the TLS handshake', { retry: 'unsent' }));
+  };
+
+  private fail(error: ProxyError): void {
+    if (this.settled) return;
+    if (this.target.tls !== null) this.target.tls.session = null;
+    this.cancel();
+    this.callbacks.failed(error);
+  }
+}
+
+/** TLS 1.3 delivers several sessions after the handshake. A TLS 1.2 session is available when it ends. */
+function keepSession(target: TlsTarget, socket: TLSSocket): void {
+  if (socket.getProtocol() === 'TLSv1.3') socket.on('session', target.keep);
+  else target.session = socket.getSession() ?? null;
+}
+
+/** A TLS socket that wraps another socket does not read into the `onread` buffer. */
+function feed(socket: Socket, onread: OnReadOpts): void {
+  const { buffer } = onread;
+  socket.on('data', (data: Buffer) => {
+    for (let at = 0; at < data.length;) {
+      const memory = typeof buffer === 'function' ? buffer() : buffer;
+      const size = Math.min(memory.length, data.length - at);
+      memory.set(data.subarray(at, at + size));
+      at += size;
+      onread.callback(size, memory);
+    }
+  });
+}
+
+const ownLack: ReadonlySet<string> = new Set(['EMFILE', 'ENFILE', 'ENOBUFS', 'ENOMEM', 'EADDRNOTAVAIL']);
+
+function openTcp({ address: host, port }: ConnectTarget, onread: OnReadOpts | null): Socket {
+  return connectTcp({
+    host,
+    port,
+    ...(onread === null ? {} : { onread }),
+    allowHalfOpen: true,
+    noDelay: true,
+    keepAlive: true,
+    keepAliveInitialDelay: tcpKeepAliveMs,
+    autoSelectFamily: false,
+  });
+}
+
+/** `transport` is an already connected socket. */
+function openTls(target: ConnectTarget, tls: TlsTarget, onread: OnReadOpts | null, transport?: Socket): Socket {
+  const { address: host, port } = target;
+  const options: ConnectionOptions & { onread?: OnReadOpts; autoSelectFamily: boolean; allowHalfOpen: boolean } = {
+    ...(transport === undefined ? { host, port } : { socket: transport }),
+    ...(onread === null ? {} : { onread }),
+    allowHalfOpen: true,
+    autoSelectFamily: false,
+    secureContext: tls.context,
+    servername: tls.servername,
+    ...(tls.session === null ? {} : { session: tls.session }),
+    rejectUnauthorized: tls.verify,
+    ...(tls.checkIdentity === null ? {} : { checkServerIdentity: tls.checkIdentity }),
+    ALPNProtocols: offers[target.protocol],
+  };
+  const socket = connectTls(options);
+  socket.setNoDelay(true);
+  socket.setKeepAlive(true, tcpKeepAliveMs);
+  return socket;
+}

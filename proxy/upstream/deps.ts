@@ -1,0 +1,82 @@
+// The dependencies of a thread's upstreams, and the deadline queues that they share.
+
+import { withdrawalMs } from './health/awaited.ts';
+import { looksUntilStalled } from './call.ts';
+import { type ConnectDeps, connectTimeoutMs } from './connections/connect.ts';
+import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
+import { type Clock, DeadlineQueue } from './resilience/deadlines.ts';
+import { FailureTally, type ServerFailures } from './health/failure-tally.ts';
+import type { IdleConnections } from './connections/idle.ts';
+import type { MeshClient } from './connections/mesh-client.ts';
+import type { SharedCounters } from './resilience/policies.ts';
+import { idleTimeoutMs } from './connections/pool.ts';
+import { SilentEndpoints } from './health/silent.ts';
+import type { Ejection } from './health/outliers.ts';
+
+/** What an upstream uses besides its content. Nothing is global. */
+export interface UpstreamDeps extends Clock {
+  /** [0, 1). */
+  random(): number;
+  readonly connectPolicy: ConnectPolicy;
+  /** Without it, upstreams of the mesh cannot connect. */
+  readonly mesh?: MeshClient | undefined;
+  /** Limits the idle connections of all upstreams together. */
+  readonly idle?: IdleConnections;
+  /** Idle timeout of response bodies; 0 or absent disables it. */
+  readonly bodyIdleMs?: number;
+  /** A response was aborted by its idle timeout. */
+  readonly onStalled?: () => void;
+  /** How long to wait for a response from a withdrawn endpoint; 0 disables it. Default: 30 s. */
+  readonly withdrawnMs?: number;
+  /** Index of the data thread. */
+  readonly thread?: number;
+  /** This thread has ejected an endpoint. */
+  readonly onEjected?: (upstream: string, ejection: Ejection) => void;
+  /** Without it, failures are not counted by server. */
+  readonly onFailures?: (failures: readonly ServerFailures[]) => void;
+  /** Without it, counters are not shared between threads. */
+  readonly common?: SharedCounters;
+  /** Without it, the upstream creates its own queues. */
+  readonly shared?: UpstreamQueues;
+}
+
+/** Shared by the upstreams of a thread. Each queue holds deadlines of one duration. */
+export interface UpstreamQueues {
+  readonly connect: ConnectDeps;
+  readonly stalls: DeadlineQueue | null;
+  readonly withdrawals: DeadlineQueue | null;
+  readonly idle: DeadlineQueue;
+  /** Queues for the timeouts that pools set, by milliseconds. Most pools use the same timeouts. */
+  readonly byLength: Map<number, DeadlineQueue>;
+  readonly silent: SilentEndpoints;
+  readonly failures: FailureTally | null;
+}
+
+export function createQueues(deps: UpstreamDeps): UpstreamQueues {
+  const { bodyIdleMs = 0, withdrawnMs = 30_000 } = deps;
+  return {
+    connect: { policy: deps.connectPolicy, deadlines: new DeadlineQueue(connectTimeoutMs, deps) },
+    stalls: bodyIdleMs > 0 ? new DeadlineQueue(bodyIdleMs / looksUntilStalled, deps) : null,
+    withdrawals: withdrawnMs > 0 ? new DeadlineQueue(withdrawalMs(withdrawnMs), deps) : null,
+    idle: new DeadlineQueue(idleTimeoutMs, deps),
+    byLength: new Map(),
+    silent: new SilentEndpoints(),
+    failures: deps.onFailures === undefined ? null : new FailureTally(deps, deps.onFailures),
+  };
+}
+
+/** Disposes of the queues; their entries no longer expire. */
+export function disposeQueues({ connect, stalls, withdrawals, idle, byLength, failures }: UpstreamQueues): void {
+  failures?.dispose();
+  connect.deadlines.dispose();
+  stalls?.dispose();
+  withdrawals?.dispose();
+  idle.dispose();
+  for (const queue of byLength.values()) queue.dispose();
+}
+
+export function queueOf({ byLength }: UpstreamQueues, ms: number, clock: Clock): DeadlineQueue {
+  const queue = byLength.get(ms) ?? new DeadlineQueue(ms, clock);
+  byLength.set(ms, queue);
+  return queue;
+}

@@ -1,0 +1,145 @@
+// Calls waiting for a response head from a live endpoint. When the endpoint is withdrawn, its Pod may shut down
+// gracefully and still respond, or be lost with its node; the proxy cannot tell which. Pending connects are therefore
+// cancelled immediately. A response is awaited while there is progress, and then for a bounded time. Responses that
+// have started are not tracked, so streams continue.
+
+import type { EndpointsContent } from '#proxy/common/contract/units/units.ts';
+import type { Deadline, DeadlineQueue } from '../resilience/deadlines.ts';
+import { endpointOf } from '../connections/pool.ts';
+import type { Target } from '../balancing/target.ts';
+
+/** The number of progress checks before the timeout expires. */
+const looks = 4;
+
+export interface AwaitingCall {
+  /** The call's destination, as `host:port`. */
+  readonly endpoint: string;
+  readonly connecting: boolean;
+  /** Increases with each byte of the request and each interim response. */
+  readonly progress: number;
+  /** Owned by the list. */
+  earlier: AwaitingCall | null;
+  later: AwaitingCall | null;
+  /** Set while its endpoint is withdrawn. */
+  withdrawal: Withdrawal | null;
+  /** Cancels a call that has not sent anything yet. */
+  abandonConnect(why: string): void;
+  /** Stops waiting for the withdrawn endpoint. */
+  abandonAnswer(why: string): void;
+  /** Sends the request to another endpoint if that is safe; otherwise it keeps waiting. */
+  moveIfSafe(why: string): void;
+}
+
+interface EndpointsChange {
+  readonly before: EndpointsContent | null;
+  readonly now: EndpointsContent;
+  /** Where new requests go. */
+  readonly targets: readonly Target[];
+}
+
+/** Shared by an upstream and its later versions. */
+export class AwaitedCalls {
+  private first: AwaitingCall | null = null;
+  private last: AwaitingCall | null = null;
+
+  add(call: AwaitingCall): void {
+    call.earlier = this.last;
+    if (this.last === null) this.first = call;
+    else this.last.later = call;
+    this.last = call;
+  }
+
+  /** Does nothing for a call that is not in the list. */
+  remove(call: AwaitingCall): void {
+    const { earlier, later } = call;
+    if (earlier === null && this.first !== call) return;
+    if (earlier === null) this.first = later;
+    else earlier.later = later;
+    if (later === null) this.last = earlier;
+    else later.earlier = earlier;
+    call.earlier = null;
+    call.later = null;
+    call.withdrawal?.end();
+  }
+
+  /** `queue` sets how long to wait for a response; null = forever. */
+  endpointsChanged({ before, now, targets }: EndpointsChange, queue: DeadlineQueue | null): void {
+    if (this.first === null) return;
+    const known = aliveOf(before);
+    const alive = aliveOf(now);
+    const used = new Set(targets.flatMap(({ pools }) => pools.map(({ endpoint }) => endpoint)));
+    for (const call of this.all()) {
+      const { endpoint } = call;
+      if (alive.has(endpoint)) call.withdrawal?.end();
+      if (!known.has(endpoint) || used.has(endpoint)) continue;
+      if (call.connecting) call.abandonConnect('the endpoint was withdrawn');
+      else if (!alive.has(endpoint) && call.withdrawal === null && queue !== null) new Withdrawal(call, queue);
+    }
+  }
+
+  /** Called when connection attempts to `endpoint` time out. */
+  endpointSilent(endpoint: string): void {
+    for (const call of this.all()) {
+      if (call.connecting && call.endpoint === endpoint) call.abandonConnect('another connection to it timed out');
+    }
+  }
+
+  /** `endpoint` was ejected because it does not respond. */
+  endpointHangs(endpoint: string): void {
+    for (const call of this.all()) if (call.endpoint === endpoint) call.moveIfSafe('the endpoint was ejected');
+  }
+
+  /** Returns a copy, because a notified call may leave the list and start other calls. */
+  private all(): AwaitingCall[] {
+    const calls: AwaitingCall[] = [];
+    for (let call = this.first; call !== null; call = call.later) calls.push(call);
+    return calls;
+  }
+}
+
+/** The queue interval for withdrawals that time out after `ms`. */
+export function withdrawalMs(ms: number): number {
+  return ms / looks;
+}
+
+/** Endpoints that are ready, or terminating but still serving according to their probe. */
+function aliveOf(content: EndpointsContent | null): Set<string> {
+  const alive = new Set<string>();
+  for (const { ip, port, ready, terminating } of content?.addresses ?? []) {
+    if (ready || terminating) alive.add(endpointOf({ address: ip, port }));
+  }
+  return alive;
+}
+
+export class Withdrawal implements Deadline {
+  due = 0;
+  previous: Deadline | null = null;
+  next: Deadline | null = null;
+  private readonly call: AwaitingCall;
+  private readonly queue: DeadlineQueue;
+  private progress: number;
+  private still = 0;
+
+  constructor(call: AwaitingCall, queue: DeadlineQueue) {
+    this.call = call;
+    this.queue = queue;
+    this.progress = call.progress;
+    call.withdrawal = this;
+    queue.add(this);
+  }
+
+  expire(): void {
+    const { call, queue } = this;
+    const { progress } = call;
+    this.still = progress === this.progress ? this.still + 1 : 0;
+    this.progress = progress;
+    if (this.still < looks) queue.add(this);
+    else call.abandonAnswer(`no response within ${queue.ms * looks} ms after the endpoint was withdrawn`);
+  }
+
+  /** Called when the endpoint is back or the call has moved on. */
+  end(): void {
+    this.queue.remove(this);
+    this.call.withdrawal = null;
+  }
+}

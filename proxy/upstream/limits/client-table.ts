@@ -1,0 +1,178 @@
+// Two words of state for each client of a limit, in a table that all data threads and limits share: 16 MB at most. A
+// client is
+// identified by a digest that includes a per-process secret, so nobody can choose a name that collides with another.
+//
+//   secret (4 words), unused (12)  |  sets of 8 slots: (client, two words of state, free from) × 8
+//
+// Each limit uses only some of the sets, so a flood at one limit leaves room for the others. A slot is only reused once
+// its
+// state has expired. Clients that find no slot share one state.
+
+import { hash, randomInt } from 'node:crypto';
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import type { Meter } from './meter.ts';
+
+const sets = 2 ** 17;
+const slots = 8;
+const slotWords = 4;
+const headWords = 16;
+export const clientTableWords = headWords + sets * slots * slotWords;
+
+/** Bounds how many clients of one entry can have their own limiter at the same time. */
+const setsOfEntry = sets / 4;
+
+/** Marks a slot while a client is being inserted. Digests are odd, so none has this value. */
+const locked = 2;
+/** Results of look() other than a slot. */
+const absent = -1;
+const changing = -2;
+/** Maximum attempts to read a set that another thread is changing. */
+const maxSpins = 1000;
+/** The unit of stored times, in milliseconds: 2^31 units are six years. */
+const unit = 100;
+const maxHoldMs = 2 ** 30 * unit;
+/** A slot stays reserved this much longer than its client needs it, because the client may be about to use it. */
+const margin = 1000 / unit;
+
+export interface ClientMemory {
+  readonly table: Int32Array;
+  /** The shared state of all clients that find no slot. */
+  readonly crowd: Int32Array;
+  readonly onCrowd: () => void;
+}
+
+/** The location of a client's words. */
+export interface Slot {
+  readonly state: Int32Array;
+  readonly at: number;
+}
+
+type Lifetime = Pick<Meter, 'holdMs' | 'reset'>;
+
+export class ClientTable implements Slot {
+  /** The result of find(). */
+  state: Int32Array;
+  at = 0;
+  private readonly table: Int32Array;
+  private readonly lifetime: Lifetime;
+  private readonly prefix: string;
+  private readonly firstSet: number;
+  private readonly crowd: Int32Array;
+  private readonly onCrowd: () => void;
+  /** The result of look(). */
+  private free = -1;
+  private count = 0;
+
+  /** `owner` names the limit. */
+  constructor(lifetime: Lifetime, owner: string, memory: ClientMemory) {
+    this.table = memory.table;
+    this.crowd = memory.crowd;
+    this.onCrowd = memory.onCrowd;
+    this.state = memory.crowd;
+    this.lifetime = lifetime;
+    this.prefix = `${secretOf(this.table)} ${owner} `;
+    this.firstSet = sha256(this.prefix).readUInt32LE(0) % sets;
+  }
+
+  /** Keeps the slot for another `holdMs`. */
+  hold({ state, at }: Slot, now: number): void {
+    if (state === this.table) Atomics.store(state, at + 2, this.freeFrom(now));
+  }
+
+  find(client: string, now: number): void {
+    // As a string, because allocating a Buffer takes longer than the hash.
+    const digest = hash('sha256', this.prefix + client, 'binary');
+    const slot = this.slotOf(wordAt(digest, 0) | 1, this.setAt(digest, 4), this.setAt(digest, 8), now);
+    if (slot === -1) {
+      this.onCrowd();
+      this.state = this.crowd;
+      this.at = 0;
+    } else {
+      this.state = this.table;
+      this.at = slot + 1;
+    }
+  }
+
+  /** First word of a set. */
+  private setAt(digest: string, offset: number): number {
+    const set = (this.firstSet + ((wordAt(digest, offset) >>> 0) % setsOfEntry)) % sets;
+    return headWords + set * slots * slotWords;
+  }
+
+  /**
+   * First word of the client's slot, which may be newly allocated; -1 if there is none. It may be in either set: new
+   * clients go into the emptier set, so that sets fill evenly.
+   */
+  private slotOf(tag: number, one: number, other: number, now: number): number {
+    for (let look = 0; look < maxSpins; look++) {
+      const inOne = this.look(tag, one, now);
+      if (inOne >= 0) return inOne;
+      const { free: freeInOne, count: countInOne } = this;
+      const inOther = this.look(tag, other, now);
+      if (inOther >= 0) return inOther;
+      // Another thread may be inserting this client.
+      if (inOne === changing || inOther === changing) continue;
+      const free = countInOne >= this.count ? freeInOne : this.free;
+      if (free === -1) return -1;
+      if (this.occupy(free, tag, now)) return free;
+    }
+    return -1;
+  }
+
+  /** Returns the client's slot if it is in the set. Otherwise records the number of free slots, and one of them. */
+  private look(tag: number, first: number, now: number): number {
+    const { table } = this;
+    const time = Math.floor(now / unit);
+    let outcome = absent;
+    this.free = -1;
+    this.count = 0;
+    for (let at = first; at < first + slots * slotWords; at += slotWords) {
+      const known = Atomics.load(table, at);
+      const over = (time - Atomics.load(table, at + 3)) | 0;
+      if (known === tag && over < 0) return at;
+      if (known === locked) outcome = changing;
+      else if (known === 0 || over > margin || known === tag) {
+        this.free = at;
+        // The client's own expired slot is preferred, so that no other client takes it meanwhile.
+        this.count = known === tag ? slots + 1 : this.count + 1;
+      }
+      if (this.count > slots) break;
+    }
+    return outcome;
+  }
+
+  private occupy(at: number, tag: number, now: number): boolean {
+    const { table } = this;
+    const former = Atomics.load(table, at);
+    if (former === locked || Atomics.compareExchange(table, at, former, locked) !== former) return false;
+    const isFree = former === 0 || ((Math.floor(now / unit) - Atomics.load(table, at + 3)) | 0) >= 0;
+    if (isFree) {
+      this.lifetime.reset(table, at + 1, now);
+      Atomics.store(table, at + 3, this.freeFrom(now));
+    }
+    Atomics.store(table, at, isFree ? tag : former);
+    return isFree;
+  }
+
+  private freeFrom(now: number): number {
+    return Math.ceil((now + Math.min(this.lifetime.holdMs, maxHoldMs)) / unit) | 0;
+  }
+}
+
+function wordAt(bytes: string, at: number): number {
+  return (
+    bytes.charCodeAt(at) |
+    (bytes.charCodeAt(at + 1) << 8) |
+    (bytes.charCodeAt(at + 2) << 16) |
+    (bytes.charCodeAt(at + 3) << 24)
+  );
+}
+
+/** The first thread to get here generates the secret. */
+function secretOf(table: Int32Array): string {
+  const words = [0, 1, 2, 3].map((at) => {
+    Atomics.compareExchange(table, at, 0, randomInt(1, 2 ** 31));
+    return Atomics.load(table, at);
+  });
+  return words.join('.');
+}

@@ -1,0 +1,77 @@
+// A fleet-wide limit, as a data thread sees it. A request is decided from local memory and never waits for the network;
+// budget-exchange.ts keeps that memory up to date.
+
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import { advance } from './allowance.ts';
+import type { BudgetTable } from './budget-table.ts';
+import type { LimiterPolicy } from './limiter.ts';
+import { type Counters, type Quota, refused } from './meter.ts';
+
+export interface FleetMemory {
+  readonly table: BudgetTable;
+  /** Counts per proxy when the table has no room. */
+  readonly fallback: Counters;
+  readonly onCrowd: () => void;
+}
+
+/** What other proxies have not used is offered again within this time. */
+const redistributionMs = 1000;
+
+export class FleetLimiter implements Counters {
+  private readonly policy: LimiterPolicy;
+  private readonly owner: string;
+  private readonly memory: FleetMemory;
+  private readonly routeId: number;
+  /** Requests left in the whole fleet after the previous take(); null if the fallback counted that request. */
+  private remaining: number | null = null;
+  private resetMs = 0;
+
+  /** `owner` names the limit, in the same way on all proxies. */
+  constructor(policy: LimiterPolicy, owner: string, memory: FleetMemory) {
+    this.policy = policy;
+    this.owner = owner;
+    this.memory = memory;
+    this.routeId = evenDigest(owner);
+  }
+
+  /** An empty `client` stands for the whole route. */
+  take(client: string, now: number): number {
+    const { table, fallback, onCrowd } = this.memory;
+    const budget = table.open(client === '' ? this.routeId : evenDigest(`${this.owner} ${client}`) + 1, now);
+    if (budget === null) {
+      this.remaining = null;
+      onCrowd();
+      return fallback.take(client, now);
+    }
+    const time = table.timeAt(now);
+    budget.limit = this.policy.perCycle;
+    budget.period = Math.round(this.policy.period);
+    // The period was taken over from a proxy whose clock is ahead.
+    if (budget.end > time + 2 * budget.period + redistributionMs) budget.end = 0;
+    advance(budget, time);
+    budget.asked++;
+    const admitted = budget.used < table.allowance(now);
+    if (admitted) budget.used++;
+    this.remaining = Math.max(0, budget.limit - budget.used - budget.usedElsewhere);
+    this.resetMs = budget.end - time;
+    table.close();
+    return admitted ? 0 : refused;
+  }
+
+  retryAfter(now: number): number {
+    const { table, fallback } = this.memory;
+    if (this.remaining === null) return fallback.retryAfter(now);
+    return this.remaining > 0 && !table.isStale(now) ? Math.min(this.resetMs, redistributionMs) : this.resetMs;
+  }
+
+  quota(now: number): Quota {
+    const { remaining, resetMs } = this;
+    return remaining === null ? this.memory.fallback.quota(now) : { remaining, resetMs };
+  }
+}
+
+/** 52 bits of the digest, doubled, so that it is an exact number. */
+function evenDigest(text: string): number {
+  const digest = sha256(text);
+  return (digest.readUIntLE(0, 6) * 16 + (digest.readUInt8(6) % 16)) * 2;
+}

@@ -1,0 +1,155 @@
+// One limit of a RateLimiter filter or a pool: chooses how requests are counted, and describes the limit in live states.
+// All counters are in shared memory under the name of the limit, so they outlive a rebuild.
+
+import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
+import { BudgetTable, budgetTableKey, budgetTableWords } from './budget-table.ts';
+import { ClientLimiters } from './client-limiters.ts';
+import { type ClientMemory, clientTableWords } from './client-table.ts';
+import { FleetLimiter } from './fleet-limiter.ts';
+import { InFlight, type Timers } from './in-flight.ts';
+import { LeakyBucket } from './leaky-bucket.ts';
+import { Limiter, type LimiterPolicy, limiterSlots, Permissions } from './limiter.ts';
+import { type Counters, type Quota, refused } from './meter.ts';
+
+export interface LimitSettings extends LimiterPolicy {
+  /** Name of the policy. */
+  readonly name: string;
+  readonly burst?: number | undefined;
+  readonly fleet?: boolean | undefined;
+  /** What identifies a client, such as `client address`. */
+  readonly per?: string | undefined;
+  readonly maxConcurrent?: number | undefined;
+}
+
+export interface LimitDeps extends Timers {
+  sharedByAll(key: string, slots: number): Int32Array;
+  /** Called when a table has no room for a client. */
+  count(event: 'crowded'): void;
+}
+
+/**
+ * These follow the words of the limiter. Each kind of rejection has a count and the time of the latest rejection, in
+ * seconds.
+ */
+const word = { overRate: limiterSlots, overConcurrency: limiterSlots + 2, inFlight: limiterSlots + 4 } as const;
+const slots = word.inFlight + 1;
+/** How long after a rejection a limit is shown as exceeded. */
+const recentSeconds = 60;
+
+export class RateLimit {
+  readonly settings: LimitSettings;
+  private readonly state: Int32Array;
+  private readonly counters: Counters;
+  private readonly inFlight: InFlight | null = null;
+  private budgets: BudgetTable | null = null;
+
+  /** Limits with the same `owner` share their counters, so it must include the settings. */
+  constructor(settings: LimitSettings, owner: string, deps: LimitDeps) {
+    this.settings = settings;
+    this.state = deps.sharedByAll(owner, slots);
+    this.counters = this.localCounters(owner, deps);
+    if (settings.maxConcurrent !== undefined) {
+      const memory = clientMemory(this.state.subarray(word.inFlight), deps);
+      this.inFlight = new InFlight(settings.maxConcurrent, `in flight ${owner}`, { ...memory, clock: deps });
+    }
+    if (settings.fleet !== true) return;
+    const table = new BudgetTable(deps.sharedByAll(budgetTableKey, budgetTableWords));
+    table.countLimit(1);
+    this.budgets = table;
+    this.counters = new FleetLimiter(settings, owner, {
+      table,
+      fallback: this.counters,
+      onCrowd: () => deps.count('crowded'),
+    });
+  }
+
+  /** Milliseconds to wait, or `refused`. `client` is empty if all clients share the limit. */
+  take(client: string, now: number): number {
+    const wait = this.counters.take(client, now);
+    if (wait === refused) this.noteRefusal(word.overRate, now);
+    return wait;
+  }
+
+  /** With `maxConcurrent`: returns the function that ends the request, or null if there are too many. */
+  enter(client: string, now: number): (() => void) | null {
+    const leave = this.inFlight?.enter(client, now) ?? null;
+    if (leave === null) this.noteRefusal(word.overConcurrency, now);
+    return leave;
+  }
+
+  /** Call after take() has rejected a request. */
+  retryAfter(now: number): number {
+    return this.counters.retryAfter(now);
+  }
+
+  /** Call after take() has admitted a request. */
+  quota(now: number): Quota {
+    return this.counters.quota(now);
+  }
+
+  /** Most limits have no states, so this avoids building their text. */
+  hasStates(now: number): boolean {
+    return this.budgets !== null || this.isRecent(word.overRate, now) || this.isRecent(word.overConcurrency, now);
+  }
+
+  *states(subject: string, now: number): Generator<LiveState> {
+    const { perCycle, period, per, maxConcurrent = 0 } = this.settings;
+    const { budgets } = this;
+    const each = per === undefined ? '' : ` for each ${per}`;
+    const rate = `${perCycle} per ${periodText(period)}${each} ${budgets === null ? 'on each proxy' : 'over all proxies'}`;
+    const about = { kind: 'limit', subject, degraded: true };
+    for (const [at, state, limit] of [
+      [word.overRate, 'exceeded', rate],
+      [word.overConcurrency, 'at its concurrency limit', `${maxConcurrent} at a time${each}`],
+    ] as const) {
+      if (!this.isRecent(at, now)) continue;
+      const refusals = `${Atomics.load(this.state, at) >>> 0} refused, the last ${this.secondsSince(at, now)} s ago`;
+      yield { ...about, state, reason: `it allows ${limit}; ${refusals}` };
+    }
+    if (budgets === null) return;
+    if (budgets.isStale(now)) {
+      yield { ...about, state: 'keeping its last share', reason: 'no operator reports what the other proxies use' };
+    } else {
+      yield { ...about, degraded: false, state: 'shared', reason: `it allows ${rate}` };
+    }
+  }
+
+  dispose(): void {
+    this.budgets?.countLimit(-1);
+    this.budgets = null;
+  }
+
+  private localCounters(owner: string, deps: LimitDeps): Counters {
+    const { settings, state } = this;
+    const bucket = settings.burst === undefined ? null : new LeakyBucket(settings, settings.burst);
+    if (settings.per !== undefined) {
+      // All threads have one clock, so periods may be counted from its start.
+      return new ClientLimiters(bucket ?? new Permissions(settings, 0), owner, clientMemory(state, deps));
+    }
+    return new Limiter(bucket ?? Permissions.since(settings, state, deps.now()), state);
+  }
+
+  private noteRefusal(at: number, now: number): void {
+    if (!this.isRecent(at, now)) Atomics.store(this.state, at, 0);
+    Atomics.store(this.state, at + 1, Math.floor(now / 1000));
+    Atomics.add(this.state, at, 1);
+  }
+
+  private isRecent(at: number, now: number): boolean {
+    return Atomics.load(this.state, at) !== 0 && this.secondsSince(at, now) < recentSeconds;
+  }
+
+  private secondsSince(at: number, now: number): number {
+    return Math.max(0, Math.floor(now / 1000) - Atomics.load(this.state, at + 1));
+  }
+}
+
+function periodText(ms: number): string {
+  if (ms % 3_600_000 === 0) return `${ms / 3_600_000} h`;
+  if (ms % 60_000 === 0) return `${ms / 60_000} min`;
+  return ms < 1000 ? `${ms} ms` : `${ms / 1000} s`;
+}
+
+function clientMemory(crowd: Int32Array, deps: LimitDeps): ClientMemory {
+  return { table: deps.sharedByAll('clients', clientTableWords), crowd, onCrowd: () => deps.count('crowded') };
+}

@@ -1,0 +1,139 @@
+// One request to a pool with a Retry policy. It makes attempts in sequence until one succeeds, the policy or the budget
+// stops them, or the client disconnects. An attempt is a whole call with its own timeout. The callbacks get one
+// outcome.
+//
+//   attempt ─┬─▶ success ─────────────▶ outcome
+//      ▲     └─▶ failure ─┬─ no more ─▶ outcome
+//      └──── back-off ◀───┘
+
+import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import type { UpstreamEvent } from '#proxy/common/contract/reports/upstream-events.ts';
+import type { Body, RepeatableBody, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import { idempotent } from '../call.ts';
+import { CallbackRelay } from '../callback-relay.ts';
+import type { Clock } from './deadlines.ts';
+import { discardAnswer } from '../discard.ts';
+import type { RetryBudget } from './retry-budget.ts';
+import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '../upstream.ts';
+
+export type RetryPolicy = NonNullable<UpstreamContent['retry']>;
+
+export interface RetryOwner {
+  readonly clock: Clock & { random(): number };
+  readonly retryBudget: RetryBudget;
+  /** Attempts in progress. */
+  readonly active: number;
+  /** Makes one attempt, avoiding the endpoints in `failed` unless there is no other. */
+  attempt(request: UpstreamRequest, callbacks: UpstreamCallbacks, failed: ReadonlySet<string> | null): UpstreamCall;
+}
+
+interface RetryDeps {
+  readonly owner: RetryOwner;
+  count(event: UpstreamEvent): void;
+}
+
+/** Caps exponential delays, unless the base delay is longer. */
+const maxWaitMs = 60_000;
+
+/** Another attempt would end the same way. */
+const final: ReadonlySet<ProxyErrorCode> = new Set(['ConnectForbidden', 'UpstreamTooLarge', 'UpgradeRefused']);
+
+export class RetriedCall extends CallbackRelay implements UpstreamCall {
+  private readonly deps: RetryDeps;
+  private readonly owner: RetryOwner;
+  private readonly policy: RetryPolicy;
+  private readonly request: UpstreamRequest;
+  private attempts = 0;
+  private failed: Set<string> | null = null;
+  private cancelWait: (() => void) | null = null;
+
+  constructor(deps: RetryDeps, policy: RetryPolicy, request: UpstreamRequest, callbacks: UpstreamCallbacks) {
+    super(callbacks);
+    this.deps = deps;
+    this.owner = deps.owner;
+    this.policy = policy;
+    this.request = request;
+  }
+
+  begin(): this {
+    this.owner.retryBudget.request(this.owner.active);
+    this.attempt();
+    return this;
+  }
+
+  cancel(cause: ProxyError): void {
+    this.cancelWait?.();
+    this.cancelWait = null;
+    this.call?.cancel(cause);
+  }
+
+  head(head: ResponseHead, body: Body | null): void {
+    const { call } = this;
+    const failed = isFailure(this.policy.codes, head.status);
+    if (!failed && this.attempts > 1) this.deps.count('retry_succeeded');
+    if (call === null || !failed || !this.mayRepeat(null)) {
+      this.callbacks.head(head, body);
+      return;
+    }
+    this.repeat(head.status, null);
+    discardAnswer(call, this.request, body);
+  }
+
+  error(cause: ProxyError): void {
+    if (this.mayRepeat(cause)) this.repeat(0, cause);
+    else this.callbacks.error(cause);
+  }
+
+  private attempt(): void {
+    this.attempts++;
+    this.call = null;
+    const { attempts } = this;
+    const call = this.owner.attempt(this.request, this, this.failed);
+    if (attempts === this.attempts) this.call = call;
+  }
+
+  private mayRepeat(cause: ProxyError | null): boolean {
+    const unsent = cause !== null && (cause.retry === 'unsent' || cause.code === 'NoEndpoint');
+    if (cause !== null && (final.has(cause.code) || (cause.source !== 'upstream' && !unsent))) return false;
+    const decision = this.decide(unsent);
+    this.deps.count(decision);
+    return decision === 'retry';
+  }
+
+  /** A request that the server may have processed is only repeated if it is idempotent (RFC 9110 9.2.2). */
+  private decide(unsent: boolean): UpstreamEvent {
+    const { policy, request, owner } = this;
+    if (this.attempts >= policy.attempts) return 'retry_attempts_exhausted';
+    const safe = unsent || policy.anyMethod === true || idempotent.has(request.method);
+    if (!safe || !canResend(request.body)) return 'retry_not_repeatable';
+    return owner.retryBudget.take(owner.clock.now()) ? 'retry' : 'retry_budget_exhausted';
+  }
+
+  private repeat(status: number, cause: ProxyError | null): void {
+    const { endpoint } = this;
+    (this.failed ??= new Set()).add(endpoint);
+    const wait = waitBefore(this.policy, this.attempts, this.owner.clock.random());
+    this.callbacks.repeated?.({ endpoint, status, error: cause, wait });
+    this.cancelWait = this.owner.clock.timer(wait, () => {
+      this.cancelWait = null;
+      this.attempt();
+    });
+  }
+}
+
+/** Milliseconds to wait after the given attempt, counted from 1. `random` is in [0, 1). */
+export function waitBefore({ wait, growth, jitter }: RetryPolicy, attempt: number, random: number): number {
+  const base = Math.min(wait * growth ** (attempt - 1), Math.max(wait, maxWaitMs));
+  return Math.round(base * (1 + jitter * (2 * random - 1)));
+}
+
+/** The caller must have had the body buffered (`ctx.keepBody`). */
+export function canResend(body: Body | RepeatableBody | null): boolean {
+  return body === null || ('copy' in body && body.repeatable);
+}
+
+/** Without `codes`, 500 and above are failures. */
+export function isFailure(codes: readonly number[], status: number): boolean {
+  return codes.length === 0 ? status >= 500 : codes.includes(status);
+}

@@ -1,0 +1,73 @@
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { GatewayProcess } from '#test/support/gateway/gateway-process.ts';
+import { skippedBecause } from '#test/support/full-run.ts';
+import { installKafka, type KafkaServer, startKafka } from '#test/support/servers/kafka-server.ts';
+import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
+import { reservePort } from '#test/support/ports.ts';
+import { runCommand, type SampleResponse } from '#test/support/clients/sample-requests.ts';
+import { startStandInServices } from '#test/support/servers/stand-in-services.ts';
+import { startWorld } from '#test/support/gateway/world.ts';
+
+// Tests the recipe end to end: a login, a policy that admits the user, and a real broker that receives the order.
+
+const installed = installKafka();
+const reason = 'reason' in installed ? skippedBecause(installed.reason) : '';
+const recipe = path.join(import.meta.dirname, '../../../config/samples/cookbook/orders-to-kafka.yaml');
+
+describe.skipIf(reason !== '')(`orders-to-kafka.yaml${reason}`, () => {
+  const rest = new AsyncDisposableStack();
+  const ports = new Map<string, number>();
+  let broker: KafkaServer;
+
+  beforeAll(async () => {
+    broker = rest.use(await startKafka('jars' in installed ? installed.jars : ''));
+    ports.set('8080', await reservePort());
+    ports.set('9004', rest.use(await startStandInServices()).port);
+    ports.set('9092', Number(broker.address.split(':')[1]));
+    const text = readFileSync(recipe, 'utf8').replace(/\b(8080|9004|9092)\b/g, (found) => String(ports.get(found)));
+    rest.use(await startWorld({ manifests: { 'recipe.yaml': text }, via: 'in-process' }));
+  }, 180_000);
+  afterAll(() => rest.disposeAsync());
+
+  const ask = (url: string, cookie = '', more = ''): Promise<SampleResponse> => {
+    const stated = url.replace(`:${ports.get('8080')}`, ':8080');
+    return runCommand(`curl -H 'Cookie: ${cookie}' ${more} '${stated}'`, { ports, file: () => '' });
+  };
+  const cookiesOf = ({ headers }: SampleResponse): string =>
+    (headers['set-cookie'] ?? []).map((cookie) => cookie.slice(0, cookie.indexOf(';'))).join('; ');
+
+  it('accepts the order of a logged-in user', async () => {
+    const site = 'http://orders-to-kafka.localhost:8080/';
+    let start = await ask(site);
+    // Repeat until the provider has been discovered.
+    await expect.poll(async () => (start = await ask(site)).status).toBe(302);
+    const page = await fetch(start.headers['location']?.[0] ?? '', { redirect: 'manual' });
+    const back = await ask(page.headers.get('location') ?? '', cookiesOf(start));
+    expect(back.status).toBe(302);
+    const ordered = await ask(site, cookiesOf(back), `-d '{"tea": 2}'`);
+    expect([ordered.status, ordered.body]).toEqual([202, 'Thank you for your order.']);
+    expect((await broker.read('orders', 1)).map(({ value }) => value.toString())).toEqual(['{"tea": 2}']);
+    expect((await ask(site, '', `-H 'Sec-Fetch-Mode: cors' -d '{"tea": 3}'`)).status).toBe(401);
+  }, 60_000);
+
+  it('delivers an order that the gateway accepted just before it shut down', async () => {
+    const port = await reservePort();
+    const filters = [
+      { name: 'kafka', kind: 'Kafka', backend: [broker.address], topic: { default: 'last' } },
+      { name: 'accepted', kind: 'Mock', rules: [{ match: {}, code: 202 }] },
+    ];
+    const web = manifest(server('web', port, [route('/orders', 'last')]), pipeline('last', filters));
+    await using gateway = await GatewayProcess.start({ 'web.yaml': web });
+    const url = `http://127.0.0.1:${port}/`;
+    await expect.poll(async () => (await fetch(url)).status).toBe(404);
+    broker.pause();
+    const { status } = await fetch(`${url}orders`, { method: 'POST', body: 'order' });
+    // Long enough that a gateway that did not wait would have exited.
+    setTimeout(() => broker.resume(), 1000);
+    await gateway.shutDown();
+    expect(status).toBe(202);
+    expect((await broker.read('last', 1)).map(({ value }) => value.toString())).toEqual(['order']);
+  }, 60_000);
+});

@@ -1,0 +1,168 @@
+import { once } from 'node:events';
+import { createServer, get as send, type IncomingMessage } from 'node:http';
+import { buffer } from 'node:stream/consumers';
+import { gunzipSync } from 'node:zlib';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { type Answer, get } from '#test/support/clients/answers.ts';
+import { service } from '#test/support/fixtures/ingress-manifests.ts';
+import { nginxIngress, type NginxWorld, seenBy, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
+import { reservePort } from '#test/support/ports.ts';
+import { snippetCases } from '#test/support/fixtures/snippet-cases.ts';
+
+const shared = `if ($http_user_agent ~* bot) { return 403; } location ~ /secret { deny all; }
+  location /b/taken { return 200 taken; } location /b/diverted { proxy_pass http://app; } add_header T-A 1;`;
+const guardedPath = { 'allowlist-source-range': '10.0.0.0/8' };
+
+/** Admits requests with `Key: good`. */
+const authServer = createServer(({ headers }, response) => {
+  response
+    .writeHead(headers['key'] === 'good' ? 200 : 401, {
+      User: 'ann',
+      'T-Gone': '1',
+      Location: 'http://inner/a',
+      'Set-Cookie': 'a=1; Path=/; SameSite=Lax',
+    })
+    .end();
+});
+
+let gateway: NginxWorld;
+
+beforeAll(async () => {
+  const cases = Object.entries(snippetCases).map(([name, { server = '', location = '', path = '/' }]) =>
+    nginxIngress(name, { 'server-snippet': server, 'configuration-snippet': location }, { paths: { [path]: 'app' } }),
+  );
+  const port = await reservePort();
+  await once(authServer.listen(port, '127.0.0.1'), 'listening');
+  const others = [
+    nginxIngress('page', { 'configuration-snippet': 'gzip on; sub_filter_types *; sub_filter /mark /$http_text;' }),
+    nginxIngress('port', { 'configuration-snippet': 'if ($server_port != 443) { return 403; }' }),
+    nginxIngress(
+      'cookies',
+      {
+        'configuration-snippet': `proxy_hide_header T-Gone; add_header T-Gone own; proxy_cookie_path / /app/;
+        proxy_cookie_flags ~ secure samesite=strict; proxy_redirect http://inner/ /app/;`,
+      },
+      { paths: { '/': 'login' } },
+    ),
+    ...service('login', port),
+    nginxIngress('auth', {
+      'auth-url': `http://127.0.0.1:${port}/`,
+      'auth-snippet': 'proxy_set_header Key $http_token; if ($request_uri = /health) { return 200; }',
+      'configuration-snippet': 'auth_request_set $user $upstream_http_user; proxy_set_header T-User $user;',
+      'server-snippet': 'location /assets/ { auth_request off; proxy_pass http://other; }',
+    }),
+    nginxIngress('a', { 'server-snippet': shared }, { host: 'shared', paths: { '/a': 'app' } }),
+    nginxIngress('b', {}, { host: 'shared', paths: { '/b': 'other' } }),
+    nginxIngress('open', { 'configuration-snippet': 'rewrite ^/old(.*) $1 last;' }),
+    nginxIngress('admin', guardedPath, { host: 'open', paths: { '/admin': 'app' } }),
+    nginxIngress('unknown', { 'configuration-snippet': 'secure_link $arg_key;' }),
+    nginxIngress('break', {
+      ...guardedPath,
+      'configuration-snippet': 'allow all; break;',
+      'server-snippet': 'break; location /public { proxy_pass http://other; }',
+    }),
+    nginxIngress('switch', { 'configuration-snippet': 'if ($arg_w) { set $proxy_upstream_name default-other-80; }' }),
+    nginxIngress(
+      'target',
+      { 'rewrite-target': '/$1', 'configuration-snippet': 'rewrite ^/a/keep /kept break;' },
+      { paths: { '~/a/(.*)': 'app' } },
+    ),
+    nginxIngress('cache', {
+      'configuration-snippet':
+        'proxy_cache zone; proxy_cache_valid 200 1h; proxy_cache_key $uri$http_team; add_header T-C $upstream_cache_status;',
+    }),
+  ];
+  const config = {
+    'server-snippet': 'location /.git { deny all; }',
+    'location-snippet': 'more_set_headers "Site: 1";',
+  };
+  gateway = await startNginxWorld([...cases, ...others], {
+    'nginx-snippets': 'true',
+    'nginx-config': JSON.stringify(config),
+  });
+});
+
+afterAll(async () => {
+  await gateway[Symbol.asyncDispose]();
+  await authServer[Symbol.asyncDispose]();
+});
+
+async function outcome(host: string, request: string): Promise<string> {
+  const [line = '', ...fields] = request.split('|');
+  const [target = '', method = 'GET'] = line.split(' ').toReversed();
+  return summary(await gateway.world.ask(gateway.http, get(target, host, ...fields).replace('GET', method)));
+}
+
+function summary(answer: Answer): string {
+  const { status, headers, body } = answer;
+  const seen = body.includes('"server":') ? seenBy(answer) : null;
+  const start =
+    seen === null ? [status, ...(headers.get('location') ?? (status === 200 ? [body] : []))] : [seen.server, seen.url];
+  return [...start, ...marked('>', Object.entries(seen?.headers ?? {})), ...marked('<', [...headers])].join(' ');
+}
+
+function marked(sign: string, headers: [string, unknown][]): string[] {
+  return headers
+    .flatMap(([name, value]) => (name.startsWith('t-') ? [`${sign}${name.slice(2)}=${String(value)}`] : []))
+    .toSorted();
+}
+
+describe('snippets', () => {
+  it.each(Object.entries(snippetCases))('respond as nginx does: %s', async (host, { requests }) => {
+    const found = await Promise.all(
+      Object.keys(requests).map(async (request) => [request, await outcome(host, request)]),
+    );
+    expect(Object.fromEntries(found)).toEqual(requests);
+  });
+
+  it.each([
+    ['apply to their own Ingress', 'shared', '/a', 'app /a <a=1'],
+    ['refuse by location on other Ingresses of the host', 'shared', '/b/secret', '403'],
+    ['refuse by condition on other Ingresses of the host', 'shared', '/b|User-Agent: Bot', '403'],
+    ['do not answer for another Ingress', 'shared', '/b/taken', 'other /b/taken'],
+    ['do not divert requests of another Ingress', 'shared', '/b/diverted', 'other /b/diverted'],
+    ['rewrite within their route', 'open', '/old/a', 'app /a'],
+    ['do not rewrite past the protection of another Ingress', 'open', '/old/admin/a', '404'],
+    ['close the paths for an unknown directive', 'unknown', '/', '503'],
+    ['do not skip address rules with break', 'break', '/', '403'],
+    ['have locations to which annotations do not apply', 'break', '/public', 'other /public'],
+    ['keep authentication', 'auth', '/|Key: good', '401'],
+    ['exchange headers with the authentication server', 'auth', '/|Token: good', 'app / >user=ann'],
+    ['admit requests without a forged identity', 'auth', '/health|T-User: eve', 'app /health'],
+    ['serve a location without authentication', 'auth', '/assets/a', 'other /assets/a'],
+    ['do not let dot segments leave that location', 'auth', '/assets/%2e%2e/a', '401'],
+    ['do not test a port that the client claims', 'port:443', '/', '403'],
+    ['escape variables in a body', 'page', '/mark|Text: "', 'app /"'],
+    ['choose another Service', 'switch', '/?w=1', 'other /?w=1'],
+    ['keep the Service otherwise', 'switch', '/', 'app /'],
+    ['are followed by rewrite-target', 'target', '/a/b', 'app /b'],
+    ['skip rewrite-target with break', 'target', '/a/keep', 'app /kept'],
+    ['of the ConfigMap apply to all Ingresses', 'switch', '/.git/config', '403'],
+  ])('%s', async (_, host, request, expected) => {
+    expect(await outcome(host, request)).toBe(expected);
+  });
+
+  it('add the location-snippet of the ConfigMap', async () => {
+    expect((await gateway.ask('shared', '/b')).headers.get('site')).toEqual(['1']);
+  });
+
+  it("change the backend's headers before they add their own", async () => {
+    const answer = await gateway.ask('cookies', '/', 'Key: good');
+    expect(summary(answer)).toBe('200 /app/a <gone=own');
+    expect(answer.headers.get('set-cookie')).toEqual(['a=1; Path=/app/; Secure; SameSite=Strict']);
+  });
+
+  it('compress a body after text substitution', async () => {
+    const headers = { Host: 'page', Text: 'new', 'Accept-Encoding': 'gzip' };
+    const response = await new Promise<IncomingMessage>((resolve) => {
+      send(`http://127.0.0.1:${gateway.http}/mark`, { headers, agent: false }, resolve);
+    });
+    expect(String(gunzipSync(await buffer(response)))).toContain('"/new"');
+  });
+
+  it('cache by their key', async () => {
+    await outcome('cache', '/|Team: a|T-N: 1');
+    expect(await outcome('cache', '/|Team: a|T-N: 2')).toBe('app / >n=1 <c=HIT');
+    expect(await outcome('cache', '/|Team: b|T-N: 3')).toBe('app / >n=3 <c=MISS');
+  });
+});

@@ -1,0 +1,325 @@
+// Chromium clicks through every view of the console, with 0, 10 and 10,000 objects. EASEGRESS_SCREENSHOTS names a
+// folder that gets a screenshot of each view.
+
+import path from 'node:path';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import {
+  accessibilityFaults,
+  launchChromium,
+  openConsole,
+  type OpenedConsole,
+} from '#test/support/clients/console-browser.ts';
+import { manyRoutes, startConsoleShop, type ConsoleShop } from '#test/support/fixtures/console-shop.ts';
+import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
+import { reservePort } from '#test/support/ports.ts';
+
+let browser: Browser;
+beforeAll(async () => void (browser = await launchChromium()));
+afterAll(() => browser.close());
+
+const openTab = (page: Page, name: string) => page.getByRole('navigation').getByRole('link', { name }).click();
+const shows = (page: Page, text: string | RegExp) => expect.poll(() => page.locator('main').innerText()).toMatch(text);
+
+/** Runs axe and takes the screenshots. */
+async function inspect(page: Page, name: string, schemes: readonly ('light' | 'dark')[] = ['light']): Promise<void> {
+  const folder = process.env['EASEGRESS_SCREENSHOTS'];
+  for (const colorScheme of schemes) {
+    await page.emulateMedia({ colorScheme });
+    await page.locator(`html[data-theme=${colorScheme}]`).waitFor();
+    if (folder !== undefined) {
+      await page.screenshot({ path: path.join(folder, `${name}-${colorScheme}.png`), fullPage: true });
+    }
+    expect.soft(await accessibilityFaults(page), `${name}, ${colorScheme}`).toEqual([]);
+    expect.soft(await page.evaluate('document.documentElement.scrollWidth <= innerWidth'), `${name} fits`).toBe(true);
+  }
+}
+
+test('without objects, every view says what to do next', async () => {
+  await using opened = await openConsole(browser, {});
+  const { page, link, faults } = opened;
+  expect(page.url()).not.toContain('code=');
+  for (const [tab, text] of [
+    ['Traffic', 'Save this as hello.yaml'],
+    ['Routes', 'There are no routes yet'],
+    ['Objects', 'There are no objects yet'],
+    ['Why', 'Enter a URL'],
+    ['Failures', 'No request has failed'],
+    ['Requests', 'Waiting for requests'],
+    ['Proxies', 'current'],
+    ['Certificates', 'There are no certificates yet'],
+  ] as const) {
+    await openTab(page, tab);
+    await shows(page, text);
+    await inspect(page, `0-${tab}`);
+  }
+
+  await using stranger = await browser.newPage();
+  await stranger.goto(link);
+  await shows(stranger, 'This link was already used');
+  await inspect(stranger, '0-sign-in');
+  // The form for a cluster's token takes any token that the server accepts.
+  await stranger.route('**/api/session', async (asked) => {
+    const json = (await (await asked.fetch()).json()) as object;
+    await asked.fulfill({ json: { ...json, signIn: 'token' } });
+  });
+  await stranger.goto(new URL('/#/proxies', link).href);
+  const token = await page.evaluate<string>(`localStorage.getItem('easegress-token')`);
+  for (const [typed, text] of [
+    ['wrong', 'does not accept this token'],
+    [` Bearer ${token} `, 'The proxies that serve traffic'],
+  ] as const) {
+    await stranger.getByLabel('Token').fill(typed);
+    await stranger.keyboard.press('Enter');
+    await shows(stranger, text);
+  }
+  expect(await stranger.evaluate('[localStorage.length, sessionStorage.length]')).toEqual([0, 1]);
+
+  await page.goto('about:blank');
+  await page.goto(link);
+  await shows(page, 'There are no routes yet');
+
+  await opened.gateway.shutDown();
+  await shows(page, /The operator does not respond.*may be out of date/);
+  expect(faults).toEqual([]);
+});
+
+describe('with 10 objects', () => {
+  const both = ['light', 'dark'] as const;
+  let shop: ConsoleShop;
+  let opened: OpenedConsole;
+  let page: Page;
+  beforeAll(async () => {
+    shop = await startConsoleShop();
+    opened = await openConsole(browser, shop.files);
+    ({ page } = opened);
+    await vi.waitUntil(async () => (await shop.ask('/health')) === 200, { timeout: 30_000 });
+    for (let visits = 0; visits < 12; visits++) await shop.visit();
+  });
+  afterAll(async () => {
+    await opened[Symbol.asyncDispose]();
+    await shop[Symbol.asyncDispose]();
+    expect(opened.faults).toEqual([]);
+  });
+
+  test('the start page leads to the failing route, its pipeline and the flow', async () => {
+    await openTab(page, 'Traffic');
+    await shows(page, /shop\.example\/checkout\* of HTTPServer default\/shop: \d+% of .* fail with \d+, since/);
+    await shows(page, /Cause: Pipeline default\/checkout: .* 1 other server works/);
+    await shows(page, 'Percentiles');
+    await inspect(page, '10-traffic', both);
+    await page.getByRole('link', { name: 'Slow first' }).click();
+    await page.getByRole('link', { name: '5 min', exact: true }).click();
+    await page.waitForResponse(/graph\?window=5m.*order=latency/);
+    await page.locator('.problems').getByRole('link', { name: 'shop.example/checkout' }).first().click();
+    await shows(page, /^Route shop\.example\/checkout/);
+    await expect.poll(() => page.locator('.node.error').allInnerTexts()).toContainEqual(expect.stringMatching(/^127/));
+    expect(await page.locator('.graph').innerText()).not.toContain('catalog');
+    expect(await page.getByRole('link', { name: 'Draw more' }).count()).toBe(0);
+    await inspect(page, '10-route');
+    await page.locator('.node', { hasText: /^(default\/)?checkout$/ }).click();
+    await page.getByRole('link', { name: 'Watch its requests' }).click();
+    await expect.poll(() => shop.visit().then(() => page.locator('main').innerText())).toContain('/checkout');
+    await page.goBack();
+    await page.getByRole('link', { name: 'Pipeline default/checkout' }).click();
+    await shows(page, /On serverError, jumps to sorry/);
+    await inspect(page, '10-pipeline', both);
+  });
+
+  test('an object shows its finding with the remedy, and not its key', async () => {
+    await openTab(page, 'Objects');
+    await shows(page, '1–10 of 10');
+    await inspect(page, '10-objects', both);
+    await page.getByRole('link', { name: 'admin', exact: true }).click();
+    await shows(page, /report[^]*Remedy:/);
+    expect(await page.locator('pre').innerText()).not.toMatch(/keyBase64: .{80}/);
+    await inspect(page, '10-object', both);
+  });
+
+  test('"why" names the rules, and its address can be shared without credentials', async () => {
+    await openTab(page, 'Why');
+    await page.getByLabel('URL').fill(`shop.example:${shop.port}/search?q=tea`);
+    await page.getByLabel('Headers').fill('X-Canary: 1\nAuthorization: Bearer canary-secret');
+    await page.getByRole('button', { name: 'Explain' }).click();
+    await shows(page, /No\s+\S*.*\/checkout[^]*Takes it\s+.*\/search/);
+    expect(page.url()).not.toContain('canary-secret');
+    await page.reload();
+    await shows(page, /Takes it\s+.*\/search/);
+    expect(await page.getByLabel('Headers').inputValue()).toBe('X-Canary: 1');
+    await inspect(page, '10-why', both);
+  });
+
+  test('a failure names its layer and leads to its explanation', async () => {
+    await openTab(page, 'Failures');
+    await shows(page, /\/checkout\s+upstream/);
+    await inspect(page, '10-failures', both);
+    await page.getByRole('button', { name: '/checkout' }).first().click();
+    await inspect(page, '10-failure');
+    await page.getByRole('link', { name: 'Explain this request' }).click();
+    await shows(page, /Takes it\s+.*\/checkout/);
+  });
+
+  test('the live sample follows its filter, and explains an invalid filter', async () => {
+    await openTab(page, 'Requests');
+    const apply = async (filter: string): Promise<void> => {
+      await page.getByLabel('Filter expression').fill(filter);
+      await page.keyboard.press('Enter');
+    };
+    await apply('staus == 200');
+    await page.locator('.notice.error', { hasText: 'staus' }).waitFor();
+    await apply('path == /search*');
+    await expect.poll(() => shop.visit().then(() => page.locator('tbody tr').count())).toBeGreaterThan(2);
+    expect(await page.locator('tbody').innerText()).not.toMatch(/products|tea/);
+    await page.getByText('Fields and examples').click();
+    await inspect(page, '10-requests', both);
+  });
+
+  test('proxies show their version, and certificates their remaining days', async () => {
+    await openTab(page, 'Proxies');
+    await shows(page, /current.*\d+\.\d+\.\d+/s);
+    await inspect(page, '10-proxies', ['dark']);
+    await openTab(page, 'Certificates');
+    await shows(page, /1[12] days\s+admin\.shop\.example/);
+    await inspect(page, '10-certificates', both);
+  });
+
+  test('a route can be found and opened with the keyboard alone', async () => {
+    await openTab(page, 'Proxies');
+    await page.keyboard.press('?');
+    await page.getByRole('dialog').waitFor();
+    await page.keyboard.press('Escape');
+    await page.keyboard.type('gr');
+    await shows(page, '1–7 of 7');
+    await inspect(page, '10-routes', both);
+    await page.keyboard.type('/PRODUCTS');
+    await shows(page, '1–1 of 1');
+    await page.keyboard.press('ArrowDown');
+    await page.keyboard.press('Enter');
+    await shows(page, /^Route shop\.example\/products/);
+    await page.goBack();
+    await shows(page, '1–1 of 1');
+  });
+
+  test('the page fits a phone', async () => {
+    await page.setViewportSize({ width: 390, height: 800 });
+    await openTab(page, 'Traffic');
+    await shows(page, 'Percentiles');
+    await inspect(page, '10-phone');
+    await page.setViewportSize({ width: 1440, height: 900 });
+  });
+});
+
+test('markup in objects, file names and requests stays text', async () => {
+  const markup = '<img/src=x/onerror=alert(1)>';
+  const port = await reservePort();
+  const filters = [{ name: '__proto__', kind: 'Mock', rules: [{ match: {}, code: 500, body: markup }] }];
+  const paths = [{ pathRegexp: `${markup}|${'long'.repeat(100)}|.`, backend: 'page' }, route('/other', markup)];
+  await using opened = await openConsole(browser, {
+    'site.yaml': manifest(
+      server('site', port, paths),
+      pipeline('page', filters),
+      object('Pipeline', 'bad', { [markup]: 1 }),
+    ),
+    '<img src=x onerror=alert(1)>.yaml': '[',
+  });
+  const { page } = opened;
+  const ask = () =>
+    fetch(`http://127.0.0.1:${port}/`, { headers: { 'user-agent': markup } }).then(
+      ({ status }) => status,
+      () => 0,
+    );
+  await expect.poll(ask).toBe(500);
+  const staysText = async (name: string): Promise<void> => {
+    await shows(page, markup);
+    expect(await page.locator('main img').count()).toBe(0);
+    await inspect(page, `markup-${name}`);
+  };
+  for (const tab of ['Traffic', 'Routes', 'Objects']) {
+    await openTab(page, tab);
+    await staysText(tab);
+  }
+  await page.getByRole('link', { name: 'page', exact: true }).click();
+  await shows(page, /Flow of[^]*__proto__/);
+  await staysText('object');
+  await openTab(page, 'Failures');
+  await page.getByRole('button', { name: 'GET' }).first().click();
+  await staysText('failure');
+  await page.getByRole('link', { name: 'Explain this request' }).click();
+  await shows(page, 'Takes it');
+  await staysText('why');
+  expect(opened.faults).toEqual([]);
+});
+
+test('a mesh and an MQTT broker get their own views', async () => {
+  const port = await reservePort();
+  await using opened = await openConsole(browser, {
+    'all.yaml': manifest(
+      object('ServiceMesh', 'shop', { services: [{ name: 'orders' }, { name: 'stock' }] }),
+      object('MQTTProxy', 'devices', { port, anonymous: true }),
+    ),
+  });
+  const { page } = opened;
+  await openTab(page, 'Mesh');
+  await shows(page, /no sidecar\s+default\/orders\s+ServiceMesh default\/shop/);
+  await inspect(page, 'mesh');
+  await openTab(page, 'MQTT');
+  await shows(page, new RegExp(`serving\\s+MQTTProxy default/devices\\s+:${port}[^]*connections 0`));
+  await inspect(page, 'mqtt');
+  expect(opened.faults).toEqual([]);
+});
+
+test('below a path prefix, the page works with a trailing slash, and asks for the slash if it is missing', async () => {
+  await using opened = await openConsole(browser, {});
+  const { page, link } = opened;
+  const { origin } = new URL(link);
+  // Acts like a route with a prefix: it strips the prefix, and forwards no other requests.
+  await page.route('**/*', async (asked) => {
+    const url = asked.request().url();
+    const inner = url.replace(/\/ops\/?/, '/');
+    await asked.fulfill(inner === url ? { status: 404 } : { response: await asked.fetch({ url: inner }) });
+  });
+  await page.goto(`${origin}/ops`);
+  expect(await page.locator('body').innerText()).toContain('end the path with a slash');
+  await page.goto(`${origin}/ops/`);
+  await shows(page, 'There are no routes yet');
+  expect(await page.locator('body').innerText()).not.toContain('with a slash');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+});
+
+test('with 10,000 objects and routes, every view stays small', { timeout: 300_000 }, async () => {
+  const port = await reservePort();
+  await using opened = await openConsole(browser, manyRoutes(port));
+  const { page } = opened;
+  const ask = (target: string) =>
+    fetch(`http://127.0.0.1:${port}${target}`).then(
+      ({ status }) => status,
+      () => 0,
+    );
+  await expect.poll(() => ask('/item-77/'), { timeout: 120_000 }).toBe(200);
+  await ask('/missing');
+  await shows(page, /\/item-77\/[^]*9,980 more routes are not drawn/);
+  await inspect(page, '10000-Traffic');
+
+  for (const [tab, text] of [
+    ['Objects', '1–50 of 10,000'],
+    ['Why', 'Enter a URL'],
+    ['Failures', '/missing'],
+    ['Requests', 'Waiting for requests'],
+    ['Proxies', 'current'],
+    ['Certificates', 'There are no certificates yet'],
+    ['Routes', '1–50 of 10,000'],
+  ] as const) {
+    await openTab(page, tab);
+    await shows(page, text);
+  }
+  await page.getByRole('link', { name: 'Next' }).click();
+  await shows(page, '51–100 of 10,000');
+  await inspect(page, '10000-Routes');
+  await page.getByRole('searchbox').fill('/item-7001/');
+  await shows(page, '1–1 of 1');
+  await page.getByRole('link', { name: 'Explain' }).click();
+  await shows(page, /Takes it\s+.*\/item-7001\//);
+  await page.getByRole('link', { name: 'site-70' }).first().click();
+  await shows(page, /^HTTPServer default\/site-70[^]*\/item-7099\//);
+  expect(opened.faults).toEqual([]);
+});

@@ -1,0 +1,8 @@
+// Runs the driver contract at full size against a real etcd and a real ZooKeeper.
+
+import { registryContract } from '#test/support/servers/registries/contract.ts';
+import { startEtcd } from '#test/support/servers/registries/etcd-server.ts';
+import { startZooKeeper } from '#test/support/servers/registries/zookeeper-server.ts';
+
+registryContract('etcd', { start: startEtcd, isFullSize: true });
+registryContract('ZooKeeper', { start: startZooKeeper, isFullSize: true });

@@ -1,0 +1,148 @@
+// The Gateway API's own conformance suite (hack/cluster/gateway-suite.sh), against a second release that has
+// `gatewayAPI.enabled`. The suite tests every feature that the GatewayClass lists in its status, with its default timeouts.
+// Its report and its output are saved in `.reports/`.
+
+import { execFile } from 'node:child_process';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { load } from 'js-yaml';
+import { importImages, makeImage } from '#hack/cluster/images.ts';
+import { build } from '#proxy/common/process/build.ts';
+import { clusterPrograms } from '#test/support/kubernetes/api-server.ts';
+import { chartFolder } from '#test/support/kubernetes/chart.ts';
+import { command } from '#test/support/kubernetes/cluster.ts';
+
+const run = promisify(execFile);
+const root = join(import.meta.dirname, '../../..');
+const reportFile = join(root, '.reports', 'gateway-api.yaml');
+const outputFile = join(root, '.reports', 'gateway-api.log');
+const namespace = 'gateway-api';
+const minutes = 60_000;
+
+const chartValues = [
+  'className=suite',
+  'crds.install=false',
+  'webhook.enabled=false',
+  'gatewayAPI.enabled=true',
+  'gatewayAPI.separate.enabled=true',
+  'gatewayAPI.service.type=ClusterIP',
+  'gatewayAPI.addresses={10.10.1.240/29}',
+];
+
+const wholeRun = [
+  '-conformance-profiles=GATEWAY-HTTP,GATEWAY-GRPC',
+  '-usable-address=10.10.1.240',
+  '-unusable-address=10.10.1.239',
+  `-report-output=${reportFile}`,
+  '-organization=megaease',
+  '-project=easegress',
+  '-url=https://github.com/easegress-io/easegress',
+  '-contact=https://github.com/easegress-io/easegress/issues',
+  `-version=${build}`,
+  '-cleanup-base-resources=false',
+];
+
+// Versions 1.6.0 and 1.6.1 count this case as core. Version 1.6.3 only runs it with a feature whose other case needs a Service
+// in the Gateway's namespace, so it runs on its own.
+const parametersRun = ['-run-test=GatewayInvalidParametersRef', '-supported-features=Gateway,GatewayInfrastructure'];
+
+interface Results {
+  readonly result: string;
+  readonly statistics: { readonly Passed: number; readonly Failed: number; readonly Skipped: number };
+  readonly supportedFeatures?: readonly string[];
+}
+
+let output = '';
+let parametersOutput = '';
+let profiles: readonly { readonly name: string; readonly core: Results; readonly extended?: Results }[] = [];
+
+beforeAll(async () => {
+  const suite = (await run(join(root, 'hack', 'cluster', 'gateway-suite.sh'))).stdout.trim();
+  await importTestImages(suite);
+  // Retries are only in the experimental channel.
+  await command('kubectl', ['apply', '--server-side', '-k', join(suite, 'crds', 'experimental')]);
+  const values = `--set=${chartValues.join(',')}`;
+  await command('helm', ['install', 'suite', chartFolder, '-n', namespace, '--create-namespace', '--wait', values]);
+  // The suite reads the features from the status once, at its start.
+  await command('kubectl', ['wait', '--for=condition=Accepted', 'gatewayclass/suite-separate', '--timeout=60s']);
+  await mkdir(join(root, '.reports'), { recursive: true });
+  await rm(reportFile, { force: true });
+  output = await runSuite(join(suite, 'conformance'), wholeRun);
+  parametersOutput = await runSuite(join(suite, 'conformance'), parametersRun);
+  await writeFile(outputFile, output + parametersOutput);
+  const report = await readFile(reportFile, 'utf8').catch((cause: unknown) => {
+    throw new Error(`the suite wrote no report; see ${outputFile}`, { cause });
+  });
+  console.log(report);
+  ({ profiles } = load(report) as { profiles: typeof profiles });
+}, 25 * minutes);
+
+afterAll(async () => {
+  await command('helm', ['uninstall', 'suite', '-n', namespace, '--ignore-not-found']);
+  await command('kubectl', ['delete', 'namespace', namespace, '--ignore-not-found', '--wait=false']);
+});
+
+/** Imports the images under the names that the suite's manifests use. */
+async function importTestImages(suite: string): Promise<void> {
+  const echo = join(suite, 'echo-basic');
+  const programs = {
+    'gateway-api/echo-basic:v1.5.1': echo,
+    'gateway-api/echo-basic:v1.6.0-dev.2': echo,
+    'gateway-api/echo-basic:v1.6.0-dev.3': echo,
+    // Only tests of UDPRoutes use it, but the suite waits for all of its Pods.
+    'coredns/coredns:v1.12.2': join(await clusterPrograms('coredns'), 'coredns'),
+  };
+  const dir = await mkdtemp(join(tmpdir(), 'easegress-gateway-api-'));
+  try {
+    for (const [name, program] of Object.entries(programs)) {
+      const archive = join(dir, 'image.tar');
+      await makeImage(archive, `registry.k8s.io/${name}`, { files: { '/app': program }, entry: ['/app'] });
+      await importImages([archive]);
+    }
+  } finally {
+    await rm(dir, { recursive: true, force: true });
+  }
+}
+
+/** The exit code is 1 if any case fails. The tests below show which. */
+function runSuite(program: string, further: readonly string[]): Promise<string> {
+  const flags = [
+    '-test.run=^TestConformance$',
+    '-test.v',
+    '-test.parallel=8',
+    '-test.timeout=20m',
+    `-kubeconfig=${inject('cluster').kubeconfig}`,
+    '-gateway-class=suite-separate',
+    ...further,
+  ];
+  return new Promise((resolve) => {
+    execFile(program, flags, { maxBuffer: 2 ** 28 }, (_, stdout, stderr) => resolve(stdout + stderr));
+  });
+}
+
+describe("the Gateway API's conformance suite", () => {
+  it.each([
+    ['GATEWAY-HTTP', 36],
+    ['GATEWAY-GRPC', 14],
+  ])('passes the core of %s, %i cases', (profile, count) => {
+    const { core } = profiles.find(({ name }) => name === profile) ?? {};
+    expect(core).toEqual({ result: 'success', statistics: { Passed: count, Failed: 0, Skipped: 0 } });
+  });
+
+  it('passes GatewayInvalidParametersRef', () => {
+    expect(/--- (\w+): TestConformance\/GatewayInvalidParametersRef /.exec(parametersOutput)?.[1]).toBe('PASS');
+  });
+
+  it('passes the cases of at least 30 extended features', () => {
+    const { extended } = profiles.find(({ name }) => name === 'GATEWAY-HTTP') ?? {};
+    expect(extended).toMatchObject({ result: 'success', statistics: { Failed: 0, Skipped: 0 } });
+    expect(extended?.supportedFeatures?.length).toBeGreaterThanOrEqual(30);
+  });
+
+  it('has no case that fails', () => {
+    expect([output.match(/--- FAIL: \S+/g), /^PASS$/m.test(output)]).toEqual([null, true]);
+  });
+});

@@ -1,0 +1,97 @@
+// The image of operator and proxy, as stored on the node and as a Pod sees it.
+
+import { execFile } from 'node:child_process';
+import { mkdtemp, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { command } from '#test/support/kubernetes/cluster.ts';
+
+const run = promisify(execFile);
+const root = join(import.meta.dirname, '../../..');
+let dir = '';
+let archive = '';
+
+beforeAll(async () => {
+  dir = await mkdtemp(join(tmpdir(), 'easegress-image-'));
+  archive = join(dir, 'image.tar');
+  await run('ctr', ['--namespace', 'k8s.io', 'images', 'export', archive, inject('cluster').image]);
+});
+
+afterAll(() => rm(dir, { recursive: true, force: true }));
+
+interface Manifest {
+  readonly Config: string;
+  readonly Layers: readonly string[];
+}
+
+interface Config {
+  readonly os: string;
+  readonly config: { readonly User: string; readonly Entrypoint: readonly string[] };
+}
+
+async function member(name: string): Promise<string> {
+  return (await run('tar', ['-xOf', archive, name], { maxBuffer: 1024 * 1024 })).stdout;
+}
+
+/** The lines of `tar -tv` for all layers. */
+async function files(): Promise<string[]> {
+  const manifests: Manifest[] = JSON.parse(await member('manifest.json'));
+  const lists = (manifests[0]?.Layers ?? []).map(
+    async (layer) => (await run('bash', ['-c', `tar -xOf "$1" "$2" | tar -tvf -`, 'bash', archive, layer])).stdout,
+  );
+  return (await Promise.all(lists)).join('').trim().split('\n');
+}
+
+describe('the image', () => {
+  it('runs the command as a non-root user', async () => {
+    const manifests: Manifest[] = JSON.parse(await member('manifest.json'));
+    const config: Config = JSON.parse(await member(manifests[0]?.Config ?? ''));
+    expect(config).toMatchObject({ os: 'linux', config: { User: '65532:65532', Entrypoint: ['/usr/bin/easegress'] } });
+  });
+
+  it('is at most 180 MB, and is writable only by root', async () => {
+    expect((await stat(archive)).size).toBeLessThan(180_000_000);
+    const loose = (await files()).filter((line) => /^-.{7}w|^-.*[sS]/.test(line.slice(0, 10)));
+    expect(loose).toEqual([]);
+  });
+
+  it('contains Node, its libraries and the bundle, but no shell and no other program', async () => {
+    const paths = (await files()).filter((line) => line.startsWith('-')).map((line) => line.replace(/^.* \.\//, '/'));
+    const expected = [
+      /^\/usr\/bin\/(node|easegress)$/,
+      /^\/lib(64)?\/.*\.so\.\d+$/,
+      /^\/usr\/lib\/easegress\/(easegress|cli|filter|chunks\/[\w-]+)\.js$/,
+      /^\/usr\/lib\/easegress\/package\.json$/,
+      /^\/usr\/share\/easegress\/(sbom\.spdx\.json|LICENSE|LICENSES\.txt)$/,
+      /^\/etc\/(passwd|group|nsswitch\.conf)$/,
+    ];
+    expect(paths.filter((path) => !expected.some((pattern) => pattern.test(path)))).toEqual([]);
+    expect(paths).toContain('/usr/bin/node');
+  });
+
+  it('is reproducible', async () => {
+    const twice = ['one.tar', 'two.tar'].map((name) => join(dir, name));
+    const [one = '', two = ''] = twice;
+    const dist = join(dir, 'dist');
+    await run(process.execPath, [join(root, 'hack/build/bundle.ts'), dist]);
+    for (const path of twice)
+      await run(join(root, 'hack', 'image', 'image.sh'), [path, 'easegress.test/twice:1', dist]);
+    await run('cmp', [one, two]);
+  });
+
+  it('contains a software bill of materials', async () => {
+    const { image, namespace } = inject('cluster');
+    const script = 'process.stdout.write(require("node:fs").readFileSync("/usr/share/easegress/sbom.spdx.json"))';
+    const kubectl = (line: string, ...more: string[]): Promise<string> =>
+      command('kubectl', ['--namespace', namespace, ...line.split(' '), ...more]);
+    await kubectl(`run bill --restart=Never --image=${image} --command -- /usr/bin/node -e`, script);
+    // Attached to a Pod that ends at once, kubectl may print nothing.
+    await kubectl('wait pod/bill --for=jsonpath={.status.phase}=Succeeded --timeout=60s');
+    const bill = await kubectl('logs bill');
+    await kubectl('delete pod bill --now');
+    const { packages }: { packages: { name: string }[] } = JSON.parse(bill);
+    expect(packages.map(({ name }) => name)).toEqual(expect.arrayContaining(['easegress', 'node', 'zod', 'libc6']));
+  });
+});

@@ -1,8 +1,0 @@
-// Runs the driver contract at full size against a real etcd and a real ZooKeeper.
-
-import { registryContract } from '#test/support/registries/contract.ts';
-import { startEtcd } from '#test/support/registries/etcd-server.ts';
-import { startZooKeeper } from '#test/support/registries/zookeeper-server.ts';
-
-registryContract('etcd', { start: startEtcd, isFullSize: true });
-registryContract('ZooKeeper', { start: startZooKeeper, isFullSize: true });

@@ -1,5 +1,0 @@
-// Gives the proxy's router to an operator that is started without the command, as `operator/cli.ts` does.
-
-import type { LoadRouter } from '#operator/commands/explain/request.ts';
-
-export const loadRouter: LoadRouter = async () => (await import('#proxy/data-plane/explain.ts')).explain;
