@@ -9,8 +9,8 @@ const retry = process.env['CI'] === 'true' ? 1 : 0;
 
 // Tests wait for events or states, and timeouts only catch hangs. Each timeout is therefore far above what a busy
 // machine needs, since a timeout caused by load says nothing about the code.
-const patience = { testTimeout: 60_000, hookTimeout: 60_000, expect: { poll: { timeout: 30_000 } } };
-const longPatience = { ...patience, testTimeout: 120_000, hookTimeout: 120_000 };
+const timeouts = { testTimeout: 60_000, hookTimeout: 60_000, expect: { poll: { timeout: 30_000 } } };
+const longTimeouts = { ...timeouts, testTimeout: 120_000, hookTimeout: 120_000 };
 
 // Gateways that tests start as processes load the same modules each time, and compiling them takes half of their
 // startup time.
@@ -48,7 +48,7 @@ const bundled = 'test/support/command.ts';
 
 // There are more workers than cores, because they mostly wait. Projects with a different number of workers run
 // separately.
-const slowOptions = { ...shared, ...longPatience, globalSetup: [bundled], maxWorkers: 4, sequence: { groupOrder: 1 } };
+const slowOptions = { ...shared, ...longTimeouts, globalSetup: [bundled], maxWorkers: 4, sequence: { groupOrder: 1 } };
 
 export default defineConfig({
   test: {
@@ -61,7 +61,7 @@ export default defineConfig({
           include: unit,
           exclude: [slow, ...isolated],
           isolate: false,
-          ...patience,
+          ...timeouts,
           maxWorkers: fastWorkers,
         },
       },
@@ -72,11 +72,11 @@ export default defineConfig({
           include: integration,
           exclude: [slow, ...isolated],
           isolate: false,
-          ...longPatience,
+          ...longTimeouts,
           maxWorkers: fastWorkers,
         },
       },
-      { test: { name: 'isolated', ...shared, include: isolated, ...longPatience, maxWorkers: fastWorkers } },
+      { test: { name: 'isolated', ...shared, include: isolated, ...longTimeouts, maxWorkers: fastWorkers } },
       { test: { name: 'slow', ...slowOptions, include: slowOnes, exclude: slowIsolated, isolate: false } },
       { test: { name: 'slow-isolated', ...slowOptions, include: slowIsolated } },
       // These need third-party programs, so only `.ci/run --all` runs them.
@@ -85,8 +85,8 @@ export default defineConfig({
           name,
           ...shared,
           globalSetup: [bundled],
-          include: [`test/${name}/**/*.test.ts`],
-          ...longPatience,
+          include: [`test/interop/${name}/**/*.test.ts`],
+          ...longTimeouts,
           maxWorkers: 2,
         },
       })),
@@ -96,7 +96,7 @@ export default defineConfig({
           ...shared,
           include: ['test/kubernetes/chart/**/*.test.ts'],
           isolate: false,
-          ...patience,
+          ...timeouts,
           maxWorkers: 2,
         },
       },
@@ -107,7 +107,7 @@ export default defineConfig({
           globalSetup: [bundled, 'test/kubernetes/apiserver/global-setup.ts'],
           isolate: false,
           include: ['test/kubernetes/apiserver/**/*.test.ts'],
-          ...longPatience,
+          ...longTimeouts,
           // Some tests start an API server and five gateway processes.
           testTimeout: 300_000,
           maxWorkers: 3,
@@ -120,7 +120,7 @@ export default defineConfig({
           retry,
           globalSetup: ['test/kubernetes/cluster/global-setup.ts'],
           include: ['test/kubernetes/cluster/**/*.test.ts'],
-          ...patience,
+          ...timeouts,
           // Longer than several waits of a minute, so that a failure names the wait that ran out.
           testTimeout: 300_000,
           hookTimeout: 300_000,

@@ -27,8 +27,7 @@ const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclud
 })
   .split('\n')
   // A file that was just removed is still in the index.
-  .filter((file) => existsSync(path.join(root, file)) && file !== '')
-  .filter((file) => !file.startsWith('hack/check/guards/fixtures/'));
+  .filter((file) => existsSync(path.join(root, file)) && file !== '');
 const crossings = checkTree(root, files);
 results.push({ name: 'boundaries', code: crossings.length === 0 ? 0 : 1, output: crossings.join('\n'), seconds: 0 });
 

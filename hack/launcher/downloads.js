@@ -87,7 +87,7 @@ export function builtBundle(root) {
     fs.writeFileSync(path.join(work, 'package-lock.json'), lock);
     fs.writeFileSync(path.join(work, 'package.json'), JSON.stringify({ ...own, scripts: {}, devDependencies }));
     npm(work, 'ci', '--include=dev', '--include=optional', '--no-audit', '--no-fund');
-    run(work, process.execPath, path.join('hack', 'bundle.ts'));
+    run(work, process.execPath, path.join('hack', 'build', 'bundle.ts'));
     // The cache may be on another file system.
     const staged = `${dist}.${process.pid}`;
     fs.cpSync(path.join(work, 'dist'), staged, { recursive: true });

@@ -3,58 +3,76 @@
 
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import type { Room } from './room.ts';
-import { impure, rooms } from './table.ts';
+import {
+  impure,
+  joinBothHalves,
+  levels,
+  packages,
+  plugins,
+  pluginUsers,
+  pure,
+  pureModules,
+  sharedDialect,
+  sharedWithOperator,
+} from './table.ts';
 
 const importPattern = /^(?:import|export)\b[^'";]*?from '([^']+)'|^import '([^']+)'|\bimport\('([^']+)'\)/gms;
 
-function roomOf(file: string): [name: string, room: Room] | null {
-  let best: [string, Room] | null = null;
-  for (const [name, room] of Object.entries(rooms)) {
-    const inside = file === name || file.startsWith(`${name}/`);
-    if (inside && (best === null || name.length > best[0].length)) best = [name, room];
-  }
-  return best;
-}
-
 /** Findings for one file, as `file: message`. `file` is relative to the root with forward slashes. */
 export function checkFile(file: string, text: string): string[] {
-  if (file.endsWith('.test.ts')) return [];
-  const found = roomOf(file);
-  if (found === null) return [`${file}: belongs to no room of hack/check/boundaries/table.ts`];
-  const [name, room] = found;
+  if (file.endsWith('.test.ts') || isIn(file, ['test', 'hack', 'vitest.config.ts'])) return [];
+  if (levelOf(file) === undefined && !isIn(file, ['config/samples']))
+    return [`${file}: has no level in hack/check/boundaries/table.ts`];
   const findings = [...text.matchAll(importPattern)].flatMap((match) => {
     const target = match[1] ?? match[2] ?? match[3] ?? '';
-    const problem = checkImport(file, name, room, target);
+    const problem = /^[.#]/.test(target) ? checkSource(file, resolve(file, target)) : checkPackage(file, target);
     return problem === null ? [] : [`${file}: ${problem}`];
   });
-  if (room.pure === true) {
+  if (pure.test(file)) {
     const code = text.replaceAll(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '').replaceAll(/'(?:[^'\\\n]|\\.)*'/g, "''");
     for (const [pattern, why] of impure) {
-      if (pattern.test(code)) findings.push(`${file}: ${name} is pure, ${pattern.source} would bring in ${why}`);
+      if (pattern.test(code)) findings.push(`${file}: is pure, ${pattern.source} would bring in ${why}`);
     }
   }
   return findings;
 }
 
-function checkImport(file: string, name: string, room: Room, target: string): string | null {
-  if (target.startsWith('node:')) return room.pure === true ? `${name} is pure, it may not import ${target}` : null;
-  if (!target.startsWith('.') && !target.startsWith('#')) {
-    const parts = target.split('/');
-    const bare = target.startsWith('@') ? parts.slice(0, 2).join('/') : (parts[0] ?? '');
-    const allowed = room.packages ?? [];
-    return allowed.includes('*') || allowed.includes(bare) ? null : `${name} may not import the package ${bare}`;
+function checkPackage(file: string, target: string): string | null {
+  if (target.startsWith('node:'))
+    return pure.test(file) && !pureModules.includes(target) ? `is pure, it may not import ${target}` : null;
+  const name = prefix(target, target.startsWith('@') ? 2 : 1);
+  return isIn(file, packages[name] ?? []) ? null : `may not import the package ${name}`;
+}
+
+function checkSource(file: string, target: string): string | null {
+  if (target.endsWith('.test.ts')) return `imports a test, ${target}`;
+  if (target === 'package.json') return null;
+  const refused = (why: string): string => `may not import ${target}: ${why}`;
+  if (prefix(file, 1) !== prefix(target, 1)) {
+    const isShared = isIn(target, sharedWithOperator) || (isIn(target, ['proxy']) && isIn(file, joinBothHalves));
+    return isIn(file, ['operator']) && isShared ? null : refused('it is outside of this half');
   }
-  const resolved = resolve(file, target);
-  if (resolved.endsWith('.test.ts')) return `imports a test, ${resolved}`;
-  const filterFolder = /^proxy\/filters\/([^/]+)\//.exec(file)?.[1];
-  const otherFolder = /^proxy\/filters\/([^/]+)\//.exec(resolved)?.[1];
-  if (filterFolder !== undefined && otherFolder !== undefined && filterFolder !== otherFolder) {
-    return `a filter may not import another filter (${resolved})`;
+  if (prefix(file, 2) === prefix(target, 2)) {
+    // The lists at the top of these folders import the subfolders.
+    const isList = file.split('/').length === 3;
+    const isOther = isIn(file, plugins) && !isList && prefix(file, 3) !== prefix(target, 3);
+    return isOther && !isIn(target, [sharedDialect]) ? refused('plugins do not import each other') : null;
   }
-  const own = resolved === name || resolved.startsWith(`${name}/`) || path.posix.dirname(resolved) === name;
-  const allowed = room.rooms.some((other) => resolved === other || resolved.startsWith(`${other}/`));
-  return own || allowed ? null : `${name} may not import ${resolved}`;
+  if ((levelOf(target) ?? Infinity) >= (levelOf(file) ?? 0)) return refused('its level is not lower');
+  const isPlugin = /^\w+\/(?:dialects|features)\//.test(target);
+  return isPlugin && !isIn(file, [...plugins, ...pluginUsers]) ? refused('the core knows no dialect or feature') : null;
+}
+
+function levelOf(file: string): number | undefined {
+  return levels[prefix(file, 2)];
+}
+
+function prefix(file: string, depth: number): string {
+  return file.split('/').slice(0, depth).join('/');
+}
+
+function isIn(file: string, places: readonly string[]): boolean {
+  return places.some((place) => file === place || file.startsWith(`${place}/`));
 }
 
 export function checkTree(root: string, files: readonly string[]): string[] {

@@ -1,23 +1,102 @@
-// Import rules, one row per room. A file's room is its longest path prefix that has a row. Unlisted imports are
-// refused. `node:` packages are allowed unless a row sets `pure`. Tests may import anything.
+// The import rules of the source. docs/architecture.md shows the same tree. Tests and hack/ may import anything.
 
-import { operatorRooms } from './operator-rooms.ts';
-import { proxyRooms } from './proxy-rooms.ts';
-import type { Room } from './room.ts';
+/** A folder or file may only import those with a lower level, and itself. */
+export const levels: Readonly<Record<string, number>> = {
+  'operator/cli.ts': 10,
+  'operator/commands': 9,
+  'operator/main.ts': 8.5,
+  'operator/startup': 8,
+  'operator/features': 7,
+  'operator/dialects': 6,
+  'operator/extension.ts': 5.5,
+  'operator/admin': 5,
+  'operator/control': 4,
+  'operator/fleet': 3,
+  'operator/compile': 2,
+  'operator/kubernetes': 2,
+  'operator/resources': 1,
 
-export const rooms: Readonly<Record<string, Room>> = {
-  ...proxyRooms,
-  ...operatorRooms,
-  // Filters as users write them.
-  'config/samples': { rooms: [], packages: ['easegress'] },
-  hack: { rooms: ['operator', 'proxy', 'test', 'hack'], packages: ['*'] },
-  test: { rooms: ['operator', 'proxy', 'test', 'hack'], packages: ['*'] },
-  'vitest.config.ts': { rooms: ['test/support'], packages: ['vitest'] },
+  'proxy/main.ts': 9,
+  'proxy/thread.ts': 9,
+  'proxy/features': 8,
+  'proxy/runtime': 7,
+  'proxy/settings.ts': 6.5,
+  'proxy/filters': 6,
+  'proxy/toolkit': 5,
+  'proxy/telemetry': 5,
+  'proxy/pipeline': 4,
+  'proxy/listeners': 3,
+  'proxy/router': 3,
+  'proxy/upstream': 3,
+  'proxy/protocols': 2,
+  'proxy/common': 1,
 };
 
-/** Identifiers that a pure room may not use, each with the impurity that it would introduce. */
+/** The subfolders of these never import each other. */
+export const plugins = ['operator/dialects', 'operator/features', 'proxy/features', 'proxy/filters'];
+
+/** Other dialects may import it, because it keeps the host tables. */
+export const sharedDialect = 'operator/dialects/ingress';
+
+/** Besides the plugins themselves, only these may import dialects and features. */
+export const pluginUsers = [
+  'operator/startup/extensions.ts',
+  'operator/commands',
+  'operator/cli.ts',
+  'proxy/main.ts',
+  'proxy/thread.ts',
+];
+
+/** What the operator may import of the proxy. */
+export const sharedWithOperator = ['proxy/common', 'proxy/filters/schemas.ts'];
+
+/** These start both halves, so they may import all of the proxy. */
+export const joinBothHalves = ['operator/cli.ts', 'operator/commands/run'];
+
+/** Where each package may be imported. */
+export const packages: Readonly<Record<string, readonly string[]>> = {
+  '@babel/parser': ['operator/features/functions/resources/code.ts'],
+  '@dagrejs/dagre': ['operator/admin/console/page'],
+  '@opentelemetry/api': ['proxy/telemetry'],
+  '@opentelemetry/otlp-transformer': ['proxy/telemetry'],
+  '@opentelemetry/resources': ['proxy/telemetry'],
+  '@opentelemetry/sdk-trace': ['proxy/telemetry'],
+  '@platformatic/kafka': ['proxy/toolkit/kafka'],
+  bcryptjs: ['proxy/toolkit/credentials/passwords'],
+  croner: ['operator/features/functions/resources/cron-schedule.ts'],
+  easegress: ['config/samples', 'operator/commands/new'],
+  esbuild: ['operator/admin/console/page-build.ts'],
+  fastify: ['operator/admin/api', 'operator/control/admission', 'proxy/common/process'],
+  ioredis: ['proxy/features/mqtt/redis'],
+  jose: ['operator/fleet/identity'],
+  'js-yaml': [
+    'operator/resources/yaml',
+    'operator/control/sources/field-lines.ts',
+    'proxy/filters/opa-filter',
+    'proxy/toolkit/template',
+  ],
+  ldapts: ['proxy/filters/validator/ldap'],
+  'lru-cache': ['operator', 'proxy'],
+  'mqtt-packet': ['proxy/features/mqtt'],
+  'openid-client': ['proxy/filters/oidc-adaptor'],
+  pino: ['proxy/common/process'],
+  preact: ['operator/admin/console/page'],
+  'prom-client': ['proxy/common/process'],
+  re2js: ['proxy/common/primitives/text/regexp.ts'],
+  uplot: ['operator/admin/console/page'],
+  zod: ['operator', 'proxy'],
+};
+
+/** Files that use neither anything in `impure` nor modules of Node, other than `pureModules`. */
+export const pure =
+  /^operator\/(?:(?:.*\/)?(?:resources|compile)\/|dialects\/ingress\/nginx\/|dialects\/knative\/(?:hash|routes)\.ts|control\/status\/conditions\.ts)/;
+
+/** The modules of Node that a pure file may import, since it only computes with them. */
+export const pureModules = ['node:buffer', 'node:module', 'node:vm'];
+
+/** Identifiers that a pure file may not use, each with the impurity that it would introduce. */
 export const impure: readonly (readonly [pattern: RegExp, why: string])[] = [
-  [/\bDate\b/, 'a clock'],
+  [/\bDate(?:\.now|\(\))/, 'a clock'],
   [/\bperformance\b/, 'a clock'],
   [/\bMath\.random\b/, 'randomness'],
   [/\bsetTimeout\b|\bsetInterval\b|\bsetImmediate\b/, 'a timer'],

@@ -6,10 +6,10 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } fr
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { checkCycles, checkFile } from '../boundaries/boundaries.ts';
-import { checkLockfile } from '../lockfile.ts';
+import { checkCycles, checkFile } from './boundaries/boundaries.ts';
+import { checkLockfile } from './lockfile.ts';
 
-const root = path.join(import.meta.dirname, '../../..');
+const root = path.join(import.meta.dirname, '../..');
 
 const lintFixtures: readonly (readonly [file: string, rule: string, code: string])[] = [
   [
@@ -89,37 +89,24 @@ async function lint(tree: string): Promise<Map<string, Set<string>>> {
 
 describe('the boundaries', () => {
   it.each([
-    [
-      'proxy/router/x.ts',
-      "import { y } from '#operator/control/loop/loop.ts';\n",
-      'may not import operator/control/loop/loop.ts',
-    ],
-    [
-      'operator/fleet/publish/x.ts',
-      "import { y } from '#proxy/protocols/http1/parser.ts';\n",
-      'may not import proxy/protocols/http1',
-    ],
-    [
-      'operator/fleet/publish/x.ts',
-      "import { y } from '#proxy/protocols/http1/parser.ts';\n",
-      'may not import proxy/protocols/http1',
-    ],
-    ['proxy/filters/mock/x.ts', "import { y } from '../proxy/filter.ts';\n", 'may not import another filter'],
-    ['proxy/pipeline/x.ts', "import { y } from '#proxy/filters/index.ts';\n", 'may not import proxy/filters/index.ts'],
-    ['proxy/listeners/x.ts', "import {\n  y,\n} from '#proxy/router/rule.ts';\n", 'may not import proxy/router'],
-    [
-      'proxy/common/process/x.ts',
-      "import { y } from '#proxy/common/contract/units/units.ts';\n",
-      'may not import proxy/common/contract',
-    ],
-    ['proxy/protocols/http1/x.ts', "import { pino } from 'pino';\n", 'may not import the package pino'],
-    ['proxy/protocols/http1/x.ts', "const y = await import('pino');\n", 'may not import the package pino'],
+    ['proxy/router/x.ts', "import { y } from '#operator/control/store.ts';\n", 'outside of this half'],
+    ['operator/fleet/x.ts', "import { y } from '#proxy/protocols/http1/parser.ts';\n", 'outside of this half'],
+    ['operator/fleet/x.ts', "import { y } from './../proxy/protocols/http1/parser.ts';\n", 'outside of this half'],
+    ['operator/compile/x.ts', "import { y } from '#operator/dialects/ingress/kinds.ts';\n", 'level is not lower'],
+    ['operator/startup/x.ts', "import { y } from '#operator/features/mqtt/extension.ts';\n", 'knows no dialect'],
+    ['operator/features/mesh/x.ts', "import { y } from './mqtt/extension.ts';\n", 'do not import each other'],
+    ['proxy/runtime/x.ts', "import { y } from '#proxy/features/index.ts';\n", 'level is not lower'],
+    ['proxy/filters/mock/x.ts', "import { y } from './proxy/filter.ts';\n", 'do not import each other'],
+    ['proxy/pipeline/x.ts', "import { y } from '#proxy/filters/index.ts';\n", 'level is not lower'],
+    ['proxy/listeners/x.ts', "import {\n  y,\n} from '#proxy/router/rule.ts';\n", 'level is not lower'],
+    ['proxy/protocols/x.ts', "import { pino } from 'pino';\n", 'may not import the package pino'],
+    ['proxy/protocols/x.ts', "const y = await import('pino');\n", 'may not import the package pino'],
     ['operator/compile/x.ts', "import { readFileSync } from 'node:fs';\n", 'is pure'],
-    ['operator/compile/x.ts', 'export const now = Date.now();\n', 'a clock'],
-    ['operator/compile/x.ts', 'export const x = Math.random();\n', 'randomness'],
+    ['operator/features/mesh/compile/x.ts', 'export const now = Date.now();\n', 'a clock'],
+    ['operator/resources/x.ts', 'export const x = Math.random();\n', 'randomness'],
     ['operator/control/status/conditions.ts', 'export const x = process.env;\n', 'the process'],
-    ['operator/control/loop/loop.ts', "import { y } from './loop.test.ts';\n", 'imports a test'],
-    ['elsewhere/x.ts', 'export {};\n', 'belongs to no room'],
+    ['operator/control/store.ts', "import { y } from './store.test.ts';\n", 'imports a test'],
+    ['elsewhere/x.ts', 'export {};\n', 'has no level'],
   ])('refuse %s', (file, code, message) => {
     expect(checkFile(file, code).join('\n')).toContain(message);
   });
