@@ -6,6 +6,7 @@
 
 import { buffer } from 'node:stream/consumers';
 import { isMainThread, workerData } from 'node:worker_threads';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
 import type { UnitSource } from '#proxy/runtime/sources/source.ts';
@@ -301,7 +302,7 @@ async function faultOf(command: string, error: unknown): Promise<number> {
   const { code, address, port } = error as { code?: string; address?: string; port?: number };
   if (code === 'EADDRINUSE') {
     const flag = command === 'operator' || command === 'runner' ? '--listen or --admin' : '--admin or --debug-port';
-    const where = `${address?.includes(':') === true ? `[${address}]` : (address ?? '')}:${String(port ?? '')}`;
+    const where = joinHostPort(address ?? '', port ?? '');
     return complain(
       `easegress ${command}: ${where} is in use; stop the process that uses it, or set another address with ${flag}`,
       1,

@@ -5,6 +5,7 @@
 // `Specs`.
 
 import type { z } from 'zod';
+import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { ConnectSettings } from '#proxy/common/primitives/net/connect-policy.ts';
 import type { Admin } from '#proxy/common/process/admin.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
@@ -21,7 +22,6 @@ import type { Identity } from '#operator/fleet/identity/identity.ts';
 import type { IdentityVerifier } from '#operator/fleet/publish/verifier.ts';
 import type { FleetPort } from '#operator/resources/http-server/fleet-port.ts';
 import type { DocumentReader, ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
-import type { Address } from '#proxy/common/process/optional-address.ts';
 import type { KubernetesSource } from '#operator/control/sources/kubernetes.ts';
 import type { ControlCore, ControlPart, Control } from '#operator/control/control.ts';
 import type { KindStatus } from '#operator/control/status/status.ts';

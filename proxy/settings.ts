@@ -3,6 +3,7 @@
 import { isIP } from 'node:net';
 import { availableParallelism, cpus } from 'node:os';
 import { z } from 'zod';
+import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
 import { oneOf, readSettings } from '#proxy/common/process/flags.ts';
 import { memoryLimit } from '#proxy/common/process/memory-room.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
@@ -47,10 +48,7 @@ function areNetworks(entries: readonly string[]): boolean {
 export const addressField = z
   .string()
   .regex(/^(.*):(\d{1,5})$/, 'an address and port such as 0.0.0.0:9090 or :9090')
-  .transform((text) => {
-    const colon = text.lastIndexOf(':');
-    return { host: text.slice(0, colon).replace(/^\[|\]$/g, ''), port: Number(text.slice(colon + 1)) };
-  })
+  .transform(splitHostPort)
   .refine(({ port }) => port <= 65535, 'a port up to 65535');
 
 export const proxySettingsSchema = z.strictObject({

@@ -11,10 +11,10 @@ import { createApiClient } from '#operator/kubernetes/client/client.ts';
 import type { Cluster } from '#operator/kubernetes/client/cluster.ts';
 import { openCluster } from '#operator/kubernetes/client/open-cluster.ts';
 import { readSettings, SettingsError } from '#proxy/common/process/flags.ts';
+import { callPort } from './call-port.ts';
 import { commandFields } from './input/arguments.ts';
 import { readOperatorFlags } from './input/operator-flags.ts';
 import { forwardPort, type Forward } from './port-forward.ts';
-import { debugUrl } from './input/read-debug.ts';
 import type { Terminal } from './terminal.ts';
 
 export const consoleSettings = z.strictObject({
@@ -67,17 +67,11 @@ export async function consoleCommand(
 }
 
 async function newLink(address: string): Promise<string> {
-  const url = URL.parse('/debug/console-link', debugUrl(address));
-  if (url === null) throw new SettingsError(`--debug ${address} is invalid; use an address such as 127.0.0.1:9091`);
-  const response = await fetch(url, { method: 'POST', signal: AbortSignal.timeout(5_000) }).catch((error: Error) => {
-    const { message } = error.cause instanceof Error ? error.cause : error;
-    throw new Error(`${url.host} did not answer (${message}); use the --debug-port of the gateway`, { cause: error });
-  });
+  const call = { method: 'POST', timeoutMs: 5_000, remedy: 'use the --debug-port of the gateway' };
+  const { host, response } = await callPort(address, '/debug/console-link', call);
   const answer = z.object({ link: z.string() }).safeParse(await response.json().catch(() => null));
   if (answer.success) return answer.data.link;
-  throw new Error(
-    `${url.host} has no console; start the gateway with --console, and use the debug port of its operator`,
-  );
+  throw new Error(`${host} has no console; start the gateway with --console, and use the debug port of its operator`);
 }
 
 /** The token must not cross a network in clear text. */

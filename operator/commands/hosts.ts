@@ -8,11 +8,11 @@ import { readShards, reassignInCluster } from '#operator/control/tenancy/config-
 import { type Reassignment, shardSchema } from '#operator/control/tenancy/shard.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import { readSettings, SettingsError } from '#proxy/common/process/flags.ts';
+import { callPort } from './call-port.ts';
 import { commandFields, flagsOf, sorted } from './input/arguments.ts';
 import { readOperatorFlags } from './input/operator-flags.ts';
 import { aligned, lines } from './print.ts';
 import { openClient } from './input/read-cluster.ts';
-import { debugUrl } from './input/read-debug.ts';
 import type { Terminal } from './terminal.ts';
 
 export const hostsSettings = z.strictObject({
@@ -107,20 +107,13 @@ async function inCluster(settings: z.infer<typeof hostsSettings>, terminal: Term
 }
 
 function atDebugPort(address: string): HostRecord {
-  const url = URL.parse('/debug/hosts', debugUrl(address));
-  if (url === null) throw new SettingsError(`--debug ${address} is invalid; use an address such as 127.0.0.1:9091`);
   const ask = async (method: string, query: Record<string, string>): Promise<(RecordShard | null)[]> => {
-    url.search = new URLSearchParams(query).toString();
-    const response = await fetch(url, { method, signal: AbortSignal.timeout(10_000) }).catch((error: Error) => {
-      const { message } = error.cause instanceof Error ? error.cause : error;
-      throw new Error(`${url.host} did not answer (${message}); use the --debug-port of the operator`, {
-        cause: error,
-      });
-    });
+    const call = { method, query, timeoutMs: 10_000, remedy: 'use the --debug-port of the operator' };
+    const { host, response } = await callPort(address, '/debug/hosts', call);
     const { data } = z.array(shardSchema.nullable()).safeParse(await response.json().catch(() => null));
     if (data !== undefined) return data;
     const remedy = 'use the debug port of an operator with --tenancy strict, or omit --debug for a cluster';
-    throw new Error(`${url.host} refused the request (status ${response.status}); ${remedy}`);
+    throw new Error(`${host} refused the request (status ${response.status}); ${remedy}`);
   };
   return {
     read: () => ask('GET', {}),

@@ -3,6 +3,7 @@
 // behaves differently here and which objects work unchanged. Exits with 1 if a finding is an error or a restricting
 // field is misspelt.
 
+import { counted } from '#proxy/common/primitives/text/wording.ts';
 import { commandFields, readArguments } from './input/arguments.ts';
 import { hasErrors, checkInput } from './input/check-input.ts';
 import { findingLines, lines, placeOf, printed } from './print.ts';
@@ -43,8 +44,4 @@ interface NotOurs {
 
 function noteOf({ object, location, reason }: NotOurs): string {
   return `note: ${placeOf(object, location)}: not served here: ${reason}`;
-}
-
-function counted(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`;
 }

@@ -6,9 +6,10 @@ import { z } from 'zod';
 import { decodeText } from '#operator/resources/yaml/text.ts';
 import { readYaml, writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { dataPage } from '#proxy/common/contract/reports/shared-data.ts';
+import { counted } from '#proxy/common/primitives/text/wording.ts';
 import { readSettings, SettingsError } from '#proxy/common/process/flags.ts';
+import { callPort } from './call-port.ts';
 import { flagsOf, sorted } from './input/arguments.ts';
-import { debugUrl } from './input/read-debug.ts';
 import type { Terminal } from './terminal.ts';
 
 export const wasmSettings = z.strictObject({
@@ -50,7 +51,7 @@ export async function wasmCommand(argv: readonly string[], terminal: Terminal): 
   } else {
     const values = [...(await Promise.all(files.map(valuesIn))).flat(), ...pairs.map(pairOf)];
     for (const [key, value] of values) await ask(debug, 'put-data', { ...owner, key, value });
-    terminal.out(`set ${values.length} ${values.length === 1 ? 'key' : 'keys'}\n`);
+    terminal.out(`set ${counted(values.length, 'key')}\n`);
   }
   return 0;
 }
@@ -71,19 +72,19 @@ async function valuesIn(file: string): Promise<[string, string][]> {
 }
 
 async function ask(address: string, page: string, query: Query): Promise<Query> {
-  const url = URL.parse(`/debug/${page}?${new URLSearchParams(query).toString()}`, debugUrl(address));
-  if (url === null) throw new SettingsError(`--debug ${address} is invalid; use an address such as 127.0.0.1:9091`);
-  const method = page === 'data' ? 'GET' : 'POST';
-  const response = await fetch(url, { method, signal: AbortSignal.timeout(timeoutMs) }).catch((error: Error) => {
-    const { message } = error.cause instanceof Error ? error.cause : error;
-    throw new Error(`${url.host} did not answer (${message}); use the --debug-port of a proxy`, { cause: error });
-  });
+  const call = {
+    method: page === 'data' ? 'GET' : 'POST',
+    query,
+    timeoutMs,
+    remedy: 'use the --debug-port of a proxy',
+  };
+  const { host, response } = await callPort(address, `/debug/${page}`, call);
   if (response.status === 431)
     throw new Error(`the value of ${query['key']} is too long for this command; shorten it to 4 KiB`);
   const { data: answer } = dataPage.safeParse(await response.json().catch(() => null));
   if (answer === undefined) {
     throw new Error(
-      `${url.host} has no shared data (status ${response.status}); use the debug port of a proxy, not of an operator`,
+      `${host} has no shared data (status ${response.status}); use the debug port of a proxy, not of an operator`,
     );
   }
   if ('error' in answer) throw new Error(answer.error);

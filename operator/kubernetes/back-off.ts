@@ -1,7 +1,8 @@
 // Exponential backoff with jitter, so that a hundred watches that lose the API server together do not reconnect
 // together. A wait ends early on abort, or when the API server becomes reachable again.
 
-import type { Clock } from '#proxy/common/process/clock.ts';
+import { backOff, jittered } from '#proxy/common/primitives/back-off.ts';
+import { type Clock, pause } from '#proxy/common/process/clock.ts';
 import type { Reach } from './client/reach.ts';
 
 const firstMs = 200;
@@ -11,22 +12,8 @@ const spreadMs = 500;
 
 /** `failures` from 1; `random` in [0, 1). */
 export function backOffMs(failures: number, random: () => number): number {
-  const full = Math.min(maxBackOffMs, firstMs * 2 ** Math.min(failures - 1, 20));
-  return Math.round(full * (0.5 + random() / 2));
-}
-
-/** Waits for `ms` milliseconds or until one of `signals` aborts. An abort is not an error. */
-export function pause(clock: Clock, ms: number, ...signals: readonly AbortSignal[]): Promise<void> {
-  if (ms === 0 || signals.some(({ aborted }) => aborted)) return Promise.resolve();
-  return new Promise((resolve) => {
-    const go = (): void => {
-      cancel();
-      for (const signal of signals) signal.removeEventListener('abort', go);
-      resolve();
-    };
-    const cancel = clock.timer(ms, go);
-    for (const signal of signals) signal.addEventListener('abort', go, { once: true });
-  });
+  const full = backOff(firstMs, maxBackOffMs, failures - 1);
+  return Math.round(jittered(full, random));
 }
 
 export interface Waiting {

@@ -5,6 +5,7 @@
 
 import { selfMadeCertificate, type KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import { readKeyPair } from '#proxy/common/primitives/crypto/key-pair.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Leadership } from './election/leadership.ts';
 import { OwnObject, type OwnObjectOptions } from './own-object.ts';
 
@@ -121,7 +122,7 @@ class CertificateKeeper implements DefaultCertificate {
       await this.object.write({ annotations: {}, data: { 'tls.crt': certificate, 'tls.key': key } });
       this.complained = '';
     } catch (error) {
-      const text = error instanceof Error ? error.message : String(error);
+      const text = messageOf(error);
       if (text !== this.complained) log.warn({ err: error }, `${this.title} cannot be written; retrying`);
       this.complained = text;
     } finally {

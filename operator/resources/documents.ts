@@ -2,7 +2,7 @@
 // forms. Only the fields that name an object are validated here. parse-object.ts validates the rest.
 
 import type { DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
-import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
+import { isMapping, type Mapping, textOf } from '#proxy/common/primitives/mapping.ts';
 import { isObjectName } from '#proxy/common/primitives/text/names.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { metaOf } from '#proxy/common/primitives/schema/shape.ts';
@@ -231,10 +231,6 @@ export function about(field: string, { objects, findings }: DocumentReading): Do
 
 function identity(from: Mapping): { namespace: string; name: string } {
   return { namespace: textOf(from['namespace']) || 'default', name: textOf(from['name']) };
-}
-
-function textOf(value: unknown): string {
-  return typeof value === 'string' ? value.slice(0, 253) : '';
 }
 
 function nameOfType(value: unknown): string {

@@ -1,6 +1,7 @@
 // A flag whose value is JSON. It is null if the flag is absent.
 
 import { z } from 'zod';
+import { tryJson } from '#proxy/common/primitives/mapping.ts';
 import { formatPath } from './validation/finding.ts';
 
 export function jsonField<T>(schema: z.ZodType<T>, example: string) {
@@ -8,7 +9,7 @@ export function jsonField<T>(schema: z.ZodType<T>, example: string) {
     .string()
     .transform((text, context): T | null => {
       if (text === '') return null;
-      const { data, error } = schema.safeParse(parsed(text));
+      const { data, error } = schema.safeParse(tryJson(text));
       for (const { path, message } of error?.issues ?? []) {
         const at = formatPath(path.filter((step) => typeof step !== 'symbol'));
         context.addIssue({
@@ -19,12 +20,4 @@ export function jsonField<T>(schema: z.ZodType<T>, example: string) {
       return data ?? null;
     })
     .prefault('');
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

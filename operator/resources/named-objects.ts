@@ -1,5 +1,7 @@
 // The objects that an unvalidated spec names in its own namespace. The webhook warns about those that do not exist yet.
 
+import { memberOf } from '#proxy/common/primitives/mapping.ts';
+
 export interface NamedObject {
   readonly kind: string;
   readonly name: string;
@@ -27,10 +29,10 @@ export function* namedByPipeline(spec: unknown, path = 'spec'): Generator<NamedO
   for (const [i, filter] of itemsOf(spec, 'filters')) {
     const at = `${path}.filters[${i}]`;
     const result = 'the pipeline answers 503';
-    yield* objectNamed(fieldOf(filter, 'filterRef'), 'name', { kind: 'Filter', path: `${at}.filterRef.name`, result });
+    yield* objectNamed(memberOf(filter, 'filterRef'), 'name', { kind: 'Filter', path: `${at}.filterRef.name`, result });
     yield* objectNamed(filter, 'function', { kind: 'FunctionSpec', path: `${at}.function`, result });
     for (const [j, pool] of itemsOf(filter, 'pools')) {
-      const registry = fieldOf(pool, 'serviceRegistry');
+      const registry = memberOf(pool, 'serviceRegistry');
       if (typeof registry === 'string' && !registry.includes('/')) {
         const where = `${at}.pools[${j}].serviceRegistry`;
         yield* objectNamed(pool, 'serviceRegistry', {
@@ -39,9 +41,9 @@ export function* namedByPipeline(spec: unknown, path = 'spec'): Generator<NamedO
           result: 'it adds no servers',
         });
       }
-      const service = fieldOf(pool, 'service');
+      const service = memberOf(pool, 'service');
       // For a Service in another namespace, existence alone is not enough.
-      if (typeof fieldOf(service, 'namespace') === 'string') continue;
+      if (typeof memberOf(service, 'namespace') === 'string') continue;
       yield* objectNamed(service, 'name', { kind: 'Service', path: `${at}.pools[${j}].service.name`, result });
     }
   }
@@ -49,21 +51,16 @@ export function* namedByPipeline(spec: unknown, path = 'spec'): Generator<NamedO
 
 export function namedByGlobalFilter(spec: unknown): Iterable<NamedObject> {
   return ['beforePipeline', 'afterPipeline'].flatMap((side) => [
-    ...namedByPipeline(fieldOf(spec, side), `spec.${side}`),
+    ...namedByPipeline(memberOf(spec, side), `spec.${side}`),
   ]);
 }
 
 export function* objectNamed(holder: unknown, key: string, about: Omit<NamedObject, 'name'>): Generator<NamedObject> {
-  const name = fieldOf(holder, key);
+  const name = memberOf(holder, key);
   if (typeof name === 'string' && name !== '') yield { name, ...about };
 }
 
 export function itemsOf(holder: unknown, key: string): Iterable<[number, unknown]> {
-  const list = fieldOf(holder, key);
+  const list = memberOf(holder, key);
   return Array.isArray(list) ? (list as unknown[]).entries() : [];
-}
-
-export function fieldOf(holder: unknown, key: string): unknown {
-  if (typeof holder !== 'object' || holder === null || !Object.hasOwn(holder, key)) return undefined;
-  return (holder as Readonly<Record<string, unknown>>)[key];
 }

@@ -1,8 +1,8 @@
 // Opens Easegress's admin API, for the operator and for `easegress run`. Its code is only loaded if it is switched on.
 
+import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { AdminApiDeps } from '#operator/admin/api/api.ts';
-import type { Address } from '#proxy/common/process/optional-address.ts';
 import { RunningExtensions } from './combine.ts';
 import type { Control } from '#operator/control/control.ts';
 

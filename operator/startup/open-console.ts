@@ -1,12 +1,12 @@
 // Opens the web console, for the operator and for `easegress run`. Its code is only loaded if it is switched on.
 
+import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { Admin } from '#proxy/common/process/admin.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { lineOutlet } from '#proxy/common/process/logger.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import type { ConsoleSource } from '#operator/admin/console/source.ts';
 import type { Cluster } from '#operator/kubernetes/client/cluster.ts';
-import type { Address } from '#proxy/common/process/optional-address.ts';
 
 export interface OpenConsole extends AsyncDisposable {
   /** The URL to open. Outside a cluster it signs in one browser. */

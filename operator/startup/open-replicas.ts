@@ -2,6 +2,7 @@
 // namespace there is a single replica, which always writes. Called by the composition root.
 
 import { readFile } from 'node:fs/promises';
+import { bracketed } from '#proxy/common/primitives/net/address.ts';
 import type { Admin } from '#proxy/common/process/admin.ts';
 import { build } from '#proxy/common/process/build.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
@@ -41,7 +42,7 @@ interface Deps {
 export function joinReplicas(settings: OperatorSettings, client: ApiClient | null, { log, run }: Deps): Replica {
   const { podNamespace: namespace, podName, podUid, podAddress, release, listen } = settings;
   if (client === null || namespace === '') return { leadership: soleLeadership, elected: null };
-  const host = podAddress.includes(':') ? `[${podAddress}]` : podAddress;
+  const host = bracketed(podAddress);
   const address = podAddress === '' ? '' : `${host}:${listen.port}`;
   const identity = newHolderIdentity({ uid: podUid === '' ? podName || 'operator' : podUid, address });
   const election = run.use(

@@ -1,6 +1,7 @@
 // Opens the source of objects: the Kubernetes API or a folder of manifests. Called by the composition root.
 
 import { access } from 'node:fs/promises';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { editValidator } from '#operator/control/admission/edit-validator.ts';
@@ -38,7 +39,7 @@ export async function folderSource(files: string, compiling: CompilerOptions): P
     const source = withNamedFiles(fileSource(files, { kinds, validateEdit: editValidator(compiling) }), files, kinds);
     return withCompiledPolicies(source, 'all changes');
   } catch (error) {
-    const reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
+    const reason = codeOf(error) || String(error);
     throw new Error(`cannot access the manifests in ${files} (${reason}); create the folder or correct --files`, {
       cause: error,
     });

@@ -4,6 +4,7 @@
 //   fetch ──there──▶ value ──refreshMs──▶ fetch
 //     └──failed, or 10 s without a result──▶ 1 s, 2 s, 4 s … 60 s ──▶ fetch      the value stays
 
+import { backOff, jittered } from '#proxy/common/primitives/back-off.ts';
 import { RareWarning, type Warn } from './rare-warning.ts';
 
 export interface Background<T> {
@@ -111,8 +112,8 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
     if (this.ended) return;
     const { now, random } = this.deps;
     this.warning.tell('a background fetch of a filter failed; retrying', error, now());
-    const maxDelayMs = Math.min(maxBackOffMs, firstBackOffMs * 2 ** this.failures++);
-    this.again(maxDelayMs * (0.5 + random() / 2));
+    const maxDelayMs = backOff(firstBackOffMs, maxBackOffMs, this.failures++);
+    this.again(jittered(maxDelayMs, random));
   }
 
   /** 0 = never. */

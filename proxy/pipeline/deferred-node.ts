@@ -1,6 +1,7 @@
 // The token that ctx.defer() returns, which lets a filter end its node later. The context decides whether it is still
 // valid, so a stale token costs nothing and has no effect.
 
+import { asError } from '#proxy/common/primitives/errors.ts';
 import type { AbortListener, Deferred } from './filter.ts';
 
 /** The parts of the context that a token needs. */
@@ -23,6 +24,6 @@ export class DeferredNode implements Deferred {
   }
 
   fail(error: unknown): void {
-    this.context.completeFailed(this, error instanceof Error ? error : new Error(String(error)));
+    this.context.completeFailed(this, asError(error));
   }
 }

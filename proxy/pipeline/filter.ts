@@ -6,13 +6,13 @@
 //                            │ returns a result at once, a promise of one, or the token of ctx.defer()
 
 import type { z } from 'zod';
+import type { Outbound } from '#proxy/common/process/outbound.ts';
 import type { Body, Peer, RequestHead, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { ProxyError, ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import type { HasStates } from '#proxy/common/contract/reports/live-state.ts';
 import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
-import type { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Regexp } from '#proxy/common/primitives/text/regexp.ts';
 import type { Forwarder, ForwarderSettings, Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { Arrival } from './arrival.ts';

@@ -6,6 +6,7 @@
 // disposes the filters that no newer instance reuses.
 
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
@@ -220,7 +221,7 @@ export class PipelineInstance implements RunningFlow {
     if (code === 'FilterFailed') misuse.failures++;
     endTurn(ctx);
     this.record(ctx, node, 'failed');
-    const reason = thrown instanceof Error ? thrown.message : String(thrown);
+    const reason = messageOf(thrown);
     const error = new ProxyError(code, `filter ${node.name}: ${reason}`, { cause: thrown });
     ctx.fail(error);
     ctx.answer = { status: error.status, reason: '', headers: new HeaderList(), body: null };

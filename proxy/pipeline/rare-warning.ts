@@ -1,5 +1,6 @@
 // Logs at most one line a minute about a server that a filter depends on, however many requests hit the same failure.
 
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 
 export type Warn = (fields: Readonly<Record<string, unknown>>, message: string) => void;
@@ -20,7 +21,7 @@ export class RareWarning {
   tell(message: string, error: unknown, now: number): void {
     if (now - this.toldAt < minuteMs) return;
     this.toldAt = now;
-    const reason = withoutSecrets(error instanceof Error ? error.message : String(error));
+    const reason = withoutSecrets(messageOf(error));
     this.warn?.({ ...this.fields, reason }, message);
   }
 }

@@ -4,6 +4,8 @@
 
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { type Address, unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { connect } from './connections/connect.ts';
 import { maxTimerMs } from './resilience/deadlines.ts';
@@ -62,7 +64,7 @@ export class ForwardingUpstream implements Forwarder {
       this.resolve(host)
         .finally(stopTimer)
         .then(go, (error: unknown) => {
-          const reason = error instanceof Error ? error.message : String(error);
+          const reason = messageOf(error);
           fail(new ProxyError('ConnectFailed', `${host} cannot be resolved: ${reason}`, { cause: error }));
         });
     }
@@ -182,7 +184,7 @@ class ForwardedCall implements UpstreamCall {
 }
 
 /** The parser has validated the authority. IPv6 addresses are in brackets. */
-function placeOf(authority: string, usual: number): { readonly host: string; readonly port: number } {
+function placeOf(authority: string, usual: number): Address {
   const [, host = '', port = ''] = /^(.*?)(?::(\d*))?$/.exec(authority) ?? [];
-  return { host: host.replace(/^\[(.*)\]$/, '$1').toLowerCase(), port: port === '' ? usual : Number(port) };
+  return { host: unbracketed(host).toLowerCase(), port: port === '' ? usual : Number(port) };
 }

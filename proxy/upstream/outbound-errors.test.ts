@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { explained } from '#proxy/common/primitives/net/outbound-errors.ts';
-import { Outbound } from './outbound.ts';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 
 const { signal } = new AbortController();
 const outbound = new Outbound(allowAll);

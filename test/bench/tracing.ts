@@ -4,12 +4,12 @@
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { TracingContent } from '#proxy/common/contract/units/tracing.ts';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import { keepRequestsYoung } from '#proxy/runtime/threads/engine-flags.ts';
 import { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 import { measuredOn } from '#test/support/bench-results.ts';
 import { serveLocally } from '#test/support/servers/spans.ts';
 import { requestTo } from '#test/support/clients/traffic.ts';

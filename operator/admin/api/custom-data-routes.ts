@@ -2,9 +2,10 @@
 
 import { z } from 'zod';
 import { redactedText } from '#proxy/common/primitives/schema/redact.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import { dataKind, isId, type CustomData, type DataKind, type Entry } from './custom-data.ts';
 import { documentIn } from './objects.ts';
-import { ApiError, route, type Call, type Route } from './route.ts';
+import { route, type Call, type Route } from './route.ts';
 
 const entry = z.record(z.string(), z.unknown(), 'expected a mapping of fields');
 const changeRequest = z.object({
@@ -108,18 +109,18 @@ class Table {
     const idField = this.kind.idField || 'name';
     const stated = sent[idField];
     if (!isId(stated))
-      throw new ApiError(400, `an entry has no \`${idField}\`; add it, because it identifies the entry`);
+      throw new Refusal(400, `an entry has no \`${idField}\`; add it, because it identifies the entry`);
     const id = String(stated);
     if (expected === 'new' && this.entries.has(id)) throw exists(id);
-    if (expected === 'known' && !this.entries.has(id)) throw new ApiError(404, `not found: ${id}; create it with POST`);
+    if (expected === 'known' && !this.entries.has(id)) throw new Refusal(404, `not found: ${id}; create it with POST`);
     const password = sent['password'] === redactedText ? this.stored.get(id)?.['password'] : sent['password'];
     if (password === undefined && 'password' in sent) {
-      throw new ApiError(400, `${id}: no stored password belongs to the placeholder; send the password itself`);
+      throw new Refusal(400, `${id}: no stored password belongs to the placeholder; send the password itself`);
     }
     const fields = password === undefined ? sent : { ...sent, password };
     const { error } = this.validator.safeParse(fields);
     if (error !== undefined)
-      throw new ApiError(400, `${id} does not fit the jsonSchema of its kind: ${issuesOf(error)}`);
+      throw new Refusal(400, `${id} does not fit the jsonSchema of its kind: ${issuesOf(error)}`);
     this.entries.set(id, fields);
     return id;
   }
@@ -127,7 +128,7 @@ class Table {
 
 function kindOf(data: CustomData, name = ''): DataKind {
   const kind = data.kinds().find((one) => one.name === name);
-  if (kind === undefined) throw new ApiError(404, `not found: ${name}; create it with POST /apis/v2/customdatakinds`);
+  if (kind === undefined) throw new Refusal(404, `not found: ${name}; create it with POST /apis/v2/customdatakinds`);
   return kind;
 }
 
@@ -136,13 +137,13 @@ function validatorOf({ name, jsonSchema }: DataKind): z.ZodType {
     // Without `type`, the library would ignore `properties` and `required`.
     return z.fromJSONSchema({ type: 'object', ...jsonSchema });
   } catch (error) {
-    throw new ApiError(400, `the jsonSchema of ${name} cannot be used: ${error instanceof Error ? error.message : ''}`);
+    throw new Refusal(400, `the jsonSchema of ${name} cannot be used: ${error instanceof Error ? error.message : ''}`);
   }
 }
 
 function bodyOf<T>({ body }: Call, schema: z.ZodType<T>): T {
   const { data, error } = schema.safeParse(documentIn(body).value);
-  if (error !== undefined) throw new ApiError(400, issuesOf(error));
+  if (error !== undefined) throw new Refusal(400, issuesOf(error));
   return data;
 }
 
@@ -150,6 +151,6 @@ function issuesOf({ issues }: z.ZodError): string {
   return issues.map(({ path, message }) => (path.length === 0 ? message : `${path.join('.')}: ${message}`)).join('; ');
 }
 
-function exists(name: string): ApiError {
-  return new ApiError(409, `conflict name: ${name}; change it with PUT`);
+function exists(name: string): Refusal {
+  return new Refusal(409, `conflict name: ${name}; change it with PUT`);
 }

@@ -5,9 +5,9 @@ import { z } from 'zod';
 import { isMapping } from '#proxy/common/primitives/mapping.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { readYaml, writeYaml } from '#operator/resources/yaml/yaml.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import { storedForm } from './forms.ts';
 import { save, sentIn, type ObjectDeps } from './objects.ts';
-import { ApiError } from './route.ts';
 
 export const dataKind = z.object({
   name: z.string().regex(/^[a-zA-Z0-9][\w.-]{0,252}$/, 'expected up to 253 letters, digits, `-`, `_` and `.`'),
@@ -57,7 +57,7 @@ export class CustomData {
       if (isMapping(entry) && isId(id)) entries.set(String(id), { [idField || 'name']: id, ...entry });
     }
     if (problems.length === 0 && entries.size === pairs.length) return entries;
-    throw new ApiError(409, `the key ${kind} of \`${name}\` has entries that cannot be read; correct its manifest`);
+    throw new Refusal(409, `the key ${kind} of \`${name}\` has entries that cannot be read; correct its manifest`);
   }
 
   async putEntries(kind: string, entries: Entries): Promise<void> {
@@ -84,7 +84,7 @@ export class CustomData {
     const { documents, problems } = readYaml(this.texts('ConfigMap')[kindsKey] ?? '');
     const kinds = z.array(dataKind).safeParse(documents[0]?.value ?? []).data;
     if (kinds === undefined || problems.length > 0) {
-      throw new ApiError(409, `the key ${kindsKey} of \`${name}\` cannot be read; correct its manifest`);
+      throw new Refusal(409, `the key ${kindsKey} of \`${name}\` cannot be read; correct its manifest`);
     }
     return new Map(kinds.map((kind) => [kind.name, kind]));
   }
@@ -97,10 +97,7 @@ export class CustomData {
   private stated(kind: Holder, field: 'data' | 'stringData'): Texts {
     const { success, data } = texts.safeParse(this.holder(kind)?.spec[field]);
     if (success) return data ?? {};
-    throw new ApiError(
-      409,
-      `\`${field}\` of the ${kind} \`${name}\` has a value that is no text; correct its manifest`,
-    );
+    throw new Refusal(409, `\`${field}\` of the ${kind} \`${name}\` has a value that is no text; correct its manifest`);
   }
 
   private texts(kind: Holder): Texts {

@@ -10,8 +10,9 @@ import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/objec
 import { decodeText } from '#operator/resources/yaml/text.ts';
 import { maxFileBytes, readYaml } from '#operator/resources/yaml/yaml.ts';
 import type { Store } from '#operator/control/store.ts';
+import { sizeText } from '#proxy/common/primitives/text/wording.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import { withDocument, withDocumentAdded } from './manifest-edits.ts';
-import { ApiError } from './route.ts';
 
 export interface FolderDeps {
   readonly kinds: Kinds;
@@ -96,7 +97,7 @@ export class ManifestFolder {
 
   private async fileAt(place: string): Promise<string> {
     return realpath(path.join((await this.root()).folder, place)).catch(() => {
-      throw new ApiError(409, `${place} has just been moved or deleted; try again`);
+      throw new Refusal(409, `${place} has just been moved or deleted; try again`);
     });
   }
 
@@ -109,7 +110,7 @@ export class ManifestFolder {
 
   private async takesEffect(file: string, isRead: () => boolean): Promise<void> {
     if (!(await until(isRead, readBackMs))) {
-      throw new ApiError(409, `the change is saved in ${file}, but not in effect; \`easegress validate\` shows why`);
+      throw new Refusal(409, `the change is saved in ${file}, but not in effect; \`easegress validate\` shows why`);
     }
     await until(this.deps.isServed, servedMs);
   }
@@ -145,13 +146,13 @@ async function readText(file: string): Promise<string> {
   );
   const decoded = decodeText(bytes);
   if ('text' in decoded) return decoded.text;
-  throw new ApiError(409, `cannot read ${path.basename(file)}: ${decoded.message}`);
+  throw new Refusal(409, `cannot read ${path.basename(file)}: ${decoded.message}`);
 }
 
 /** Replaces the file atomically. A new file is private, because objects can hold keys. */
 async function writeText(file: string, text: string): Promise<void> {
   if (Buffer.byteLength(text) > maxFileBytes) {
-    throw new ApiError(413, `${path.basename(file)} would exceed ${maxFileBytes / 2 ** 20} MiB; split it`);
+    throw new Refusal(413, `${path.basename(file)} would exceed ${sizeText(maxFileBytes)}; split it`);
   }
   const mode = await stat(file).then(
     (found) => found.mode & 0o777,
@@ -171,6 +172,6 @@ async function writeText(file: string, text: string): Promise<void> {
 function unwritable(file: string): (error: NodeJS.ErrnoException) => never {
   return ({ code }) => {
     const remedy = code === 'ENOSPC' ? 'free some disk space' : 'make the folder of manifests writable for the gateway';
-    throw new ApiError(code === 'ENOSPC' ? 507 : 409, `cannot change ${path.basename(file)} (${code}); ${remedy}`);
+    throw new Refusal(code === 'ENOSPC' ? 507 : 409, `cannot change ${path.basename(file)} (${code}); ${remedy}`);
   };
 }

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { build } from '#proxy/common/process/build.ts';
 import type { SessionRow } from '#operator/fleet/publish/sessions/sessions.ts';
@@ -9,7 +10,7 @@ import { ownGroup } from '#operator/resources/index.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { aliasesOf, kindNamed } from './objects.ts';
-import { ApiError, route, type Call, type Route } from './route.ts';
+import { route, type Call, type Route } from './route.ts';
 
 export interface InfoDeps {
   readonly kinds: Kinds;
@@ -52,8 +53,8 @@ export function infoRoutes({ kinds, proxies, metrics }: InfoDeps): Route[] {
     }),
     route('GET', '/status/members', () => ({ value: proxies().map(memberOf) })),
     route('DELETE', '/status/members/{name}', ({ params: { name } }) => {
-      if (!proxies().some(({ proxy }) => proxy === name)) throw new ApiError(404, `not found: ${name}`);
-      throw new ApiError(409, `${name} is connected; stop that proxy, and it leaves the list by itself`);
+      if (!proxies().some(({ proxy }) => proxy === name)) throw new Refusal(404, `not found: ${name}`);
+      throw new Refusal(409, `${name} is connected; stop that proxy, and it leaves the list by itself`);
     }),
     route('GET', filters, () => ({ value: [...filterSchemas.keys()].toSorted() })),
     route('GET', `${filters}/{kind}/description`, (call) => ({ text: filterIn(call).description })),
@@ -78,10 +79,10 @@ function memberOf({ proxy, build: version }: SessionRow): unknown {
 
 function filterIn({ params: { kind = '' } }: Call): FilterSchema {
   const schema = filterSchemas.get(kind);
-  if (schema === undefined) throw new ApiError(404, `not found: ${kind}; GET /apis/v2${filters} lists all filters`);
+  if (schema === undefined) throw new Refusal(404, `not found: ${kind}; GET /apis/v2${filters} lists all filters`);
   return schema;
 }
 
 function noProfiles(): never {
-  throw new ApiError(501, "this gateway has no Go profiles; start it with Node's flag --cpu-prof or --heap-prof");
+  throw new Refusal(501, "this gateway has no Go profiles; start it with Node's flag --cpu-prof or --heap-prof");
 }

@@ -2,10 +2,11 @@
 
 import { EventEmitter } from 'node:events';
 import { PassThrough } from 'node:stream';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import { logTo, type Log } from '#proxy/common/process/log.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { isTrue } from './objects.ts';
-import { ApiError, route, type Call, type Route } from './route.ts';
+import { route, type Call, type Route } from './route.ts';
 
 export interface KeptLog {
   /** Also writes to the wrapped log. */
@@ -38,8 +39,7 @@ export function keepLog(inner: Log): KeptLog {
     route('GET', '/logs/level', () => ({ text: level })),
     route('PUT', '/logs/level/{level}', ({ params }) => {
       const wanted = params['level']?.toLowerCase();
-      if (wanted !== 'debug' && wanted !== 'info')
-        throw new ApiError(400, `invalid level ${wanted}; use info or debug`);
+      if (wanted !== 'debug' && wanted !== 'info') throw new Refusal(400, `invalid level ${wanted}; use info or debug`);
       level = wanted;
       return null;
     }),
@@ -48,7 +48,7 @@ export function keepLog(inner: Log): KeptLog {
 }
 
 function tailOf(lines: readonly string[], { tail = '500' }: Call['query']): string {
-  if (!/^(?:-1|\d+)$/.test(tail)) throw new ApiError(400, `invalid tail ${tail}; use a number of lines, or -1 for all`);
+  if (!/^(?:-1|\d+)$/.test(tail)) throw new Refusal(400, `invalid tail ${tail}; use a number of lines, or -1 for all`);
   return lines.slice(tail === '-1' ? 0 : Math.max(0, lines.length - Number(tail))).join('');
 }
 

@@ -6,7 +6,7 @@ import { readDocument } from '#operator/resources/documents.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { documentTexts, readYaml } from '#operator/resources/yaml/yaml.ts';
-import { ApiError } from './route.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 
 export function withDocumentAdded(text: string, document: string): string {
   return text.trim() === '' ? ended(document) : `${ended(text)}---\n${ended(document)}`;
@@ -23,10 +23,10 @@ export function withDocument(
   const hits = new Set(parts.filter((one) => one.keys.some((key) => wanted.has(key))));
   const found = new Set([...hits].flatMap((one) => one.keys));
   if (keys.some((key) => !found.has(key))) {
-    throw new ApiError(409, `${file} has changed or cannot be parsed; correct it, or try again`);
+    throw new Refusal(409, `${file} has changed or cannot be parsed; correct it, or try again`);
   }
   if (found.size > wanted.size || [...hits].some(({ hasMore }) => hasMore)) {
-    throw new ApiError(
+    throw new Refusal(
       409,
       `${file} defines the object in a list; edit that file, or separate its objects with \`---\``,
     );

@@ -3,9 +3,10 @@
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
 import { locationOf } from '#operator/control/sources/field-lines.ts';
 import type { StatusTable } from '#operator/control/status/status.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import { shownForm } from './forms.ts';
 import { isTrue, named, save, selected, sentIn, type ObjectDeps } from './objects.ts';
-import { ApiError, route, type Answer, type Call, type Route } from './route.ts';
+import { route, type Answer, type Call, type Route } from './route.ts';
 
 export interface ObjectRouteDeps extends ObjectDeps {
   readonly statuses: StatusTable;
@@ -31,7 +32,7 @@ export function objectRoutes(deps: ObjectRouteDeps): Route[] {
     route('GET', '/objects', (call) => list(call, deps)),
     route('POST', '/objects', (call) => create(call, deps)),
     route('DELETE', '/objects', async ({ query }) => {
-      if (!isTrue(query['all'])) throw new ApiError(400, 'name an object, or add ?all=true to delete all of them');
+      if (!isTrue(query['all'])) throw new Refusal(400, 'name an object, or add ?all=true to delete all of them');
       await folder.remove(selected(deps, query));
       return null;
     }),
@@ -72,7 +73,7 @@ async function create(call: Call, deps: ObjectDeps): Promise<Answer> {
   const { name } = sent.object;
   const known = deps.store.get(keyOf(sent.object)) ?? namesake(sent.object, call, deps);
   if (known !== undefined) {
-    throw new ApiError(409, `conflict name: ${name}; ${known.location} has a ${known.kind} of that name`);
+    throw new Refusal(409, `conflict name: ${name}; ${known.location} has a ${known.kind} of that name`);
   }
   await save(sent, deps);
   return { created: name };
@@ -82,13 +83,13 @@ async function update(call: Call, deps: ObjectDeps): Promise<Answer> {
   const sent = sentIn(call, deps.compiling.kinds);
   const { kind, name } = sent.object;
   if (name !== call.params['name']) {
-    throw new ApiError(400, `the URL names ${call.params['name']}, and the object ${name}; use the same name in both`);
+    throw new Refusal(400, `the URL names ${call.params['name']}, and the object ${name}; use the same name in both`);
   }
   if (deps.store.get(keyOf(sent.object)) === undefined) {
     const other = namesake(sent.object, call, deps);
     throw other === undefined
-      ? new ApiError(404, `not found: ${name}; create it with POST /apis/v2/objects`)
-      : new ApiError(400, `different kinds: ${other.kind}, ${kind}; delete ${name} first, or choose another name`);
+      ? new Refusal(404, `not found: ${name}; create it with POST /apis/v2/objects`)
+      : new Refusal(400, `different kinds: ${other.kind}, ${kind}; delete ${name} first, or choose another name`);
   }
   await save(sent, deps);
   return null;

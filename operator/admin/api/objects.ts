@@ -11,9 +11,10 @@ import { newFindings } from '#operator/resources/validation/new-findings.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { documentTexts, readYaml, writeYaml } from '#operator/resources/yaml/yaml.ts';
 import type { Store } from '#operator/control/store.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import { placeOf, type ManifestFolder } from './folder.ts';
 import { isOwnKind, placeholderIn, storedForm, withStoredSecrets } from './forms.ts';
-import { ApiError, type Call } from './route.ts';
+import { type Call } from './route.ts';
 
 export interface ObjectDeps {
   readonly store: Store;
@@ -31,7 +32,7 @@ export function selected({ store, compiling: { kinds } }: ObjectDeps, query: Cal
   const everywhere = isTrue(query['all-namespaces']);
   const { namespace = '', kind: typed = '' } = query;
   if (everywhere && namespace !== '') {
-    throw new ApiError(400, '`namespace` and `all-namespaces` exclude each other; keep one of them');
+    throw new Refusal(400, '`namespace` and `all-namespaces` exclude each other; keep one of them');
   }
   const kind = typed === '' || typed === 'all' ? undefined : kindNamed(typed, kinds);
   return store
@@ -50,20 +51,20 @@ export function named(kit: ObjectDeps, { params: { name = '' }, query }: Pick<Ca
       name,
       all.map((one) => one.name),
     );
-    throw new ApiError(404, `not found: ${name}${near === null ? '' : `; did you mean ${near}?`}`);
+    throw new Refusal(404, `not found: ${name}${near === null ? '' : `; did you mean ${near}?`}`);
   }
   if (other === undefined) return object;
-  throw new ApiError(409, `${name} is the name of both a ${object.kind} and a ${other.kind}; add ?kind=${object.kind}`);
+  throw new Refusal(409, `${name} is the name of both a ${object.kind} and a ${other.kind}; add ?kind=${object.kind}`);
 }
 
 /** The only document of a request body. */
 export function documentIn(body: string): { readonly value: unknown; readonly text: string } {
   const { documents, problems } = readYaml(body);
   const [problem] = problems;
-  if (problem !== undefined) throw new ApiError(400, `line ${problem.line}: ${problem.message}`);
+  if (problem !== undefined) throw new Refusal(400, `line ${problem.line}: ${problem.message}`);
   const [first] = documents;
   if (first === undefined || documents.length > 1) {
-    throw new ApiError(400, `the body has ${documents.length} documents; send one in each request, as YAML or JSON`);
+    throw new Refusal(400, `the body has ${documents.length} documents; send one in each request, as YAML or JSON`);
   }
   const own = documentTexts(body).find((part) => readYaml(part).documents.length > 0) ?? '';
   const text = own.replace(/^---[ \t]*\n/, '');
@@ -76,14 +77,14 @@ export function sentIn({ body, query }: Pick<Call, 'body' | 'query'>, kinds: Kin
   const { objects, findings } = readDocument(value, '', kinds);
   const [object] = objects;
   const refusals = findings.filter(({ code }) => object === undefined || code !== 'NotYetActive');
-  if (refusals.length > 0) throw new ApiError(400, refusals.map(({ message }) => message).join('\n'));
+  if (refusals.length > 0) throw new Refusal(400, refusals.map(({ message }) => message).join('\n'));
   if (object === undefined || objects.length > 1)
-    throw new ApiError(400, 'the body is a list; send one object in each request');
+    throw new Refusal(400, 'the body is a list; send one object in each request');
   const { namespace = '' } = query;
   if (namespace === '' || object.namespace === '' || namespace === object.namespace) return { object, document: text };
   const stated = isMapping(value) && (isMapping(value['metadata']) ? value['metadata'] : value)['namespace'];
   if (typeof stated === 'string' && stated !== '') {
-    throw new ApiError(400, `the object has the namespace ${stated}, and the request ${namespace}; remove one of them`);
+    throw new Refusal(400, `the object has the namespace ${stated}, and the request ${namespace}; remove one of them`);
   }
   return sentIn({ body: writeYaml(storedForm({ ...object, namespace }, kinds)), query: {} }, kinds);
 }
@@ -95,7 +96,7 @@ export async function save(sent: Sent, { store, folder, compiling }: ObjectDeps)
   const title = `${object.kind} ${object.name}`;
   const placeholder = placeholderIn(object.spec) ?? placeholderIn(object.annotations);
   if (placeholder !== null) {
-    throw new ApiError(
+    throw new Refusal(
       400,
       `${title}: ${placeholder}: no stored secret belongs to this placeholder; send the value itself`,
     );
@@ -107,7 +108,7 @@ export async function save(sent: Sent, { store, folder, compiling }: ObjectDeps)
     const lines = errors.map(
       ({ path, message }) => `${title}: ${path === '' ? '' : `${path}: `}${withoutEffect(message)}`,
     );
-    throw new ApiError(400, lines.join('\n'));
+    throw new Refusal(400, lines.join('\n'));
   }
   await folder.put(object, document);
 }
@@ -142,7 +143,7 @@ export function kindNamed(typed: string, kinds: Kinds): string {
   if (found !== undefined) return found.kind;
   const names = kinds.all.map(({ kind }) => kind);
   const near = nearest(typed, names);
-  throw new ApiError(
+  throw new Refusal(
     404,
     `there is no kind ${typed}; ${near === null ? `use one of ${names.join(', ')}` : `did you mean ${near}?`}`,
   );

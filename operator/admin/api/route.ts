@@ -27,16 +27,6 @@ export interface Route {
   readonly handle: (call: Call) => Answer | Promise<Answer>;
 }
 
-/** A client error, or a state that the client has to resolve. */
-export class ApiError extends Error {
-  readonly status: number;
-
-  constructor(status: number, message: string) {
-    super(message);
-    this.status = status;
-  }
-}
-
 export function route(method: Route['method'], path: string, handle: Route['handle']): Route {
   return { method, path, handle };
 }

@@ -7,15 +7,17 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { whyNotLocal } from '#operator/admin/console/access/local-guard.ts';
 import { decodeText } from '#operator/resources/yaml/text.ts';
 import { maxFileBytes, writeYaml } from '#operator/resources/yaml/yaml.ts';
+import type { Address } from '#proxy/common/primitives/net/address.ts';
+import { Refusal, serverTimeouts } from '#proxy/common/process/http-server.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { UnverifiedConnections } from '#proxy/common/process/unverified-connections.ts';
-import { ApiError, route, type Answer, type Call, type Route } from './route.ts';
+import { route, type Answer, type Call, type Route } from './route.ts';
 
-/** Runs before the body is read. Rejects with an ApiError, or resolves with whether the caller was authorized. */
+/** Runs before the body is read. Rejects with a Refusal, or resolves with whether the caller was authorized. */
 export type Guard = (request: Pick<Call, 'params' | 'query'> & { readonly authorization: string }) => Promise<boolean>;
 
 export interface ApiServerOptions {
-  readonly address: { readonly host: string; readonly port: number };
+  readonly address: Address;
   readonly routes: readonly Route[];
   /** For the header X-Config-Version. */
   readonly version?: () => number;
@@ -33,8 +35,6 @@ export interface ApiServer extends AsyncDisposable {
 const prefixes = ['/apis/v1', '/apis/v2'];
 /** Limits on connections that no guard has verified, and on all connections. */
 const maxConnections = { unverified: 256, all: 1_024 };
-/** Milliseconds. */
-const timeouts = { headersTimeout: 5_000, requestTimeout: 30_000, connectionsCheckingInterval: 1_000 };
 
 export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
   const { address, routes, version, guard, maxBodyBytes = maxFileBytes, log } = options;
@@ -43,7 +43,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   const server = fastify({
     logger: false,
     forceCloseConnections: true,
-    http: timeouts,
+    http: { ...serverTimeouts, requestTimeout: 30_000 },
     bodyLimit: maxBodyBytes,
     routerOptions: { ignoreTrailingSlash: true, maxParamLength: 1024 },
   });
@@ -70,7 +70,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     fail(reply, 404, `there is no route ${request.method} ${request.url.slice(0, 200)}; GET /apis/v2 lists all routes`),
   );
   server.setErrorHandler((error: Error & { statusCode?: number }, request, reply) => {
-    const status = error instanceof ApiError ? error.status : (error.statusCode ?? 500);
+    const status = error instanceof Refusal ? error.status : (error.statusCode ?? 500);
     if (status === 500) log.error({ err: error, route: request.routeOptions.url }, 'a request to the admin API failed');
     return fail(reply, status, error.message);
   });
@@ -108,7 +108,7 @@ function listOf(routes: readonly Route[]): Route {
 
 function callOf(request: FastifyRequest, reply: FastifyReply): Call {
   const decoded = Buffer.isBuffer(request.body) ? decodeText(request.body) : { text: '' };
-  if (!('text' in decoded)) throw new ApiError(400, `cannot read the body: ${decoded.message}`);
+  if (!('text' in decoded)) throw new Refusal(400, `cannot read the body: ${decoded.message}`);
   const left = new AbortController();
   reply.raw.once('close', () => left.abort());
   return { ...targetOf(request), body: decoded.text, signal: left.signal };

@@ -3,8 +3,9 @@
 import { z } from 'zod';
 import type { AnswerRow } from '#operator/fleet/publish/sessions/sessions.ts';
 import { dataPage, type DataQuestion } from '#proxy/common/contract/reports/shared-data.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import { documentIn } from './objects.ts';
-import { ApiError, route, type Call, type Route } from './route.ts';
+import { route, type Call, type Route } from './route.ts';
 
 export type AskProxies = (question: string, input: unknown, ms: number) => Promise<readonly AnswerRow[]>;
 
@@ -19,9 +20,9 @@ export function wasmRoutes(askProxies: AskProxies): Route[] {
     const pages = rows.flatMap(({ value }) => dataPage.safeParse(value).data ?? []);
     const page = pages.find((one) => 'data' in one) ?? pages[0];
     if (page === undefined) {
-      throw new ApiError(503, 'no proxy has answered; start one, or use `easegress wasm` for data over 512 KiB');
+      throw new Refusal(503, 'no proxy has answered; start one, or use `easegress wasm` for data over 512 KiB');
     }
-    if ('error' in page) throw new ApiError(page.error.includes('has no shared data') ? 404 : 400, page.error);
+    if ('error' in page) throw new Refusal(page.error.includes('has no shared data') ? 404 : 400, page.error);
     return page.data;
   };
   return [
@@ -31,7 +32,7 @@ export function wasmRoutes(askProxies: AskProxies): Route[] {
     route('GET', data, async (call) => ({ value: await ask(call, {}) })),
     route('PUT', data, async (call) => {
       const put = values.safeParse(documentIn(call.body).value).data;
-      if (put === undefined) throw new ApiError(400, 'the body must have keys and values, such as `counter: 100`');
+      if (put === undefined) throw new Refusal(400, 'the body must have keys and values, such as `counter: 100`');
       await ask(call, { put });
       return null;
     }),

@@ -2,7 +2,8 @@
 
 import { z } from 'zod';
 import type { Cluster } from '#operator/kubernetes/client/cluster.ts';
-import { Refusal } from './refusal.ts';
+import { messageOf, rootCause } from '#proxy/common/primitives/errors.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import type { Answer } from './server.ts';
 
 const answerMs = 30_000;
@@ -22,7 +23,7 @@ export function relayTo(base: URL, cluster: Pick<Cluster, 'access' | 'forget'>):
       redirect: 'error',
       signal: AbortSignal.timeout(answerMs),
     }).catch((error: Error) => {
-      const { message } = error.cause instanceof Error ? error.cause : error;
+      const message = messageOf(rootCause(error));
       throw new Refusal(
         503,
         `The console at ${base.host} does not answer (${message}). Run \`easegress console\` again.`,

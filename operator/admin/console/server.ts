@@ -1,10 +1,18 @@
 // The console's server: the page's files, sign-in, and limits. API calls are handled by `answer`, which is the views in
 // an operator and a relay in `easegress console`.
 
-import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { z } from 'zod';
+import { tryJson } from '#proxy/common/primitives/mapping.ts';
+import { type Address, joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import {
+  bearerToken,
+  closeServer,
+  listen,
+  readRequest,
+  Refusal,
+  serverTimeouts,
+} from '#proxy/common/process/http-server.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { acceptsGzip } from '#proxy/common/process/metrics/metrics-response.ts';
 import { UnverifiedConnections } from '#proxy/common/process/unverified-connections.ts';
@@ -12,7 +20,6 @@ import type { ApiError, SessionInfo } from './api.ts';
 import { consoleLimits } from './limits.ts';
 import { whyNotLocal } from './access/local-guard.ts';
 import { loadPageFiles, type PageFile } from './page-files.ts';
-import { Refusal } from './refusal.ts';
 import { TaskQueue } from './task-queue.ts';
 import type { SignIn, Viewer } from './access/viewer.ts';
 
@@ -28,7 +35,7 @@ export interface ApiCall {
 export type Answer = (call: ApiCall, viewer: Viewer) => Promise<string>;
 
 export interface ConsoleServerOptions {
-  readonly address: { readonly host: string; readonly port: number };
+  readonly address: Address;
   readonly signIn: SignIn;
   readonly answer: Answer;
   readonly log: Pick<Log, 'error'>;
@@ -44,8 +51,6 @@ export interface ConsoleServer extends AsyncDisposable {
 }
 
 const maxBodyBytes = consoleLimits.bodyBytes;
-/** Milliseconds. */
-const timeouts = { headersTimeout: 5_000, requestTimeout: 10_000, connectionsCheckingInterval: 1_000 };
 const json = 'application/json; charset=utf-8';
 
 const protectiveHeaders = {
@@ -90,7 +95,7 @@ export async function startConsoleServer({
     if (path === '/api/session' && method === 'POST') {
       return JSON.stringify({ token: signIn.redeem(linkBody.safeParse(await readJson(request)).data?.code ?? '') });
     }
-    const [, token] = /^Bearer +([!-~]+)$/i.exec(request.headers.authorization ?? '') ?? [];
+    const token = bearerToken(request.headers.authorization);
     const viewer = token === undefined ? null : await signIn.viewerOf(token);
     if (viewer !== null) unverifiedSockets.vouch(request.socket);
     if (path === '/api/session') {
@@ -132,7 +137,7 @@ export async function startConsoleServer({
     response.writeHead(status, { ...protectiveHeaders, 'content-type': type }).end(packed ?? text);
   };
 
-  const server = createServer({ ...timeouts, maxHeaderSize: 64 * 1024 }, (request, response) => {
+  const server = createServer({ ...serverTimeouts, maxHeaderSize: 64 * 1024 }, (request, response) => {
     serve(request).then(
       (file) => send(response, 200, file),
       (error: unknown) => {
@@ -146,34 +151,21 @@ export async function startConsoleServer({
   server.timeout = 60_000;
   server.on('drop', () => refusedConnections++);
   const unverifiedSockets = new UnverifiedConnections(server, consoleLimits.unverifiedConnections);
-  await once(server.listen({ port: address.port, host: address.host === '' ? undefined : address.host }), 'listening');
-
-  const host = address.host.includes(':') ? `[${address.host}]` : address.host || 'localhost';
+  const port = await listen(server, address);
   return {
-    origin: `http://${host}:${(server.address() as AddressInfo).port}`,
+    origin: `http://${joinHostPort(address.host || 'localhost', port)}`,
     responses,
     get droppedConnections() {
       return refusedConnections + unverifiedSockets.turnedOut;
     },
-    [Symbol.asyncDispose]() {
-      server.closeAllConnections();
-      return new Promise((resolve) => server.close(() => resolve()));
-    },
+    [Symbol.asyncDispose]: () => closeServer(server),
   };
 }
 
 async function readJson(request: IncomingMessage): Promise<unknown> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  try {
-    // Reads to the end, within the request timeout, so that the client gets the refusal instead of a reset.
-    for await (const chunk of request as AsyncIterable<Buffer>) {
-      bytes += chunk.length;
-      if (bytes <= maxBodyBytes) chunks.push(chunk);
-    }
-    if (bytes <= maxBodyBytes) return JSON.parse(Buffer.concat(chunks).toString());
-  } catch {
-    throw new Refusal(400, 'The body must be complete JSON.');
-  }
-  throw new Refusal(413, `The body has ${bytes} bytes. At most ${maxBodyBytes} are allowed.`);
+  const { text, bytes } = await readRequest(request, maxBodyBytes).catch(() => ({ text: '', bytes: 0 }));
+  if (bytes > maxBodyBytes) throw new Refusal(413, `The body has ${bytes} bytes. At most ${maxBodyBytes} are allowed.`);
+  const value = tryJson(text);
+  if (value === undefined) throw new Refusal(400, 'The body must be complete JSON.');
+  return value;
 }

@@ -1,4 +1,4 @@
-import { Refusal } from './refusal.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 
 /** Runs a few tasks at a time. A bounded number wait in order, and any more are rejected. */
 export class TaskQueue {

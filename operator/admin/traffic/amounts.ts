@@ -23,8 +23,3 @@ export function bytes(count: number): string {
   const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, count)) / 10));
   return `${amount(count / 1024 ** power)}${units[power] ?? ''}`;
 }
-
-/** `1 server`, `2 servers`. */
-export function counted(count: number, one: string, many = `${one}s`): string {
-  return `${count} ${count === 1 ? one : many}`;
-}

@@ -1,8 +1,9 @@
 // Follows a problem of a route down its path, to the filter, pool or server where it arises.
 
+import { counted } from '#proxy/common/primitives/text/wording.ts';
 import type { TrafficStats } from './stats.ts';
 import type { RateWindow } from '#proxy/common/contract/reports/traffic.ts';
-import { amount, counted, duration, percent } from './amounts.ts';
+import { amount, duration, percent } from './amounts.ts';
 import { objectOf, titleOf, unitOf, type Units } from './names.ts';
 import type { Problem } from './page.ts';
 import { clientsLeave, failureWindow } from './symptoms.ts';

@@ -2,7 +2,7 @@
 
 import { readAnswers, type AskFleet } from '#operator/fleet/publish/ask-fleet.ts';
 import { sidecarCounts, sidecarsQuestion, sumByService } from '#operator/fleet/publish/sessions/sidecar-counts.ts';
-import { counted } from './amounts.ts';
+import { counted } from '#proxy/common/primitives/text/wording.ts';
 import type { Units } from './names.ts';
 import type { MeshService } from './page.ts';
 

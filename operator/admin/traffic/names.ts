@@ -1,6 +1,7 @@
 // Human-readable names. Proxies send only unit names, so the rest comes from what the operator has compiled.
 
 import type { CompiledUnit } from '#operator/compile/result.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { TrafficStats } from './stats.ts';
 import type { HostMatch, Origin, PathContent, Unit, UnitKind } from '#proxy/common/contract/units/units.ts';
 
@@ -26,7 +27,7 @@ export function nameOf(units: Units, { id, unit: name, part }: Pick<TrafficStats
   const unit = units.get(name)?.unit;
   if (unit?.kind === 'listener') {
     const { protocol, address, port } = unit.content;
-    return `${protocol} ${address.includes(':') ? `[${address}]` : address}:${port}`;
+    return `${protocol} ${joinHostPort(address, port)}`;
   }
   if (unit?.kind === 'owner') {
     const hosts = unit.content.rules.flatMap((rule) => hostsOf(unitOf(units, rule, 'rule')?.content.hosts ?? []));

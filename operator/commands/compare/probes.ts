@@ -3,6 +3,7 @@
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { decodeText } from '#operator/resources/yaml/text.ts';
+import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import type { Terminal } from '../terminal.ts';
 import type { IngressPaths } from './ingress-paths.ts';
@@ -75,7 +76,7 @@ async function readRequests(file: string, { stdin }: Terminal, notes: string[]):
   const all = ('text' in decoded ? decoded.text : bytes.toString()).split(/\r\n?|\n/);
   if (whole.length > maxLogBytes) {
     all.pop();
-    notes.push(`only the first ${maxLogBytes / 1024 / 1024} MiB of --requests were read`);
+    notes.push(`only the first ${sizeText(maxLogBytes)} of --requests were read`);
   }
   return readRequestList(all, notes);
 }

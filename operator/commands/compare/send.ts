@@ -2,10 +2,11 @@
 // no redirect.
 
 import { once } from 'node:events';
-import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 
 export interface Probe {
   readonly method: string;
@@ -40,7 +41,7 @@ export async function send(
 ): Promise<Result> {
   const name = host.replace(/:\d+$/, '');
   const signal = AbortSignal.timeout(timeoutMs);
-  const request = (gateway.protocol === 'https:' ? httpsRequest : httpRequest)(gateway, {
+  const request = new Outbound(allowAll).open(gateway, {
     method,
     path: target.toWellFormed().replaceAll(/[^!-~]+/g, (text) => encodeURIComponent(text)),
     headers: { 'user-agent': 'easegress-compare', accept: '*/*', ...headers, host },

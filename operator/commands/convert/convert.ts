@@ -6,6 +6,7 @@ import { statedClass } from '#operator/dialects/ingress/nginx/annotations/class.
 import { keyOf } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/validation/parse-object.ts';
 import { writeYaml } from '#operator/resources/yaml/yaml.ts';
+import { counted } from '#proxy/common/primitives/text/wording.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import { type CommandArguments, commandFields, readArguments } from '../input/arguments.ts';
 import { lines, placeOf, printed, tellUnread } from '../print.ts';
@@ -106,6 +107,6 @@ function ingressesOf(input: Input, further: readonly string[]): { ingresses: Rea
 
 function summary(total: number, kept: number): string {
   if (total === 0) return 'error: there is no Ingress to convert';
-  const converted = `converted ${total - kept} of ${total} ${total === 1 ? 'Ingress' : 'Ingresses'}`;
+  const converted = `converted ${total - kept} of ${counted(total, 'Ingress', 'Ingresses')}`;
   return kept === 0 ? converted : `${converted}; keep the others, which can share their hosts with routes`;
 }

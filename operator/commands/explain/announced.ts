@@ -5,7 +5,8 @@ import { keyOf } from '#operator/resources/object.ts';
 import { sliceOf } from '#operator/features/mesh/instances/instances.ts';
 import type { ExplainedUpstream } from '#proxy/common/contract/reports/explanation.ts';
 import { instanceReport, sidecarEndpointsPrefix } from '#proxy/common/contract/sidecar.ts';
-import { debugUrl, readPage } from '../input/read-debug.ts';
+import { debugUrl } from '../call-port.ts';
+import { readPage } from '../input/read-debug.ts';
 import type { Input } from '../input/read-input.ts';
 import type { ListenerAnswer } from '#operator/admin/explain/request.ts';
 

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { ipVersion } from '#proxy/common/primitives/net/ip.ts';
 import { unitsOnPath, type ExplainedUpstream, type Explanation } from '#proxy/common/contract/reports/explanation.ts';
 import type { StatesPage } from '#proxy/common/contract/reports/live-state.ts';
+import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { commandFields, readArguments, settingField } from '../input/arguments.ts';
@@ -137,7 +138,7 @@ function textOf(answer: Answer, method: string, now: number): string {
     ['listener', answer.listener],
     ['owner', answer.owner === null ? null : `${answer.owner} (${answer.origins.join(', ')})`],
     ['TLS', certificateText(answer)],
-    ['its hosts', answer.hosts.length === 0 ? null : someOf(answer.hosts).join(', ')],
+    ['its hosts', answer.hosts.length === 0 ? null : someOf(answer.hosts, 10).join(', ')],
     ['rule', answer.rule === null ? null : `${answer.rule}${answer.path === null ? '' : `, path ${answer.path}`}`],
     ['pipeline', pipeline === null ? null : through.join(' → ')],
     ['filters', pipeline === null ? null : pipeline.flow.join(' → ')],
@@ -186,10 +187,6 @@ function certificateText({ certificate, url }: Answer): string | null {
   const { host } = /^https:\/\/(?<host>\[[^\]]*\]|[^/:]*)/.exec(url)?.groups ?? {};
   const served = name === null ? 'a self-signed one' : name;
   return `there is no certificate for ${host}, so clients get ${served} and reject it; add one to \`tls\` of the Ingress, or in \`certificateRefs\` of the HTTPServer or Gateway`;
-}
-
-function someOf(all: readonly string[]): readonly string[] {
-  return all.length > 10 ? [...all.slice(0, 10), `and ${all.length - 10} more`] : all;
 }
 
 function upstreamText(

@@ -3,6 +3,10 @@
 
 import { z } from 'zod';
 import { statesPage, type StatesPage } from '#proxy/common/contract/reports/live-state.ts';
+import { messageOf, rootCause } from '#proxy/common/primitives/errors.ts';
+import { tryJson } from '#proxy/common/primitives/mapping.ts';
+import { readAtMost } from '#proxy/common/process/outbound.ts';
+import { debugUrl } from '../call-port.ts';
 
 /** The value of `--debug`. */
 export const debugAddresses = z
@@ -111,13 +115,6 @@ export async function readStates(addresses: readonly string[]): Promise<StatesPa
   return known.toSorted((a, b) => b.proxies - a.proxies)[0] ?? null;
 }
 
-/** A port alone means loopback. In a URL, the number would be read as an IPv4 address. */
-export function debugUrl(address: string): string {
-  return /^https?:\/\//.test(address)
-    ? address.replace(/\/+$/, '')
-    : `http://${address.replace(/^:?(?=\d+$)/, '127.0.0.1:')}`;
-}
-
 interface PageOptions {
   /** Returned instead of a page that the operator does not have. */
   readonly absent?: null;
@@ -132,23 +129,15 @@ export async function readPage(base: string, name: string, { absent, signal }: P
   try {
     response = await fetch(`${base}/debug/${name}`, { signal: signal ?? AbortSignal.timeout(timeoutMs) });
   } catch (error) {
-    const reason = error instanceof Error ? (error.cause instanceof Error ? error.cause.message : error.message) : '';
     const hint =
       'use the --debug-port of an operator; it is on loopback only, so forward it with kubectl port-forward or run this command on the same machine';
-    throw new Error(`${url} cannot be reached (${reason}); ${hint}`, { cause: error });
+    throw new Error(`${url} cannot be reached (${messageOf(rootCause(error))}); ${hint}`, { cause: error });
   }
   if (response.status === 404 && absent === null) return absent;
   if (!response.ok) throw new Error(`${url} answered ${response.status}; is it the debug port of an operator?`);
-  let length = 0;
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of response.body ?? []) {
-    length += chunk.length;
-    if (length > maxPageBytes) throw new Error(`${url} is too long`);
-    chunks.push(chunk);
-  }
-  try {
-    return JSON.parse(Buffer.concat(chunks).toString('utf8'));
-  } catch (error) {
-    throw new Error(`${url} did not return JSON; is it the debug port of an operator?`, { cause: error });
-  }
+  const body = response.body === null ? '' : await readAtMost(response.body, maxPageBytes);
+  if (body === null) throw new Error(`${url} is too long`);
+  const value = tryJson(body.toString());
+  if (value === undefined) throw new Error(`${url} did not return JSON; is it the debug port of an operator?`);
+  return value;
 }

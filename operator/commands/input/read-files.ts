@@ -16,6 +16,7 @@ import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
 import { decodeText } from '#operator/resources/yaml/text.ts';
 import { maxFileBytes } from '#operator/resources/yaml/yaml.ts';
 import { kinds } from '#operator/startup/extensions.ts';
+import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import type { Terminal } from '../terminal.ts';
 
 export async function readPlaces(
@@ -47,7 +48,7 @@ function nothingIn(place: string): ObjectEvent[] {
 
 function textOf(bytes: Buffer): FileText | FileProblem {
   if (bytes.length <= maxFileBytes) return decodeText(bytes);
-  return { code: 'FileTooLarge', message: `standard input has more than ${maxFileBytes / 1024 / 1024} MiB; split it` };
+  return { code: 'FileTooLarge', message: `standard input has more than ${sizeText(maxFileBytes)}; split it` };
 }
 
 async function readPlace(table: FileTable, place: string): Promise<ObjectEvent[]> {

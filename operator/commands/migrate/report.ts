@@ -2,6 +2,7 @@
 
 import { nginxPrefix } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
 import { writeYaml } from '#operator/resources/yaml/yaml.ts';
+import { counted } from '#proxy/common/primitives/text/wording.ts';
 import { lines } from '../print.ts';
 import { type Assessment, canMove, type Outcome, outcomes } from './assess.ts';
 import type { ChartValues, OptionVerdict } from './chart-values.ts';
@@ -24,7 +25,7 @@ export function ingressReport(all: readonly Assessment[], remarks: readonly stri
     ...sections,
     ...(more === 0 ? [] : [`note: ${more} more can move with \`nginxSnippets: true\`; --nginx-snippets shows how`]),
     ...remarks,
-    `${movable} of ${all.length} ${all.length === 1 ? 'Ingress' : 'Ingresses'} can move today`,
+    `${movable} of ${counted(all.length, 'Ingress', 'Ingresses')} can move today`,
   ]);
 }
 

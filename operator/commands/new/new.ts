@@ -2,6 +2,7 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { filterFiles } from './filter.ts';
 import { wasmFiles } from './wasm.ts';
 import type { Terminal } from '../terminal.ts';
@@ -30,7 +31,7 @@ export function newCommand(argv: readonly string[], terminal: Terminal, place = 
   try {
     mkdirSync(folder);
   } catch (error) {
-    const reason = (error as NodeJS.ErrnoException).code === 'EEXIST' ? 'it already exists' : (error as Error).message;
+    const reason = codeOf(error) === 'EEXIST' ? 'it already exists' : (error as Error).message;
     terminal.err(`easegress new: cannot create the folder ${name}: ${reason}; choose another name or folder\n`);
     return 1;
   }

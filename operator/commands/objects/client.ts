@@ -2,8 +2,10 @@
 
 import { z } from 'zod';
 import { oneOf, readSettings, SettingsError } from '#proxy/common/process/flags.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
+import { callPort } from '../call-port.ts';
 import { flagsOf, sorted } from '../input/arguments.ts';
-import { conditionRow, debugUrl } from '../input/read-debug.ts';
+import { conditionRow } from '../input/read-debug.ts';
 import type { Terminal } from '../terminal.ts';
 
 export const objectSettings = z.strictObject({
@@ -41,16 +43,6 @@ export const objectRow = z.object({
 });
 
 export type ObjectRow = z.infer<typeof objectRow>;
-
-/** The API has refused a request. */
-export class Refusal extends Error {
-  readonly status: number;
-
-  constructor(status: number, message: string) {
-    super(message);
-    this.status = status;
-  }
-}
 
 /** One write of `apply` or `delete`. */
 export interface Change {
@@ -93,16 +85,11 @@ export function selection({ namespace, allNamespaces }: ObjectArguments, kind: s
 /** Returns the parsed JSON response, or null if it has no body. */
 export async function callApi(server: string, path: readonly string[], request: Request = {}): Promise<unknown> {
   const { method = 'GET', query = {}, body = null } = request;
-  const target = `/apis/v2/${path.map(encodeURIComponent).join('/')}?${new URLSearchParams(query).toString()}`;
-  const url = URL.parse(target, debugUrl(server));
-  if (url === null) throw new SettingsError(`--server ${server} is invalid; use an address such as 127.0.0.1:2381`);
-  const response = await fetch(url, { method, body, signal: AbortSignal.timeout(timeoutMs) }).catch((error: Error) => {
-    const { message } = error.cause instanceof Error ? error.cause : error;
-    const remedy = 'start the gateway with --api-addr, or set --server; in a cluster, use kubectl';
-    throw new Error(`${url.host} did not answer (${message}); ${remedy}`, { cause: error });
-  });
+  const remedy = 'start the gateway with --api-addr, or set --server; in a cluster, use kubectl';
+  const call = { flag: ['--server', '127.0.0.1:2381'], method, query, body, timeoutMs, remedy } as const;
+  const { host, response } = await callPort(server, `/apis/v2/${path.map(encodeURIComponent).join('/')}`, call);
   if (!response.headers.has('x-config-version')) {
-    throw new Error(`${url.host} is not the admin API; set --server to the gateway's --api-addr`);
+    throw new Error(`${host} is not the admin API; set --server to the gateway's --api-addr`);
   }
   const text = await response.text();
   const value: unknown = text === '' ? null : JSON.parse(text);

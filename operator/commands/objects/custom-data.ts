@@ -3,8 +3,9 @@
 import { z } from 'zod';
 import { writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import { aligned, printed } from '../print.ts';
-import { callApi, Refusal, type Change, type ObjectArguments } from './client.ts';
+import { callApi, type Change, type ObjectArguments } from './client.ts';
 
 const entry = z.record(z.string(), z.unknown());
 

@@ -11,6 +11,7 @@ import { listFolder } from '#operator/control/sources/manifest-folder.ts';
 import { decodeText } from '#operator/resources/yaml/text.ts';
 import { documentTexts, readYaml, writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { kinds } from '#operator/startup/extensions.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import { lines } from '../print.ts';
 import type { Terminal } from '../terminal.ts';
 import {
@@ -18,7 +19,6 @@ import {
   findingLine,
   objectRow,
   readObjectArguments,
-  Refusal,
   selection,
   type Change,
   type ObjectArguments,

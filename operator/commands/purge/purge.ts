@@ -20,9 +20,9 @@ import {
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import type { ObjectKey } from '#operator/resources/object.ts';
 import { kinds } from '#operator/startup/extensions.ts';
+import { callPort } from '../call-port.ts';
 import { commandFields, flagsOf, sorted } from '../input/arguments.ts';
 import { purgeInCluster } from './purge-cluster.ts';
-import { debugUrl } from '../input/read-debug.ts';
 import type { Terminal } from '../terminal.ts';
 
 export const purgeSettings = z.strictObject({
@@ -118,17 +118,13 @@ async function purgeLocally(
   address: string,
   { object, purge, timeout }: { readonly object: ObjectKey; readonly purge: Purge; readonly timeout: number },
 ): Promise<Receipt> {
-  const url = URL.parse('/debug/purge', debugUrl(address));
-  if (url === null) throw new SettingsError(`--debug ${address} is invalid; use an address such as 127.0.0.1:9091`);
-  url.search = new URLSearchParams({ ...object, purge: JSON.stringify(purge) }).toString();
-  const response = await fetch(url, { method: 'POST', signal: AbortSignal.timeout(timeout) }).catch((error: Error) => {
-    const { message } = error.cause instanceof Error ? error.cause : error;
-    throw new Error(`${url.host} did not answer (${message}); use the --debug-port of the gateway`, { cause: error });
-  });
+  const query = { ...object, purge: JSON.stringify(purge) };
+  const call = { method: 'POST', query, timeoutMs: timeout, remedy: 'use the --debug-port of the gateway' };
+  const { host, response } = await callPort(address, '/debug/purge', call);
   const answer = parseJson(localAnswer, await response.text());
   if (answer === undefined) {
     throw new Error(
-      `${url.host} does not accept purges (status ${response.status}); use the debug port of the operator, or omit --debug for a cluster`,
+      `${host} does not accept purges (status ${response.status}); use the debug port of the operator, or omit --debug for a cluster`,
     );
   }
   if ('error' in answer) throw new Error(answer.error);

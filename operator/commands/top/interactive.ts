@@ -2,6 +2,7 @@
 // stale.
 
 import { sortNames, viewNames, type TopPage, type TopQuery } from '#operator/admin/traffic/page.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { frameOf, type FrameState } from './frame.ts';
 import type { Line } from './report.ts';
 
@@ -117,7 +118,7 @@ class InteractiveTop implements Disposable {
     this.isReading = true;
     const change = await source.read({ ...query, limit: Math.max(20, Math.min(100, screen.size()[1])) }).then(
       (page) => ({ page, query, time: now(), error: '' }),
-      (error: unknown) => ({ error: error instanceof Error ? error.message : String(error) }),
+      (error: unknown) => ({ error: messageOf(error) }),
     );
     this.isReading = false;
     this.show(change);

@@ -1,10 +1,11 @@
 // The upper part of `top`: the totals, and the problems in sentences.
 
-import { amount, counted, duration, percent } from '#operator/admin/traffic/amounts.ts';
+import { amount, duration, percent } from '#operator/admin/traffic/amounts.ts';
 import { titleOf } from '#operator/admin/traffic/names.ts';
 import type { Problem, TopPage } from '#operator/admin/traffic/page.ts';
 import { rateWindows } from '#proxy/common/contract/reports/traffic.ts';
 import { stateLines } from '#operator/admin/explain/state-lines.ts';
+import { counted } from '#proxy/common/primitives/text/wording.ts';
 
 /** Its text may still contain control characters. */
 export interface Line {

@@ -4,10 +4,11 @@ import { z } from 'zod';
 import { ClusterError } from '#operator/kubernetes/client/cluster.ts';
 import { topPage, type TopPage, type TopQuery } from '#operator/admin/traffic/page.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
+import { debugUrl } from '../call-port.ts';
 import { readOperatorFlags } from '../input/operator-flags.ts';
 import { forwardPort, type Forward, type ForwardTarget } from '../port-forward.ts';
 import { openClient } from '../input/read-cluster.ts';
-import { debugUrl, readPage } from '../input/read-debug.ts';
+import { readPage } from '../input/read-debug.ts';
 import type { Terminal } from '../terminal.ts';
 
 export interface SourceSettings {

@@ -1,6 +1,7 @@
 // The hosts of an HTTPServer rule, in the forms that the router compares.
 
 import type { HostMatch } from '#proxy/common/contract/units/units.ts';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import type { RuleSpec } from '#operator/resources/http-server/http-server.ts';
 
@@ -37,6 +38,6 @@ function readHosts(rule: RuleSpec): readonly StatedHost[] {
 function hostMatch(text: string): HostMatch {
   const host = hostName(text);
   if (host.endsWith('*') && host !== '*') return { kind: 'prefix', value: host.slice(0, -1) };
-  const bare = host.replace(/^\[(.*)\]$/, '$1');
+  const bare = unbracketed(host);
   return bare.startsWith('*') ? { kind: 'suffix', value: bare.slice(1) } : { kind: 'exact', value: bare };
 }

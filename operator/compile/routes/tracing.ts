@@ -10,6 +10,7 @@ import {
   usualBatchLimits,
 } from '#proxy/common/contract/units/tracing.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { TracingSpec } from '#operator/resources/http-server/tracing.ts';
@@ -132,7 +133,7 @@ function collectorOf(read: Reader, exporter: Exporter, origin: Origin): SpanColl
     const message = `\`compression\` is ${JSON.stringify(compression)}, so no spans are exported; write \`gzip\` or \`none\``;
     return { field: 'compression', message };
   }
-  const host = new URL(url).hostname.replace(/^\[|\]$/g, '');
+  const host = unbracketed(new URL(url).hostname);
   const reach = reachOf(read, host, origin, { object: origin, path: '' });
   if ('refused' in reach) return { field, message: reach.refused.message };
   const headers: Record<string, string> = {};

@@ -8,6 +8,7 @@
 
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { compareText } from '#proxy/common/primitives/text/wording.ts';
 import { isGranted } from './grants.ts';
 import { type CellChange, type CellKind, type Reader, levels } from '../engine/graph.ts';
 import { hostClaimFilters } from '../hooks.ts';
@@ -134,11 +135,9 @@ function candidatesIn(read: Reader, domain: string, wildcards: ReadonlyMap<strin
     if (holder !== null) found.push(holder);
   }
   for (const [area, entry] of entries ?? []) if (matters(area, wildcardsAbove(area))) found.push(reservationOf(entry));
-  return found.toSorted((a, b) => compare(a.order, b.order) || compare(a.member, b.member) || compare(a.area, b.area));
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : Number(a > b);
+  return found.toSorted(
+    (a, b) => compareText(a.order, b.order) || compareText(a.member, b.member) || compareText(a.area, b.area),
+  );
 }
 
 function firstAgainst(read: Reader, object: Origin, above: readonly Pick<Wildcard, 'holder'>[]): Holder | null {

@@ -4,6 +4,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { FilterSchema, PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { asHttp, cacheWarnings, type Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { sourceId, type SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
@@ -263,7 +264,7 @@ function policyFindings({ policies, place }: PooledFilter, use: PoolUse): Diagno
 function addressOf(url: string): Pick<Server, 'scheme' | 'protocol' | 'host' | 'port' | 'path'> {
   const parsed = new URL(asHttp(url));
   const scheme = parsed.protocol === 'https:' ? 'https' : 'http';
-  const host = parsed.hostname.replace(/^\[(.*)\]$/, '$1');
+  const host = unbracketed(parsed.hostname);
   const port = parsed.port === '' ? (scheme === 'https' ? 443 : 80) : Number(parsed.port);
   const protocol = url.startsWith('h2c:') ? { protocol: 'http2' as const } : {};
   return { scheme, ...protocol, host, port, path: parsed.pathname === '/' ? '' : parsed.pathname };

@@ -11,6 +11,8 @@ import { timingSafeEqual } from 'node:crypto';
 import type { Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { fastify, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
+import { tryJson, textOf } from '#proxy/common/primitives/mapping.ts';
+import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import type { Log } from '#proxy/common/process/log.ts';
@@ -20,7 +22,7 @@ import { TimeShares, type TimeShare } from '#proxy/common/process/time-shares.ts
 import { type AdmissionRequest, answerTo, readReview, type Verdict } from './review.ts';
 
 export interface WebhookOptions {
-  readonly address: { readonly host: string; readonly port: number };
+  readonly address: Address;
   /** Called at startup, daily, and on renew(). */
   readonly certificate: () => KeyedCertificate;
   /** `proven` is true if the caller is the API server. */
@@ -206,7 +208,7 @@ function answerReviews(
     const begun = clock.now();
     let namespace = '';
     try {
-      const review = readReview(parsed(request.body));
+      const review = readReview(tryJson(textOf(request.body)) ?? null);
       if (review === null) {
         counts.malformed++;
         return reply.code(400).send({ error: 'expected an AdmissionReview of admission.k8s.io/v1 with a request' });
@@ -234,7 +236,7 @@ function answerReviews(
   server.post(`${webhookPath}/:proof`, answer);
   if (inject === undefined) return;
   server.post(`${injectionPath}/:proof`, (request, reply) => {
-    const review = isProven(request) ? readReview(parsed(request.body)) : null;
+    const review = isProven(request) ? readReview(tryJson(textOf(request.body)) ?? null) : null;
     if (review !== null) return reply.send(answerTo(review, inject(review)));
     counts.malformed++;
     return reply.code(400).send({ error: 'expected an AdmissionReview of admission.k8s.io/v1 from the API server' });
@@ -245,15 +247,6 @@ interface AnsweringCounts {
   readonly counts: WebhookCounts;
   readonly unverifiedSockets: UnverifiedConnections;
   readonly clock: Clock;
-}
-
-/** Returns null for invalid JSON. */
-function parsed(body: unknown): unknown {
-  try {
-    return typeof body === 'string' ? (JSON.parse(body) as unknown) : null;
-  } catch {
-    return null; // told as what is no review
-  }
 }
 
 /** The timing of this comparison reveals only the secret's length. */

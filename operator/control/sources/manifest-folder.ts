@@ -7,6 +7,8 @@ import { lstat, open, readdir, realpath } from 'node:fs/promises';
 import path from 'node:path';
 import { decodeText } from '#operator/resources/yaml/text.ts';
 import { maxFileBytes } from '#operator/resources/yaml/yaml.ts';
+import { codeOf, messageOf } from '#proxy/common/primitives/errors.ts';
+import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 
 export const maxFiles = 50_000;
 export const maxDepth = 32;
@@ -158,7 +160,7 @@ function tooLarge(size: number): FileProblem {
   const mib = (size / 1024 / 1024).toFixed(1);
   return {
     code: 'FileTooLarge',
-    message: `the file has ${mib} MiB; at most ${maxFileBytes / 1024 / 1024} MiB are allowed; split it`,
+    message: `the file has ${mib} MiB; at most ${sizeText(maxFileBytes)} are allowed; split it`,
   };
 }
 
@@ -183,10 +185,6 @@ export function isInside(root: string, real: string): boolean {
   return real === root || real.startsWith(root.endsWith(path.sep) ? root : root + path.sep);
 }
 
-function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : '';
-}
-
 const mayNotRead = 'the process may not read it; change its permissions';
 
 function reasonOf(error: unknown): string {
@@ -199,5 +197,5 @@ function reasonOf(error: unknown): string {
     EISDIR: 'it is a folder',
     ENOENT: 'it does not exist',
   };
-  return reasons[code] ?? (error instanceof Error ? error.message : String(error));
+  return reasons[code] ?? messageOf(error);
 }

@@ -9,6 +9,7 @@
 
 import type { Diagnostic, DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
 import type { AckState, SessionAcks } from '#operator/fleet/publish/acks.ts';
+import { counted, truncated } from '#proxy/common/primitives/text/wording.ts';
 import type { WantedUnits } from './unit-index.ts';
 
 declare const brand: unique symbol;
@@ -156,16 +157,16 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
       ? no(conditionReasons.refused, 'The object has errors, so no proxy runs it.')
       : no(conditionReasons.unused, 'Not in use: no other object refers to it.');
   }
-  const counted = acks.sessions.filter((session) => !session.quarantined && holdsAny(session, units));
-  const rejection = firstRejection(counted, units);
+  const relevant = acks.sessions.filter((session) => !session.quarantined && holdsAny(session, units));
+  const rejection = firstRejection(relevant, units);
   if (rejection !== null) {
     const { diagnostics, by } = rejection;
     const [first] = diagnostics;
     const why = first === undefined ? conditionReasons.of('BuildFailed') : conditionReasons.of(first.code);
-    return no(why, `${told(diagnostics)} (${by} of ${proxies(counted.length)})`);
+    return no(why, `${told(diagnostics)} (${by} of ${counted(relevant.length, 'proxy', 'proxies')})`);
   }
-  const current = counted.filter((session) => runsAll(session, units)).length;
-  if (counted.length > 0 && current === counted.length) {
+  const current = relevant.filter((session) => runsAll(session, units)).length;
+  if (relevant.length > 0 && current === relevant.length) {
     return { ...about, status: 'True', reason: conditionReasons.programmed, message: '' };
   }
   const before = input.previous.find(
@@ -173,8 +174,8 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
       type === conditionTypes.programmed && status === 'True' && observedGeneration === generation,
   );
   if (before !== undefined) return before;
-  if (counted.length > 0) {
-    const message = `${current} of ${proxies(counted.length)} ${current === 1 ? 'runs' : 'run'} the current version.`;
+  if (relevant.length > 0) {
+    const message = `${current} of ${counted(relevant.length, 'proxy', 'proxies')} ${current === 1 ? 'runs' : 'run'} the current version.`;
     return { ...about, status: 'Unknown', reason: conditionReasons.pending, message };
   }
   const fleet = acks.sessions.filter(({ noProxy }) => noProxy !== true);
@@ -235,9 +236,5 @@ const maxMessageLength = 4_096;
 
 /** A message as it is written to an object. */
 export function shortened(message: string): string {
-  return message.length <= maxMessageLength ? message : `${message.slice(0, maxMessageLength - 1)}…`;
-}
-
-function proxies(count: number): string {
-  return count === 1 ? '1 proxy' : `${count} proxies`;
+  return truncated(message, maxMessageLength);
 }

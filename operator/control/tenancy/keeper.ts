@@ -6,6 +6,7 @@
 // that time. A restart does reset it, which only keeps a host for longer. A deleted or damaged shard is rewritten as it
 // was last seen.
 
+import { backOff, jittered } from '#proxy/common/primitives/back-off.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
@@ -187,8 +188,7 @@ export class HostKeeper implements Disposable {
     if (this.state !== 'writing') return;
     this.state = 'idle';
     this.failures = results.includes(false) ? this.failures + 1 : 0;
-    if (this.failures > 0)
-      this.schedule(Math.min(maxRetryMs, retryMs * 2 ** (this.failures - 1)) * (0.5 + random() / 2));
+    if (this.failures > 0) this.schedule(jittered(backOff(retryMs, maxRetryMs, this.failures - 1), random));
     // A leader whose renewal is late may write again without a change of leadership.
     else if (!mayWrite && leadership.leading) this.schedule(retryMs);
     else if (mayWrite) {

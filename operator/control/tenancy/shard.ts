@@ -2,6 +2,7 @@
 // Pure. What an entry means is described in compile/tenancy/record.ts.
 
 import { z } from 'zod';
+import { tryJson } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { HostClaim } from '#operator/compile/result.ts';
 import { type HostEntry, orderInRound, type RecordShard, shardCount } from '#operator/compile/tenancy/record.ts';
@@ -29,12 +30,7 @@ export const shardSchema = z.object({
 
 /** Returns null if the text is not a valid shard. */
 export function parseShard(text: string): RecordShard | null {
-  try {
-    return shardSchema.safeParse(JSON.parse(text)).data ?? null;
-  } catch (error) {
-    if (error instanceof SyntaxError) return null;
-    throw error;
-  }
+  return shardSchema.safeParse(tryJson(text)).data ?? null;
 }
 
 export function nextRound(shards: readonly (RecordShard | null)[]): number {

@@ -3,7 +3,7 @@
 
 import type { z } from 'zod';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, textOf } from '#proxy/common/primitives/mapping.ts';
 import { shapeOf } from '#proxy/common/primitives/schema/shape.ts';
 
 type Fields = Readonly<Record<string, z.ZodType>>;
@@ -55,8 +55,4 @@ function translated(schema: z.ZodType | undefined, value: unknown): unknown {
   if (shape.type === 'leaf') return value;
   if (!Array.isArray(value)) return translatedFields(schema, { ...value });
   return shape.type === 'list' ? value.map((item) => translated(shape.item, item)) : value;
-}
-
-function textOf(value: unknown): string {
-  return typeof value === 'string' ? value : '';
 }

@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
+import { isMapping, type Mapping, textOf } from '#proxy/common/primitives/mapping.ts';
 import { absenceOf, metaOf, shapeOf, unwrap } from '#proxy/common/primitives/schema/shape.ts';
 
 export function withoutZeroValues(schema: z.ZodType, value: Mapping): Mapping {
@@ -41,8 +41,4 @@ function cleaned(schema: z.ZodType, value: unknown): unknown {
   // Inside a restriction such as `jwt`, an empty value may be an unset template variable, so it stays an error.
   const isPipeline = shape.type === 'object' && 'filters' in shape.fields;
   return isMapping(value) && (isPipeline || !metaOf(schema).protects) ? withoutZeroValues(schema, value) : value;
-}
-
-function textOf(value: unknown): string {
-  return typeof value === 'string' ? value : '';
 }

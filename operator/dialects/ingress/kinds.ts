@@ -1,5 +1,6 @@
 // How Ingresses and IngressClasses are read, reviewed and explained.
 
+import { memberOf } from '#proxy/common/primitives/mapping.ts';
 import { ingressOfFiles } from './compile/options.ts';
 import { parseObjectName } from './nginx/annotations/keys.ts';
 import { isNginxClass, configMapOptions } from './nginx/annotations/options.ts';
@@ -10,7 +11,7 @@ import { ingressKind } from './resources/ingress.ts';
 import { hasNginxClass } from './nginx/annotations/class.ts';
 import { readIngress } from './resources/read-ingress.ts';
 import type { ResourceKind, ReadOptions, SharedKind } from '#operator/resources/kind.ts';
-import { fieldOf, objectNamed, itemsOf, type NamedObject } from '#operator/resources/named-objects.ts';
+import { objectNamed, itemsOf, type NamedObject } from '#operator/resources/named-objects.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { entries, referenceKey } from '#operator/resources/references.ts';
 import { whyNotOurIngress } from './not-ours.ts';
@@ -66,16 +67,16 @@ function references(object: RawObject, { ingress, configMaps }: ReadOptions): st
 }
 
 function* namedByIngress(spec: unknown): Generator<NamedObject> {
-  yield* ofBackend(fieldOf(spec, 'defaultBackend'), 'spec.defaultBackend');
+  yield* ofBackend(memberOf(spec, 'defaultBackend'), 'spec.defaultBackend');
   for (const [i, rule] of itemsOf(spec, 'rules')) {
-    for (const [j, path] of itemsOf(fieldOf(rule, 'http'), 'paths')) {
-      yield* ofBackend(fieldOf(path, 'backend'), `spec.rules[${i}].http.paths[${j}].backend`);
+    for (const [j, path] of itemsOf(memberOf(rule, 'http'), 'paths')) {
+      yield* ofBackend(memberOf(path, 'backend'), `spec.rules[${i}].http.paths[${j}].backend`);
     }
   }
 }
 
 function ofBackend(backend: unknown, at: string): Iterable<NamedObject> {
-  return objectNamed(fieldOf(backend, 'service'), 'name', {
+  return objectNamed(memberOf(backend, 'service'), 'name', {
     kind: 'Service',
     path: `${at}.service.name`,
     result: 'its paths answer 503',

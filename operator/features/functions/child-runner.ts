@@ -13,6 +13,7 @@ import type { RawObject } from '#operator/resources/object.ts';
 import type { Store } from '#operator/control/store.ts';
 import { allFunctions, runnerService } from '#proxy/common/contract/units/function-unit.ts';
 import type { FromRunner, ToRunner } from '#proxy/common/contract/runner-child.ts';
+import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 
 const firstWaitMs = 100;
@@ -44,7 +45,7 @@ export class ChildRunner implements AsyncDisposable {
   private readonly namespaces = new Set<string>();
   private child: ChildProcess | null = null;
   private session: Session | null = null;
-  private address: { readonly host: string; readonly port: number } | null = null;
+  private address: Address | null = null;
   private restart: NodeJS.Timeout | null = null;
   private waitMs = firstWaitMs;
   private ended = false;

@@ -1,6 +1,7 @@
 // Functions: inline JavaScript, containers and Knative Services behind a route. Their permissions are in rbac.ts, because
 // the chart grants them per namespace and runtime.
 
+import { memberOf } from '#proxy/common/primitives/mapping.ts';
 import { functionCell } from './compile/functions.ts';
 import { functionMember } from './compile/member.ts';
 import { functionsOfFiles, type FunctionOptions, allowedFunction, functionOptions } from './compile/options.ts';
@@ -19,7 +20,7 @@ import { functionReferences } from './resources/references.ts';
 import { type FunctionRevisionSpec, functionRevisionKind } from './resources/revision.ts';
 import { type FunctionSpec, functionKind } from './resources/spec.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
-import { fieldOf, objectNamed } from '#operator/resources/named-objects.ts';
+import { objectNamed } from '#operator/resources/named-objects.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { entries } from '#operator/resources/references.ts';
 import { readBounded } from '#operator/resources/validation/regexp-bounds.ts';
@@ -44,7 +45,7 @@ const kind: ResourceKind = {
   read: ({ spec, name }) => readBounded(spec, () => readFunction(spec, name)),
   references,
   namedObjects: (spec) =>
-    objectNamed(fieldOf(spec['route'], 'pipelineRef'), 'name', {
+    objectNamed(memberOf(spec['route'], 'pipelineRef'), 'name', {
       kind: 'Pipeline',
       path: 'spec.route.pipelineRef.name',
       result: 'the route answers 503',

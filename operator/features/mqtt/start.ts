@@ -3,8 +3,8 @@
 import { TokenSignIn } from '#operator/admin/console/access/token-sign-in.ts';
 import type { OpenContext, StartContext } from '#operator/extension.ts';
 import { openCluster } from '#operator/kubernetes/client/open-cluster.ts';
+import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { startMqttServer } from './api/server.ts';
-import type { Address } from '#proxy/common/process/optional-address.ts';
 
 export async function openMqttApi(
   address: Address,

@@ -7,6 +7,8 @@
 
 import { z } from 'zod';
 import { purgeRequest } from '#proxy/common/contract/reports/purge.ts';
+import { tryJson } from '#proxy/common/primitives/mapping.ts';
+import { counted } from '#proxy/common/primitives/text/wording.ts';
 
 /** On an object: its latest purges. On an Event: the receipt, and as a label the id of the purge. */
 export const purgeKey = 'easegress.megaease.com/purge';
@@ -71,14 +73,9 @@ export function purgesIn(annotation: string | undefined): Purge[] {
 
 /** Returns undefined if the text is missing or invalid. */
 export function parseJson<T>(schema: z.ZodType<T>, text: string | undefined): T | undefined {
-  try {
-    return text === undefined ? undefined : schema.safeParse(JSON.parse(text)).data;
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
+  return schema.safeParse(tryJson(text ?? '')).data;
 }
 
 export function summaryOf({ purged, proxies }: Receipt): string {
-  return `purged ${purged} ${purged === 1 ? 'response' : 'responses'} on ${proxies} ${proxies === 1 ? 'proxy' : 'proxies'}`;
+  return `purged ${counted(purged, 'response')} on ${counted(proxies, 'proxy', 'proxies')}`;
 }

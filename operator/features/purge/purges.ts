@@ -2,6 +2,7 @@
 // confirmed it, so a proxy that was disconnected catches up. Proxies recognise a purge by its id and apply it once.
 
 import { purgeAnswer, type PurgeRequest } from '#proxy/common/contract/reports/purge.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import type { Session } from '#operator/fleet/publish/sessions/session.ts';
@@ -115,7 +116,7 @@ export class Purges implements Disposable {
       return purged;
     } catch (error) {
       kept.sent.delete(session);
-      return `${session.identity.name}: ${error instanceof Error ? error.message : String(error)}`.slice(0, 500);
+      return `${session.identity.name}: ${messageOf(error)}`.slice(0, 500);
     }
   }
 

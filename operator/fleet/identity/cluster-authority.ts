@@ -7,6 +7,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
 import { OwnObject, type OwnContent } from '#operator/kubernetes/own-object.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { operatorName } from '#proxy/common/contract/messages.ts';
 import { createAuthority, issueServer, type KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
@@ -203,7 +204,7 @@ class RingKeeper implements ClusterAuthority {
   }
 
   private complain(error: unknown): void {
-    const text = error instanceof Error ? error.message : String(error);
+    const text = messageOf(error);
     if (text !== this.complained) this.options.log.error({ err: error }, `${this.path} cannot be written`);
     this.complained = text;
   }

@@ -2,6 +2,7 @@
 // them. A file whose mode has been loosened is refused.
 
 import { link, open, readFile, rm, stat } from 'node:fs/promises';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 
 class LooseFileError extends Error {}
 
@@ -15,7 +16,7 @@ export async function readPrivateFile(path: string): Promise<string | null> {
     }
     return await readFile(path, 'utf8');
   } catch (error) {
-    if (isCode(error, 'ENOENT')) return null;
+    if (codeOf(error) === 'ENOENT') return null;
     throw error;
   }
 }
@@ -29,7 +30,7 @@ export async function createPrivateFile(path: string, content: string): Promise<
     await link(unfinished, path);
     return true;
   } catch (error) {
-    if (isCode(error, 'EEXIST')) return false;
+    if (codeOf(error) === 'EEXIST') return false;
     throw error;
   } finally {
     await rm(unfinished, { force: true });
@@ -40,8 +41,4 @@ async function write(path: string, content: string): Promise<void> {
   await using file = await open(path, 'w', 0o600);
   await file.writeFile(content);
   await file.sync();
-}
-
-function isCode(error: unknown, code: string): boolean {
-  return error instanceof Error && 'code' in error && error.code === code;
 }

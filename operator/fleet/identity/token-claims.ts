@@ -1,7 +1,7 @@
 // The claims of a ServiceAccount token. They are never trusted on their own: they serve to skip pointless reviews and
 // to read the expiry of a verified token.
 
-import { mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 
 export interface TokenClaims {
   readonly audiences: readonly string[];
@@ -47,8 +47,4 @@ export function readClaims(payload: unknown): TokenClaims | null {
   const { namespace, serviceAccount } = read;
   if (namespace === '' || serviceAccount === '' || read.pod === '' || read.podUid === '') return null;
   return claims['sub'] === `system:serviceaccount:${namespace}:${serviceAccount}` ? read : null;
-}
-
-function textOf(value: unknown): string {
-  return typeof value === 'string' ? value : '';
 }

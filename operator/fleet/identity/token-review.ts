@@ -1,6 +1,6 @@
 // Identifies a token's owner with a TokenReview. Only the API server's response counts, not the token's own claims.
 
-import { mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import type { TokenCheck, TokenOwner } from './token-owner.ts';
 
@@ -42,8 +42,4 @@ export function ownerIn(answer: unknown, audience: string): TokenOwner | null {
 
 function onlyOne(value: unknown): string {
   return Array.isArray(value) && value.length === 1 ? textOf(value[0]) : '';
-}
-
-function textOf(value: unknown): string {
-  return typeof value === 'string' ? value : '';
 }

@@ -6,6 +6,7 @@
 
 import type { z } from 'zod';
 import { maxQuestions, protocolVersion } from '#proxy/common/contract/messages.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { departuresQuestion } from './sessions/departures.ts';
 import type { Session } from './sessions/session.ts';
@@ -147,7 +148,7 @@ export class FleetQuestions {
       return { answers: [{ ...proxy, value }], missing: [] };
     } catch (error) {
       if (limit === fleetAnswerMs && session.questions.late > late) lane.hangsUntil = this.clock.now() + hanging.forMs;
-      return failedAt(proxy, error instanceof Error ? error.message : String(error));
+      return failedAt(proxy, messageOf(error));
     } finally {
       // The slot passes directly to the next waiter.
       const [next] = lane.waiting;

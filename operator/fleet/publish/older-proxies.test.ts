@@ -1,5 +1,6 @@
 // Proxies that speak an older protocol than the operator. A field of endpoints stands in for a field from a later
-// version: the schema is marked accordingly before anything reads it. Isolated: it changes that schema.
+// version: the schema is marked accordingly before anything reads it.
+// Isolated: it changes that schema.
 
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';

@@ -10,6 +10,8 @@ import { encodeMessage, FramingError } from '#proxy/common/contract/framing.ts';
 import { streamPath } from '#proxy/common/contract/messages.ts';
 import { serviceClaimHeader } from '#proxy/common/contract/sidecar.ts';
 import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
+import type { Address } from '#proxy/common/primitives/net/address.ts';
+import { listen } from '#proxy/common/process/http-server.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { UnverifiedConnections } from '#proxy/common/process/unverified-connections.ts';
 import { certificateMs, oldestTls, unverifiedLimits } from '#proxy/common/process/unverified-limits.ts';
@@ -21,7 +23,7 @@ import type { Sessions } from './sessions/sessions.ts';
 import type { IdentityVerifier, VerifiedIdentity } from './verifier.ts';
 
 export interface PushServerOptions {
-  readonly address: { readonly host: string; readonly port: number };
+  readonly address: Address;
   /** Called at the start and then daily: certificates are renewed without a restart. */
   readonly certificate: () => KeyedCertificate;
   readonly verifier: IdentityVerifier;
@@ -302,14 +304,4 @@ class PushConnection {
     if (this.late !== null) clearTimeout(this.late);
     if (this.pausing !== null) clearTimeout(this.pausing);
   }
-}
-
-function listen(server: ReturnType<typeof createSecureServer>, address: PushServerOptions['address']): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen({ host: address.host === '' ? '::' : address.host, port: address.port }, () => {
-      server.off('error', reject);
-      resolve();
-    });
-  });
 }

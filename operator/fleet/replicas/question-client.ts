@@ -1,7 +1,6 @@
 // Queries the proxies of the other replicas. It connects to a replica on the first query and disconnects after an idle
 // period. The protocol is in question-messages.ts.
 
-import type { ClientHttp2Stream } from 'node:http2';
 import { hostOf, readHolder } from '#operator/kubernetes/election/holder.ts';
 import type { ReadyReplica } from '#operator/kubernetes/election/live-replicas.ts';
 import {
@@ -11,12 +10,12 @@ import {
   type AskFleet,
   type FleetAnswers,
 } from '#operator/fleet/publish/ask-fleet.ts';
-import { encodeMessage } from '#proxy/common/contract/framing.ts';
-import { operatorName } from '#proxy/common/contract/messages.ts';
+import { MessageDecoder } from '#proxy/common/contract/framing.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
-import { connectHttp2, type Http2Client } from '#proxy/common/process/http2-client.ts';
+import { PushStream } from '#proxy/common/process/push-client.ts';
 import { questionPath, toAsker, type ToAsked, type ToAsker } from './question-messages.ts';
-import { readMessages } from './read-messages.ts';
 
 export interface QuestionClientOptions {
   /** This process's identity. Its port is also the fallback for a replica whose port is unknown. */
@@ -82,7 +81,7 @@ export class QuestionClient implements Disposable {
       this.replicas = live
         // A dual-stack Service lists each replica twice.
         .filter(({ host }) => host !== own && host.includes(':') === own.includes(':'))
-        .map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port ?? ownPort}`);
+        .map(({ host, port }) => joinHostPort(host, port ?? ownPort));
     } catch (error) {
       this.listError = messageOf(error);
     }
@@ -118,30 +117,28 @@ interface OpenQuestion {
 class QuestionLink {
   private readonly clock: Clock;
   private readonly target: LinkTarget;
-  private readonly client: Http2Client;
-  private readonly stream: ClientHttp2Stream;
+  private readonly stream: PushStream<ToAsker>;
   private readonly open = new Map<number, OpenQuestion>();
   private cancelIdle: (() => void) | null = null;
   private lastId = 0;
-  private over = false;
 
   constructor({ readCa, clock }: QuestionClientOptions, target: LinkTarget) {
     this.clock = clock;
     this.target = target;
-    const settings = { enablePush: false, initialWindowSize: 1024 * 1024 };
-    this.client = connectHttp2(`https://${target.address}`, { ca: readCa(), servername: operatorName, settings });
-    const { session } = this.client;
-    session.on('error', (error) => this.end(error.message));
-    const headers = { ':method': 'POST', ':path': questionPath, authorization: `Bearer ${target.token}` };
-    this.stream = session.request(headers, { endStream: false });
-    this.stream.on('error', (error: Error) => this.end(messageOf(error.cause ?? error)));
-    for (const event of ['end', 'close']) this.stream.on(event, () => this.end('it closed the connection'));
-    this.stream.on('response', ({ ':status': status }) => {
-      if (status !== 200) this.end(status === 404 ? 'it has an older version; upgrade it' : `it answered ${status}`);
-    });
-    readMessages(this.stream, toAsker, {
+    this.stream = new PushStream({
+      ...target,
+      path: questionPath,
+      ca: readCa(),
+      windowBytes: 1024 * 1024,
+      decoder: new MessageDecoder(toAsker),
+      peer: 'it',
+      explain: (fault) => (fault === 404 ? 'it has an older version; upgrade it' : undefined),
       take: (message) => this.take(message),
-      invalid: (reason) => this.end(reason),
+      ended: (reason) => {
+        this.cancelIdle?.();
+        target.ended();
+        for (const { finish } of this.open.values()) finish(reason);
+      },
     });
   }
 
@@ -150,7 +147,7 @@ class QuestionLink {
     const message: ToAsked = { type: 'ask', id, question, input: input ?? null };
     this.cancelIdle?.();
     this.cancelIdle = this.clock.timer(idleMs, () => this.end('the connection was idle'));
-    this.stream.write(encodeMessage(message));
+    this.stream.send(message);
     const { promise, resolve } = Promise.withResolvers<FleetAnswers>();
     // A replica always responds within its proxies' timeout. Silence means that the connection is dead.
     const cancel = this.clock.timer(answerMs, () => this.end(`it did not answer within ${answerMs} ms`));
@@ -166,12 +163,7 @@ class QuestionLink {
   }
 
   end(reason: string): void {
-    if (this.over) return;
-    this.over = true;
-    this.cancelIdle?.();
-    this.target.ended();
-    for (const { finish } of this.open.values()) finish(reason);
-    this.client.destroy();
+    this.stream.end(reason);
   }
 
   private take(message: ToAsker): void {
@@ -190,8 +182,4 @@ function unanswered(who: string, reason: string): FleetAnswers {
 
 function replicaAt(address: string): string {
   return `the operator replica at ${address}`;
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -8,6 +8,7 @@ import type { Session } from '#operator/fleet/publish/sessions/session.ts';
 import type { Sessions } from '#operator/fleet/publish/sessions/sessions.ts';
 import type { View } from '#operator/fleet/publish/views/view.ts';
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
+import { truncated } from '#proxy/common/primitives/text/wording.ts';
 import { maxBehind, maxRejected, type SessionReport, type ToLeader } from './messages.ts';
 
 /** Approximate size in bytes. A message must stay below 1 MiB. */
@@ -167,7 +168,9 @@ function reportOf(session: Session, behind: readonly string[] | null): SessionRe
   const tooMany = rejected.size > maxRejected;
   let room = messageBytes;
   const refusals = [...rejected].slice(0, maxRejected).map(([unit, found]) => {
-    const diagnostics = found.slice(0, maxFindings).map((each) => ({ ...each, message: shortened(each.message) }));
+    const diagnostics = found
+      .slice(0, maxFindings)
+      .map((each) => ({ ...each, message: truncated(each.message, maxTextLength) }));
     room -= JSON.stringify(diagnostics).length;
     // A rejection must be reported, or the unit would count as served. Its reasons are included only if they fit.
     return { unit, diagnostics: room > 0 ? diagnostics : [] };
@@ -181,8 +184,4 @@ function reportOf(session: Session, behind: readonly string[] | null): SessionRe
     behind: behind === null || tooMany ? null : [...behind],
     rejected: refusals,
   };
-}
-
-function shortened(message: string): string {
-  return message.length <= maxTextLength ? message : `${message.slice(0, maxTextLength - 1)}…`;
 }

@@ -4,6 +4,9 @@
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import type { AgentOptions, ClientRequest, IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import { tryJson, mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
+import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { systemClock, type Clock } from '#proxy/common/process/clock.ts';
 import type { Access, Cluster } from './cluster.ts';
 import { Flights, type Flight } from './flights.ts';
@@ -103,8 +106,7 @@ class Client implements ApiClient {
     let length = 0;
     await this.stream(request, (chunk) => {
       length += chunk.length;
-      if (length > maxResponseBytes)
-        throw new AnswerError(`the response has more than ${maxResponseBytes / 1024 / 1024} MiB`);
+      if (length > maxResponseBytes) throw new AnswerError(`the response has more than ${sizeText(maxResponseBytes)}`);
       chunks.push(chunk);
     });
     return parse(Buffer.concat(chunks, length).toString('utf8'));
@@ -176,7 +178,7 @@ class Client implements ApiClient {
     }
     const search = query === undefined ? '' : `?${new URLSearchParams(query).toString()}`;
     const target = {
-      host: this.base.hostname.replace(/^\[|\]$/g, ''),
+      host: unbracketed(this.base.hostname),
       port: this.base.port,
       path: `${this.base.pathname.replace(/\/$/, '')}${path}${search}`,
       method,
@@ -299,12 +301,8 @@ async function refusal(status: number, response: IncomingMessage): Promise<ApiEr
   }).catch(() => undefined); // the status says enough
   const seconds = Number(response.headers['retry-after']);
   const retryAfterMs = Number.isFinite(seconds) && seconds > 0 ? seconds * 1000 : 0;
-  try {
-    const body: unknown = JSON.parse(text);
-    return new ApiError(status, typeof body === 'object' && body !== null ? body : {}, retryAfterMs);
-  } catch {
-    return new ApiError(status, { message: text.trim() }, retryAfterMs);
-  }
+  const body = tryJson(text);
+  return new ApiError(status, body === undefined ? { message: text.trim() } : mappingOf(body), retryAfterMs);
 }
 
 function parse(text: string): unknown {

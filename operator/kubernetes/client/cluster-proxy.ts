@@ -2,6 +2,7 @@
 // a cleartext server) unless NO_PROXY lists the server.
 
 import { isIP } from 'node:net';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { CidrSet, unmapped } from '#proxy/common/primitives/net/ip.ts';
 import { ClusterError } from './cluster.ts';
 
@@ -30,7 +31,7 @@ function checked(proxy: string, whence: string): string {
 
 /** NO_PROXY entries can be `*`, an address, a network, or a domain including its subdomains. Each may have a port. */
 function isExempt({ hostname, port, protocol }: URL, list: string): boolean {
-  const host = hostname.replace(/^\[|\]$/g, '').toLowerCase();
+  const host = unbracketed(hostname).toLowerCase();
   const address = isIP(host) === 0 ? '' : unmapped(host);
   if (host === 'localhost' || address === '::1' || address.startsWith('127.')) return true;
   const ownPort = port === '' ? (protocol === 'https:' ? '443' : '80') : port;
@@ -42,7 +43,7 @@ function isExempt({ hostname, port, protocol }: URL, list: string): boolean {
       if (entry === '*') return true;
       // An IPv6 address without brackets has no port.
       const [, name = entry, entryPort = ownPort] = /^(\[.+\]|[^:]+)(?::(\d+))?$/.exec(entry) ?? [];
-      const bare = name.replace(/^\[|\]$/g, '');
+      const bare = unbracketed(name);
       if (bare === '' || entryPort !== ownPort) return false;
       if (address !== '') return contains(bare, address);
       return bare.startsWith('.') ? host.endsWith(bare) : host === bare || host.endsWith(`.${bare}`);

@@ -2,6 +2,7 @@
 // that prints an ExecCredential. The result is cached until it expires.
 
 import { spawn } from 'node:child_process';
+import { tryJson, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { ClusterError, type Access } from './cluster.ts';
 
 export interface ExecPlugin {
@@ -90,15 +91,8 @@ function troubleOf(cause: Error & { readonly code?: unknown }): string {
 
 function readAnswer(plugin: ExecPlugin, text: string): { credential: Credential; expires: number } {
   const wrong = new ClusterError(`the kubeconfig's command ${plugin.command} printed no ExecCredential with a status`);
-  let answer: unknown;
-  try {
-    answer = JSON.parse(text);
-  } catch {
-    throw wrong;
-  }
-  const status = (answer as { status?: Readonly<Record<string, unknown>> } | null)?.status;
-  if (status === undefined || status === null) throw wrong;
-  const field = (name: string): string => (typeof status[name] === 'string' ? status[name] : '');
+  const status = mappingOf(mappingOf(tryJson(text))['status']);
+  const field = (name: string): string => textOf(status[name]);
   const credential = {
     token: field('token'),
     certificate: field('clientCertificateData'),

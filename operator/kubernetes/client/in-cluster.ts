@@ -3,6 +3,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { ClusterError, type Access, type Cluster } from './cluster.ts';
 
 const folder = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -37,7 +38,7 @@ export async function inCluster(env: Environment, now: () => number, mounted: st
   await access();
   const namespace = (await read('namespace').catch(() => 'default')).trim();
   return {
-    server: `https://${host.includes(':') ? `[${host}]` : host}:${port}`,
+    server: `https://${joinHostPort(host, port)}`,
     serverName: '',
     insecure: false,
     namespace,

@@ -4,7 +4,8 @@
 
 import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
+import { isMapping, type Mapping, textOf } from '#proxy/common/primitives/mapping.ts';
 import { decodeText } from '#operator/resources/yaml/text.ts';
 import { readYaml } from '#operator/resources/yaml/yaml.ts';
 import { ClusterError, type Access, type Cluster } from './cluster.ts';
@@ -102,7 +103,7 @@ async function readInto(config: Config, path: string, optional: boolean): Promis
   try {
     bytes = await readFile(path);
   } catch (error) {
-    const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+    const code = codeOf(error);
     if (code === 'ENOENT' && optional) return false;
     if (code === 'ENOENT')
       throw new EmptyKubeconfigError(`the kubeconfig ${path} cannot be read (${unreadable[code]})`);
@@ -230,8 +231,4 @@ function pick(from: Mapping, names: readonly string[]): Mapping {
 
 function textsOf(value: unknown): string[] {
   return Array.isArray(value) ? value.map(String) : [];
-}
-
-function textOf(value: unknown): string {
-  return typeof value === 'string' ? value : '';
 }

@@ -1,7 +1,7 @@
 // Selects the cluster in kubectl's order: the named kubeconfig, the KUBECONFIG variable, the kubeconfig in the home
 // folder, and finally the cluster that we run in.
 
-import { access } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { ClusterError, type Cluster } from './cluster.ts';
@@ -22,7 +22,7 @@ export async function openCluster(
   const named = env['KUBECONFIG'] ?? '';
   const usual = join(homedir(), '.kube', 'config');
   const whence = named === '' ? 'the default of kubectl' : 'the environment variable KUBECONFIG';
-  if (named !== '' || (await isThere(usual))) {
+  if (named !== '' || existsSync(usual)) {
     try {
       return await clusterFromKubeconfig(named || usual, now, { ...choice, whence });
     } catch (error) {
@@ -31,13 +31,4 @@ export async function openCluster(
   }
   if (context !== '') throw new ClusterError(`no kubeconfig has a context ${context}; name one with --kubeconfig`);
   return inCluster(env, now);
-}
-
-async function isThere(path: string): Promise<boolean> {
-  try {
-    await access(path);
-    return true;
-  } catch {
-    return false; // nobody has put one there
-  }
 }

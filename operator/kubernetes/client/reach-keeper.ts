@@ -2,9 +2,8 @@
 // than per kind. During an outage it probes every one to two seconds. The first response to any request wakes all
 // waiters (back-off.ts).
 
-import type { Clock } from '#proxy/common/process/clock.ts';
+import { type Clock, pause } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { pause } from '../back-off.ts';
 import { ApiError, SilentError, type ApiClient } from './client.ts';
 import { troubleOf } from '../watch/trouble.ts';
 

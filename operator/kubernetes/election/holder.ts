@@ -6,6 +6,7 @@
 // The random part stops a restarted container in the same Pod from mistaking its predecessor's lease for its own.
 
 import { randomBytes } from 'node:crypto';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 
 export interface Holder {
   /** The Pod's uid, or a substitute outside a Pod. */
@@ -27,5 +28,5 @@ export function readHolder(identity: string): Holder | null {
 
 /** Strips the port and any IPv6 brackets. */
 export function hostOf(address: string): string {
-  return address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
+  return unbracketed(address.replace(/:\d+$/, ''));
 }

@@ -1,6 +1,6 @@
 // Reads a Service's ready addresses once from its EndpointSlices, so that a replica knows the others.
 
-import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { mappingsIn, memberOf } from '#proxy/common/primitives/mapping.ts';
 import type { ApiClient } from '../client/client.ts';
 
 export interface ReadyReplica {
@@ -30,9 +30,9 @@ export async function readyReplicas(
     query: { labelSelector: `kubernetes.io/service-name=${name}`, limit: '100' },
   });
   const ports = new Map<string, number | null>();
-  for (const slice of listOf(answer, 'items')) {
-    const port = listOf(slice, 'ports').find((one) => one['name'] === 'push')?.['port'];
-    const hosts = listOf(slice, 'endpoints')
+  for (const slice of mappingsIn(memberOf(answer, 'items'))) {
+    const port = mappingsIn(memberOf(slice, 'ports')).find((one) => one['name'] === 'push')?.['port'];
+    const hosts = mappingsIn(memberOf(slice, 'endpoints'))
       // The API defines an endpoint without a ready condition as ready.
       .filter((endpoint) => (endpoint['conditions'] as { ready?: unknown } | undefined)?.ready !== false)
       .flatMap(({ addresses: texts }) => (Array.isArray(texts) ? texts : []))
@@ -40,9 +40,4 @@ export async function readyReplicas(
     for (const host of hosts) ports.set(host, typeof port === 'number' ? port : null);
   }
   return [...ports.keys()].toSorted().map((host) => ({ host, port: ports.get(host) ?? null }));
-}
-
-function listOf(value: unknown, field: string): readonly Mapping[] {
-  const list = typeof value === 'object' && value !== null ? (value as Mapping)[field] : undefined;
-  return Array.isArray(list) ? list.filter((each) => typeof each === 'object' && each !== null) : [];
 }

@@ -1,7 +1,7 @@
 // Reduces an object from the API server to the fields that some stage reads. Objects dominate memory use, and most of
 // an object is managedFields, the last-applied copy and status.
 
-import { isMapping, type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { isMapping, type Mapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import type { ApiObject } from './watch-lines.ts';
@@ -113,8 +113,4 @@ function statusManagers(managedFields: unknown): readonly string[] {
     return applied && typeof manager === 'string' && manager.startsWith(managerPrefix) ? [manager] : [];
   });
   return ours.length === 0 ? noManagers : ours;
-}
-
-function textOf(value: unknown): string {
-  return typeof value === 'string' ? value : '';
 }

@@ -4,7 +4,7 @@
 
 import { regexpField } from '#proxy/common/primitives/schema/fields.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
-import { isMapping } from '#proxy/common/primitives/mapping.ts';
+import { isMapping, listOf } from '#proxy/common/primitives/mapping.ts';
 import { writtenOut } from '#proxy/common/primitives/text/regexp.ts';
 import { closes, type Finding } from '../validation/finding.ts';
 import { isHostText, maxHosts, maxRules, ruleSchema, type RuleSpec } from './http-server.ts';
@@ -112,8 +112,4 @@ function statedBy(rule: unknown): StatedHost[] {
 
 function isStated(value: unknown): boolean {
   return value !== undefined && value !== null && value !== '';
-}
-
-function listOf(value: unknown): readonly unknown[] {
-  return Array.isArray(value) ? (value as unknown[]) : [];
 }

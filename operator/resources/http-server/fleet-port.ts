@@ -3,6 +3,7 @@
 // The fields and their schemas are those of HTTPServer. compile/listeners/fleet.ts compiles them.
 
 import { z } from 'zod';
+import { tryJson } from '#proxy/common/primitives/mapping.ts';
 import { integer, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
 import { formatPath } from '../validation/finding.ts';
 import { httpServerSchema } from './http-server.ts';
@@ -57,7 +58,7 @@ const usualPorts = [
 
 /** Reads JSON; `` means ports 80, and 443 with TLS. Each fault is a line that names field, value and remedy. */
 export function readFleetPorts(text: string): { ports: readonly FleetPort[] } | { faults: readonly string[] } {
-  const stated = text === '' ? usualPorts : parsed(text);
+  const stated = text === '' ? usualPorts : tryJson(text);
   if (stated === undefined) return { faults: ['a JSON list such as [{"name":"http","port":80}]'] };
   const { value, findings } = readFields(fleetSchema, { ports: stated }, { at: [] });
   const faults = findings.map(({ path, message }) => `${formatPath(path)}: ${message}`);
@@ -85,12 +86,4 @@ export function readFleetPorts(text: string): { ports: readonly FleetPort[] } | 
     for (const value of new Set(twice)) faults.push(`ports: ${field} ${value} is used twice; it must be unique`);
   }
   return faults.length > 0 ? { faults } : { ports };
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

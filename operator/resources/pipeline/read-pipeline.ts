@@ -1,6 +1,7 @@
 // Reads a Pipeline, a Filter or one side of a GlobalFilter. An invalid filter refuses the whole pipeline, because without it
 // more requests could be accepted than intended. compile checks the flow, because that needs the referenced Filter objects.
 
+import { isMapping, listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { filterSchema, type FilterSpec } from './filter.ts';
 import { readFilter } from './filter-entry.ts';
 import { isError, type FieldPath, type Finding, type Reading } from '../validation/finding.ts';
@@ -11,7 +12,7 @@ import { readFields } from '../validation/read-fields.ts';
 export function readPipeline(raw: unknown, at: FieldPath): Reading<PipelineSpec> {
   const { value, cleaned, findings } = readFields(pipelineSchema, raw, { at });
   // Checks the filters even if other fields are invalid, so that users see all errors at once.
-  const entries = entriesOf(value?.filters ?? (cleaned as { filters?: unknown } | null)?.filters);
+  const entries = listOf(value?.filters ?? mappingOf(cleaned)['filters']).filter(isMapping);
   const read = entries.map((entry, index) => readEntry(entry, [...at, 'filters', index]));
   const all = [...findings, ...read.flatMap((entry) => entry.findings)];
   if (value === null) return { value: null, findings: all };
@@ -46,11 +47,6 @@ export function readGlobalFilter(raw: unknown, at: FieldPath): Reading<GlobalFil
     value: { beforePipeline: before, afterPipeline: after, fallthrough: value.fallthrough },
     findings: all,
   };
-}
-
-function entriesOf(filters: unknown): readonly Readonly<Record<string, unknown>>[] {
-  if (!Array.isArray(filters)) return [];
-  return filters.filter((entry): entry is Record<string, unknown> => typeof entry === 'object' && entry !== null);
 }
 
 interface EntryReading {

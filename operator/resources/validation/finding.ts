@@ -8,6 +8,7 @@ import {
   type DiagnosticCode,
 } from '#proxy/common/contract/diagnostics.ts';
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
+import { abridged } from '#proxy/common/primitives/text/wording.ts';
 import type { ObjectKey } from '../object.ts';
 
 export type FieldPath = readonly (string | number)[];
@@ -88,7 +89,7 @@ export function formatPath(path: FieldPath): string {
   for (const step of path) {
     if (typeof step === 'number') text += `[${step}]`;
     else if (/^[\w$-]{1,128}$/.test(step)) text += text === '' ? step : `.${step}`;
-    else text += `[${JSON.stringify(cut(step, 64))}]`;
+    else text += `[${JSON.stringify(abridged(step, 64))}]`;
   }
   return text;
 }
@@ -116,11 +117,7 @@ export function showValue(value: unknown, secret: boolean): string {
   if (typeof value === 'object') return 'is a mapping';
   if (secret) return 'has a value (not shown)';
   const shown = typeof value === 'string' ? withoutSecrets(value) : value;
-  return `is ${cut(JSON.stringify(shown) ?? typeof value, 80)}`;
-}
-
-function cut(text: string, maxLength: number): string {
-  return text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;
+  return `is ${abridged(JSON.stringify(shown) ?? typeof value, 80)}`;
 }
 
 export interface Reading<T> {

@@ -2,6 +2,7 @@
 // value and the expected format.
 
 import { z } from 'zod';
+import { memberOf } from '#proxy/common/primitives/mapping.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { isSourced, openFormat, sourcedFormat } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { absenceOf, inactiveFields, metaOf, shapeOf, unwrap } from '#proxy/common/primitives/schema/shape.ts';
@@ -134,11 +135,6 @@ function chosenField(
   const option = shape.options.get(String(memberOf(value, shape.key)));
   const inner = option === undefined ? null : shapeOf(option);
   return (inner?.type === 'object' ? inner.fields[step] : undefined) ?? z.unknown();
-}
-
-function memberOf(value: unknown, step: string | number): unknown {
-  if (typeof value !== 'object' || value === null || !Object.hasOwn(value, step)) return undefined;
-  return (value as Record<string | number, unknown>)[step];
 }
 
 const formats: Readonly<Record<string, string>> = {

@@ -14,6 +14,7 @@ import {
   type ScalarStyleRule,
 } from 'js-yaml';
 import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
+import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { pastedInto, toldOf, type Told } from './yaml-reasons.ts';
 
 export const maxFileBytes = 8 * 1024 * 1024;
@@ -185,6 +186,6 @@ function expansionProblem(values: readonly unknown[]): YamlProblem | null {
   const message =
     total === Infinity
       ? 'an alias contains itself; write the value out'
-      : `the aliases expand to more than ${maxFileBytes / 1024 / 1024} MiB; write out what they repeat`;
+      : `the aliases expand to more than ${sizeText(maxFileBytes)}; write out what they repeat`;
   return { code: 'FileTooLarge', line: 1, message };
 }

@@ -2,7 +2,8 @@
 
 import { isLoopback } from '#operator/admin/console/access/local-guard.ts';
 import type { FlagFault } from '#operator/extension.ts';
-import { optionalAddress, type Address } from '#proxy/common/process/optional-address.ts';
+import type { Address } from '#proxy/common/primitives/net/address.ts';
+import { optionalAddress } from '#proxy/common/process/optional-address.ts';
 
 export const adminApiFields = {
   apiAddr: optionalAddress(2381, 'localhost:2381')

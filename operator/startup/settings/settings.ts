@@ -3,6 +3,7 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
 import { oneOf, readSettings, offFlag } from '#proxy/common/process/flags.ts';
 import type { FlagFault, Settings, Extension } from '#operator/extension.ts';
 import { flagFieldsOf } from '#operator/startup/combine.ts';
@@ -18,10 +19,7 @@ import { tenancyFields } from './tenancy.ts';
 const addressField = z
   .string()
   .regex(/^(.*):(\d{1,5})$/, 'an address and port such as 127.0.0.1:9443 or :9443')
-  .transform((text) => {
-    const colon = text.lastIndexOf(':');
-    return { host: text.slice(0, colon).replace(/^\[|\]$/g, ''), port: Number(text.slice(colon + 1)) };
-  })
+  .transform(splitHostPort)
   .refine(({ port }) => port <= 65535, 'a port up to 65535');
 
 const portField = z

@@ -1,4 +1,4 @@
-// Mappings in parsed YAML or JSON whose form is not known yet.
+// Reads parsed YAML or JSON whose form is not known yet.
 
 export type Mapping = Readonly<Record<string, unknown>>;
 
@@ -9,4 +9,35 @@ export function isMapping(value: unknown): value is Mapping {
 /** Any other value reads as an empty mapping. */
 export function mappingOf(value: unknown): Mapping {
   return isMapping(value) ? value : {};
+}
+
+/** Any other value reads as an empty text. */
+export function textOf(value: unknown): string {
+  return typeof value === 'string' ? value : '';
+}
+
+/** Any other value reads as an empty list. */
+export function listOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [];
+}
+
+/** Items that are not mappings read as empty ones, so that indexes stay the same. */
+export function mappingsIn(value: unknown): readonly Mapping[] {
+  return listOf(value).map(mappingOf);
+}
+
+/** An own member of a mapping or list, so that a key such as `constructor` finds nothing. */
+export function memberOf(holder: unknown, key: string | number): unknown {
+  return typeof holder === 'object' && holder !== null && Object.hasOwn(holder, key)
+    ? Reflect.get(holder, key)
+    : undefined;
+}
+
+/** Undefined if the text is not JSON. */
+export function tryJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
 }

@@ -1,18 +1,20 @@
 // The admin endpoints of a process. Health and metrics are on a listener that the cluster can reach; /debug is on a
 // second one, bound to loopback. A module that registers a page must redact its value, because only it has the schema.
 //
-// The first listener is plain node:http: fastify costs 20 MB of memory, which a sidecar without debug pages saves.
+// Both are plain node:http, because fastify would add 20 MB of memory to every sidecar.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import type { FastifyReply, FastifyRequest } from 'fastify';
+import { unescape } from 'node:querystring';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+import type { Address } from '#proxy/common/primitives/net/address.ts';
+import { serverTimeouts, listen, closeServer } from './http-server.ts';
 import type { Log } from './log.ts';
 import type { Metrics } from './metrics/metrics.ts';
 import { sendMetrics } from './metrics/metrics-response.ts';
 import { UnverifiedConnections } from './unverified-connections.ts';
 
 export interface AdminOptions {
-  readonly address: { readonly host: string; readonly port: number };
+  readonly address: Address;
   /** null = no debug pages. */
   readonly debugPort: number | null;
   readonly metrics: Metrics;
@@ -38,178 +40,102 @@ export interface Admin extends AsyncDisposable {
   collection(path: string, page: NamedPage): void;
 }
 
+/** Limits, per listener, the file descriptors that admin requests can take from traffic. */
+const maxConnections = 256;
+const plainText = 'text/plain; charset=utf-8';
+const loopbackHost = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d*)?$/;
+
+interface DebugPages {
+  readonly pages: Map<string, DebugPage>;
+  readonly actions: Map<string, DebugPage>;
+  readonly collections: Map<string, NamedPage>;
+}
+
+type Handler = (request: IncomingMessage, response: ServerResponse, path: string) => Promise<void>;
+
 /** Resolves when both listeners are bound. */
 export async function startAdmin(options: AdminOptions): Promise<Admin> {
-  const pages = new Map<string, DebugPage>();
-  const actions = new Map<string, DebugPage>();
-  const collections = new Map<string, NamedPage>();
-  const faults = new PageFaults(options.log);
-  const open = await openPages(options, faults);
-  try {
-    const debug =
-      options.debugPort === null
-        ? null
-        : await openDebug(options.debugPort, options.metrics, { pages, actions, collections, faults });
-    return {
-      port: (open.address() as AddressInfo).port,
-      debugPort: debug?.port ?? 0,
-      debug: (name, page) => void pages.set(name, page),
-      action: (name, page) => void actions.set(name, page),
-      collection: (path, page) => void collections.set(path, page),
-      async [Symbol.asyncDispose]() {
-        await Promise.all([close(open), debug?.[Symbol.asyncDispose]()]);
-      },
-    };
-  } catch (error) {
-    await close(open);
-    throw error;
-  }
+  const known: DebugPages = { pages: new Map(), actions: new Map(), collections: new Map() };
+  await using opened = new AsyncDisposableStack();
+  const open = (name: string, address: Address, handle: Handler): Promise<number> =>
+    listen(opened.adopt(pageServer(name, handle, options), closeServer), address);
+  const port = await open('admin', options.address, adminHandler(options));
+  const debugPort =
+    options.debugPort === null
+      ? 0
+      : await open('debug', { host: '127.0.0.1', port: options.debugPort }, debugHandler(known));
+  const servers = opened.move();
+  return {
+    port,
+    debugPort,
+    debug: (name, page) => void known.pages.set(name, page),
+    action: (name, page) => void known.actions.set(name, page),
+    collection: (path, page) => void known.collections.set(path, page),
+    [Symbol.asyncDispose]: () => servers.disposeAsync(),
+  };
 }
 
 /** A failing page must not end the process. The failure is logged once until the page works again. */
-class PageFaults {
-  private readonly log: AdminOptions['log'];
-  private readonly failing = new Set<string>();
-
-  constructor(log: AdminOptions['log']) {
-    this.log = log;
-  }
-
-  made(page: string): void {
-    this.failing.delete(page);
-  }
-
-  /** Returns the body of the 500 response. */
-  failed(page: string, error: unknown): string {
-    if (!this.failing.has(page)) this.log.error({ err: error, page }, 'cannot render a page');
-    this.failing.add(page);
-    return `cannot render this page: ${error instanceof Error ? error.message : String(error)}\n`;
-  }
-}
-
-async function openPages(options: AdminOptions, faults: PageFaults): Promise<Server> {
-  const server = createServer(timeouts, (request, response) => {
-    const [page = ''] = (request.url ?? '').split('?');
-    answer(request, response, { ...options, page }).then(
-      () => faults.made(page),
+function pageServer(name: string, handle: Handler, { log, metrics }: AdminOptions): Server {
+  const failing = new Set<string>();
+  const server = createServer(serverTimeouts, (request, response) => {
+    const [path = ''] = (request.url ?? '').split('?');
+    // The members of a collection count as one page, which bounds the set.
+    const page = path.split('/', 3).join('/');
+    handle(request, response, path).then(
+      () => failing.delete(page),
       (error: unknown) => {
-        const text = faults.failed(page, error);
-        if (!response.headersSent) response.writeHead(500).end(text);
+        if (!failing.has(page)) log.error({ err: error, page }, 'cannot render a page');
+        failing.add(page);
+        if (!response.headersSent) send(response, 500, `cannot render this page: ${messageOf(error)}\n`);
       },
     );
   });
-  bound(server, 'admin', options.metrics);
-  const { host, port } = options.address;
-  const { promise, resolve, reject } = Promise.withResolvers<void>();
-  server.once('error', reject);
-  server.listen({ port, host: host === '' ? undefined : host }, resolve);
-  await promise;
+  const unverifiedSockets = new UnverifiedConnections(server, maxConnections);
+  const help = `Connections to the ${name} pages closed to make room for newer ones.`;
+  metrics.counter({ name: `easegress_${name}_connections_turned_out_total`, help }, () => unverifiedSockets.turnedOut);
   return server;
 }
 
-/** Limits, per listener, the file descriptors that admin requests can take from traffic. */
-const maxConnections = 256;
-/** Milliseconds. */
-const timeouts = { headersTimeout: 5_000, requestTimeout: 10_000, connectionsCheckingInterval: 1_000 };
-
-function bound(server: Server, listener: string, metrics: Metrics): void {
-  const unverifiedSockets = new UnverifiedConnections(server, maxConnections);
-  metrics.counter(
-    {
-      name: `easegress_${listener}_connections_turned_out_total`,
-      help: `Connections to the ${listener} pages closed to make room for newer ones.`,
-    },
-    () => unverifiedSockets.turnedOut,
-  );
-}
-
-async function answer(
-  request: IncomingMessage,
-  response: ServerResponse,
-  { page, metrics, notReady }: AdminOptions & { readonly page: string },
-): Promise<void> {
-  const send = (status: number, body: string): void => {
-    response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' });
-    response.end(request.method === 'HEAD' ? undefined : body);
-  };
-  if (request.method !== 'GET' && request.method !== 'HEAD') return send(405, '');
-  switch (page) {
-    case '/healthz':
-      return send(200, 'ok\n');
-    case '/readyz': {
-      const reason = notReady();
-      return send(reason === null ? 200 : 503, `${reason ?? 'ok'}\n`);
-    }
-    case '/metrics':
-      return sendMetrics(request, response, metrics);
-    default:
-      return send(404, 'no such page\n');
-  }
-}
-
-function close(server: Server): Promise<void> {
-  server.closeAllConnections();
-  return new Promise((resolve) => server.close(() => resolve()));
-}
-
-interface DebugPages {
-  readonly pages: ReadonlyMap<string, DebugPage>;
-  readonly actions: ReadonlyMap<string, DebugPage>;
-  readonly collections: ReadonlyMap<string, NamedPage>;
-  readonly faults: PageFaults;
-}
-
-async function openDebug(
-  port: number,
-  metrics: Metrics,
-  { pages, actions, collections, faults }: DebugPages,
-): Promise<AsyncDisposable & { readonly port: number }> {
-  // Use the default export: a bundled CommonJS package has no other.
-  const { default: fastify } = await import('fastify');
-  const server = fastify({
-    logger: false,
-    forceCloseConnections: true,
-    http: timeouts,
-    routerOptions: { maxParamLength: 1024 },
-  });
-  bound(server.server, 'debug', metrics);
-  // A web page on this machine must not read these pages through DNS rebinding, or send requests to them.
-  server.addHook('onRequest', async (request, reply) => {
-    const { origin, 'sec-fetch-site': site } = request.headers;
-    if (!loopbackHosts.has(request.hostname) || origin !== undefined || site === 'cross-site' || site === 'same-site') {
-      await reply
-        .code(403)
-        .send('this port only accepts requests to a loopback address, and none from other websites\n');
-    }
-  });
-  server.get('/debug', () => [...pages.keys()].map((name) => `/debug/${name}`));
-  const show = (known: ReadonlyMap<string, DebugPage>) => async (request: FastifyRequest, reply: FastifyReply) => {
-    const { name } = request.params as { name: string };
-    const page = known.get(name);
-    if (page === undefined) return reply.code(404).send('no such page\n');
-    let text: string;
-    try {
-      text = `${JSON.stringify(await page(request.query as Record<string, string>), null, 2)}\n`;
-    } catch (error) {
-      return reply.code(500).send(faults.failed(`/debug/${name}`, error));
-    }
-    faults.made(`/debug/${name}`);
-    return reply.type('application/json').send(text);
-  };
-  server.get('/debug/:name', show(pages));
-  server.post('/debug/:name', show(actions));
-  server.get('/:group/:collection/:name', async (request, reply) => {
-    const { group, collection, name } = request.params as Record<'group' | 'collection' | 'name', string>;
-    const page = collections.get(`/${group}/${collection}`);
-    if (page === undefined) return reply.code(404).send('no such page\n');
-    const value = await page(name, request.query as Record<string, string>);
-    return value === null ? reply.code(404).send({ code: 404, message: 'not found' }) : reply.send(value);
-  });
-  await server.listen({ host: '127.0.0.1', port });
-  return {
-    port: (server.server.address() as AddressInfo).port,
-    [Symbol.asyncDispose]: () => server.close(),
+function adminHandler({ metrics, notReady }: AdminOptions): Handler {
+  return async (request, response, path) => {
+    if (request.method !== 'GET' && request.method !== 'HEAD') return send(response, 405, '');
+    if (path === '/metrics') return sendMetrics(request, response, metrics);
+    if (path !== '/healthz' && path !== '/readyz') return send(response, 404, 'no such page\n');
+    const reason = path === '/readyz' ? notReady() : null;
+    send(response, reason === null ? 200 : 503, `${reason ?? 'ok'}\n`);
   };
 }
 
-const loopbackHosts: ReadonlySet<string> = new Set(['127.0.0.1', 'localhost', '[::1]', '::1']);
+function debugHandler({ pages, actions, collections }: DebugPages): Handler {
+  return async ({ method, url = '', headers }, response, path) => {
+    const { host = '', origin, 'sec-fetch-site': site } = headers;
+    // A web page on this machine must not read these pages through DNS rebinding, or send requests to them.
+    if (!loopbackHost.test(host) || origin !== undefined || site === 'cross-site' || site === 'same-site') {
+      return send(
+        response,
+        403,
+        'this port only accepts requests to a loopback address, and none from other websites\n',
+      );
+    }
+    const json = (status: number, text: string): void =>
+      send(response, status, text, 'application/json; charset=utf-8');
+    const query = Object.fromEntries(new URLSearchParams(url.slice(path.length)));
+    const [, group, second = '', name, more] = path.split('/');
+    const isRead = method === 'GET' || method === 'HEAD';
+    if (isRead && path === '/debug')
+      return json(200, JSON.stringify([...pages.keys()].map((each) => `/debug/${each}`)));
+    const known = isRead ? pages : method === 'POST' ? actions : undefined;
+    const page = group === 'debug' && name === undefined ? known?.get(second) : undefined;
+    if (page !== undefined) return json(200, `${JSON.stringify(await page(query), null, 2)}\n`);
+    const collection = isRead && more === undefined ? collections.get(`/${group}/${second}`) : undefined;
+    if (collection === undefined || name === undefined) return send(response, 404, 'no such page\n');
+    const value = await collection(unescape(name), query);
+    json(value === null ? 404 : 200, JSON.stringify(value ?? { code: 404, message: 'not found' }));
+  };
+}
+
+function send(response: ServerResponse, status: number, body: string, type = plainText): void {
+  response.statusCode = status;
+  response.setHeader('content-type', type).end(body);
+}

@@ -1,4 +1,4 @@
-// Time and randomness for publish and the loop, injected so that tests can control them.
+// Time and timers, injected so that tests can control them.
 
 export interface Clock {
   /** Monotonic milliseconds. */
@@ -14,3 +14,17 @@ export const systemClock: Clock = {
     return () => clearTimeout(timer);
   },
 };
+
+/** Waits for `ms` milliseconds or until one of `signals` aborts. An abort is not an error. */
+export function pause(clock: Clock, ms: number, ...signals: readonly AbortSignal[]): Promise<void> {
+  if (ms === 0 || signals.some(({ aborted }) => aborted)) return Promise.resolve();
+  return new Promise((resolve) => {
+    const go = (): void => {
+      cancel();
+      for (const signal of signals) signal.removeEventListener('abort', go);
+      resolve();
+    };
+    const cancel = clock.timer(ms, go);
+    for (const signal of signals) signal.addEventListener('abort', go, { once: true });
+  });
+}

@@ -4,6 +4,7 @@
 
 import { readFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 import type { Log } from './log.ts';
 
 export interface DescriptorUse {
@@ -95,7 +96,7 @@ async function ownUse(): Promise<DescriptorUse | null> {
     const all = descriptorLimit();
     return { open: (await readdir('/proc/self/fd')).length, limit: all };
   } catch (error) {
-    const exhausted = error instanceof Error && 'code' in error && (error.code === 'EMFILE' || error.code === 'ENFILE');
+    const exhausted = ['EMFILE', 'ENFILE'].includes(codeOf(error));
     const all = limit ?? 1;
     return exhausted ? { open: all, limit: all } : null;
   }

@@ -12,7 +12,7 @@ function run(script: string): string {
     ${script}
     setTimeout(() => console.log('goes on'), 50);`;
   const { stdout } = spawnSync(process.execPath, ['--input-type=module', '--eval', code], {
-    cwd: new URL('../../..', import.meta.url),
+    cwd: import.meta.dirname,
     stdio: ['ignore', 'pipe', full],
     encoding: 'utf8',
   });

@@ -1,11 +1,7 @@
 // A flag that opens a port. It takes an address, a port on loopback, or no value.
 
 import { z } from 'zod';
-
-export interface Address {
-  readonly host: string;
-  readonly port: number;
-}
+import { type Address, splitHostPort } from '#proxy/common/primitives/net/address.ts';
 
 /** Null turns it off. `usualPort` applies if the flag has no value. */
 export function optionalAddress(usualPort: number, example: string) {
@@ -20,7 +16,5 @@ export function optionalAddress(usualPort: number, example: string) {
 
 function addressOf(text: string): Address | null {
   if (text === 'false') return null;
-  const colon = text.lastIndexOf(':');
-  const host = colon === -1 ? '127.0.0.1' : text.slice(0, colon).replace(/^\[|\]$/g, '');
-  return { host, port: Number(text.slice(colon + 1)) };
+  return splitHostPort(text.includes(':') ? text : `127.0.0.1:${text}`);
 }

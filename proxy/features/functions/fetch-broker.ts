@@ -1,12 +1,11 @@
 // Sends the requests of one worker's `fetch`. The worker has no network of its own, so every connection of a function is
 // made here and passes the connect policy. Connections belong to the worker and close with it.
 
-import { Agent as HttpAgent, request as requestPlainly, type ClientRequest, type IncomingMessage } from 'node:http';
-import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
+import type { ClientRequest, IncomingMessage } from 'node:http';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { WorkerBodies } from './bodies.ts';
 import type { FetchMessage, ToWorker } from './worker/messages.ts';
 
@@ -31,10 +30,13 @@ export interface BrokerDeps {
 export class FetchBroker implements Disposable {
   private readonly deps: BrokerDeps;
   private readonly open = new Map<number, ClientRequest>();
-  private readonly agents = { plain: new HttpAgent(idleConnections), secure: new HttpsAgent(idleConnections) };
+  private readonly outbound: Outbound;
 
   constructor(deps: BrokerDeps) {
+    const { policy, confinedTo } = deps;
+    const inside = confinedTo === null ? null : { has: (host: string) => ownService(host, confinedTo) !== null };
     this.deps = deps;
+    this.outbound = new Outbound(policy, inside, idleConnections);
   }
 
   send(message: FetchMessage): void {
@@ -53,17 +55,13 @@ export class FetchBroker implements Disposable {
 
   [Symbol.dispose](): void {
     for (const id of this.open.keys()) this.abort(id);
-    this.agents.plain.destroy();
-    this.agents.secure.destroy();
+    this.outbound.close();
   }
 
   private requestOf({ method, url: text, headers: fields, body, length }: FetchMessage): ClientRequest {
     if (this.open.size >= maxOpen) throw new Error(`${maxOpen} requests are open; read or cancel their responses`);
     const url = new URL(text);
-    const isSecure = url.protocol === 'https:';
-    if (!isSecure && url.protocol !== 'http:') throw new Error(`${url.protocol} is not supported; use http: or https:`);
-    const { host, outbound } = this.routeTo(url.hostname);
-    outbound.checkHost(url.hostname);
+    if (!/^https?:$/.test(url.protocol)) throw new Error(`${url.protocol} is not supported; use http: or https:`);
     const headers: Record<string, string> = { accept: '*/*', 'user-agent': 'easegress' };
     for (let i = 0; i + 1 < fields.length; i += 2) {
       const name = String(fields[i]).toLowerCase();
@@ -72,20 +70,11 @@ export class FetchBroker implements Disposable {
     const bytes = body === true ? length : (body?.length ?? 0);
     if (bytes === -1) headers['transfer-encoding'] = 'chunked';
     else if (body !== null || (method !== 'GET' && method !== 'HEAD')) headers['content-length'] = String(bytes);
-    return (isSecure ? requestSecurely : requestPlainly)(url, {
-      method,
-      headers,
-      agent: isSecure ? this.agents.secure : this.agents.plain,
-      lookup: (_name, options, done) => outbound.lookup(host, options, done),
-    });
-  }
-
-  /** Short names are qualified here, because the resolver's search list would also find them in other domains. */
-  private routeTo(name: string): { readonly host: string; readonly outbound: Outbound } {
-    const { policy, confinedTo } = this.deps;
-    if (confinedTo === null) return { host: name, outbound: new Outbound(policy) };
-    const own = ownService(name, confinedTo);
-    return { host: own ?? name, outbound: new Outbound(policy, new Set(own === null ? [] : [own])) };
+    const { confinedTo } = this.deps;
+    // Short names are qualified here, because the resolver's search list would also find them in other domains.
+    const host = (confinedTo === null ? null : ownService(url.hostname, confinedTo)) ?? url.hostname;
+    const { outbound } = this;
+    return outbound.open(url, { method, headers, lookup: (_, options, done) => outbound.lookup(host, options, done) });
   }
 
   private follow({ id, method }: FetchMessage, request: ClientRequest, source: Body | Uint8Array | null): void {

@@ -2,6 +2,7 @@
 // their file and line.
 
 import path from 'node:path';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { type FilterInstance, type FilterScope, defineFilter } from '#proxy/pipeline/filter.ts';
 import { fileText } from '#proxy/toolkit/fields/file-text.ts';
@@ -138,7 +139,7 @@ class CustomInstance implements FilterInstance {
 /** Returns the error annotated with the module line where it was thrown. */
 function placed(error: unknown, module: string, file: string): Error {
   const line = lineOf(error, file);
-  const message = (error instanceof Error ? error.message : String(error)).replaceAll(file, module);
+  const message = messageOf(error).replaceAll(file, module);
   const parts = [line === '' ? module : `${module}:${line}`, importedPlaceOf(error, file), message];
   return new Error(parts.filter((part) => part !== '').join(': '), { cause: error });
 }

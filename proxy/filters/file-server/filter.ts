@@ -1,6 +1,7 @@
 // FileServer: serves the files of a folder. Small files come from memory; larger files stream from disk as fast as the
 // client reads.
 
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
@@ -21,7 +22,7 @@ import { FileBody, type Piece } from './file-body.ts';
 import { folderRedirect, type FolderSpelling } from './folder-redirect.ts';
 import { isCompressible } from './media-types.ts';
 import { contentRange, multipart, type Range, rangesOf } from '#proxy/protocols/exchange/ranges.ts';
-import { codeOf, RootError, RootFolder } from './root-folder.ts';
+import { RootError, RootFolder } from './root-folder.ts';
 import { fileServerSchema } from './schema.ts';
 import { type Refusal, type Served, Site } from './site.ts';
 

@@ -5,6 +5,7 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open, readlink, realpath } from 'node:fs/promises';
 import path from 'node:path';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 
 export interface OpenFile {
   readonly handle: FileHandle;
@@ -105,10 +106,6 @@ function refusalOf(error: unknown): NoFile {
   if (code === 'ENOENT' || code === 'ENOTDIR' || code === 'ENAMETOOLONG' || code === 'ELOOP') return 'missing';
   if (code === 'EACCES' || code === 'EPERM' || code === 'ENXIO') return 'denied';
   throw error;
-}
-
-export function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : String(error);
 }
 
 function isWithin(folder: string, place: string): boolean {

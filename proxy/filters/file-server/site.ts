@@ -4,7 +4,7 @@
 //    400                              403                                  404
 
 import type { FileHandle } from 'node:fs/promises';
-import { negotiate } from '#proxy/toolkit/compression/negotiate.ts';
+import { negotiate } from '#proxy/common/primitives/net/negotiate.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { beginEffort, compile, type Regexp } from '#proxy/common/primitives/text/regexp.ts';

@@ -2,6 +2,7 @@
 // the same function, and waiting requests outlive an update.
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
+import { counted } from '#proxy/common/primitives/text/wording.ts';
 import type { ThreadState } from './thread-state.ts';
 import { Troubles } from './troubles.ts';
 import { WaitingRoom } from './waiting-room.ts';
@@ -29,7 +30,7 @@ export class FunctionState {
   *states(): Generator<LiveState> {
     const waiting = this.waitingRoom?.slots.taken ?? 0;
     if (waiting > 0) {
-      const reason = `${waiting} ${waiting === 1 ? 'request waits' : 'requests wait'} for an instance`;
+      const reason = `${counted(waiting, 'request waits', 'requests wait')} for an instance`;
       yield { kind: 'function', subject: `function ${this.title}`, state: 'queueing', degraded: false, reason };
     }
     yield* this.troubles.states();

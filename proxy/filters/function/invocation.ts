@@ -8,6 +8,7 @@
 //
 // A request for a warm function follows the top line and has no timer of its own: the pool enforces the timeout.
 
+import { backOff } from '#proxy/common/primitives/back-off.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, RepeatableBody, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -184,7 +185,7 @@ export abstract class Invocation implements Waiter, AttemptOwner {
     }
     const { maxAttempts, waitDuration, failures: retried } = spec.retry;
     if (this.attempts >= maxAttempts || !this.retries || !retried.includes(outcome)) return false;
-    const pause = durationMs(waitDuration) * 2 ** (this.attempts - 1) * (1 + scope.random() / 4);
+    const pause = backOff(durationMs(waitDuration), Infinity, this.attempts - 1) * (1 + scope.random() / 4);
     if (pause >= this.left()) return false;
     this.gate.count('retries');
     this.countColdStart(attempt);

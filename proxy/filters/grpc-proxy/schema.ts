@@ -12,6 +12,7 @@ import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { checkMainPool, checkPool, type PoolFinding } from '#proxy/toolkit/pools/pool-rules.ts';
 import {
   commonPoolFields,
+  commonServerFields,
   isServerUrl,
   type Pool,
   poolSchema,
@@ -31,16 +32,7 @@ const serverSchema = z
         description:
           'Address of the server, such as `orders:9001`. `https://` means TLS, everything else HTTP/2 without TLS.',
       }),
-    tags: list(
-      requiredText('A tag.', 256),
-      64,
-      'Labels for readers. `serverTags` only selects instances of registries.',
-    ).default([]),
-    weight: integer(
-      'Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.',
-      0,
-      100,
-    ).optional(),
+    ...commonServerFields,
     keepHost: flag("Always sends the client's `:authority` to this server.").default(false),
   })
   .meta({ description: 'A server.' });

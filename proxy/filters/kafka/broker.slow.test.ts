@@ -1,5 +1,6 @@
 import { AclOperations, AclPermissionTypes, Admin, ResourcePatternTypes, ResourceTypes } from '@platformatic/kafka';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
 import { skippedBecause } from '#test/support/full-run.ts';
 import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
@@ -9,7 +10,6 @@ import { reservePort } from '#test/support/ports.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { clusterConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 import { kafka } from './filter.ts';
 
 const installed = installKafka();

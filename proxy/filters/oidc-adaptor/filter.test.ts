@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import type { FilterRun } from '#test/support/harness/filter-run.ts';
 import { locationOf, LoginBrowser, site, specFor } from '#test/support/clients/login-browser.ts';
 import { LoginServer } from '#test/support/servers/login-server.ts';
 import { clusterConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 import { oidcAdaptor } from './filter.ts';
 
 let login: LoginServer;

@@ -1,6 +1,7 @@
 // Reads the output of `opa build -t wasm`: a gzipped tar archive with the compiled policy and its data.
 
 import { gunzipSync } from 'node:zlib';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 
 export interface Bundle {
   readonly module: Buffer;
@@ -32,7 +33,7 @@ function unpack(bytes: Buffer): Buffer {
   try {
     return gunzipSync(bytes, { maxOutputLength: maxBytes });
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') {
+    if (codeOf(error) === 'ERR_BUFFER_TOO_LARGE') {
       throw new BundleError(`the bundle has more than ${maxBytes} bytes when unpacked`, { cause: error });
     }
     const message =

@@ -1,6 +1,7 @@
 // RemoteFilter: sends the request and response to a server, which returns their modified versions. Without a valid
 // reply in time, the client gets 503, because that server may be protecting the backends.
 
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import {
@@ -12,7 +13,7 @@ import {
 } from '#proxy/pipeline/filter.ts';
 import { wholeRequest, wholeResponse } from '#proxy/pipeline/bodies/whole-body.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
-import { applyReply, messageOf, readReply } from './messages.ts';
+import { applyReply, remoteMessage, readReply } from './messages.ts';
 import { remoteFilterSchema } from './schema.ts';
 
 /** As in Easegress. */
@@ -80,7 +81,7 @@ class Remote {
     const message = { request, requestBody, responseBody };
     const { status, body } = await scope.outbound.ask({
       url,
-      body: messageOf(ctx, message),
+      body: remoteMessage(ctx, message),
       headers: { 'Content-Type': 'application/json' },
       insecure: options.insecure,
       signal: AbortSignal.any([left, AbortSignal.timeout(options.timeoutMs)]),
@@ -93,7 +94,7 @@ class Remote {
 
   private fail(ctx: RequestContext, error: unknown): string {
     if (ctx.aborted !== null) return '';
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     // A body that is too long is not the server's fault.
     if (!(error instanceof BodyError)) this.trouble(error);
     reject(ctx, rejection(this.scope, 503, message));

@@ -22,7 +22,7 @@ export interface Message {
   readonly responseBody: Buffer;
 }
 
-export function messageOf(ctx: RequestContext, { request, requestBody, responseBody }: Message): string {
+export function remoteMessage(ctx: RequestContext, { request, requestBody, responseBody }: Message): string {
   const { response } = ctx;
   return JSON.stringify({
     request: {

@@ -1,12 +1,12 @@
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
 import { LoginServer } from '#test/support/servers/login-server.ts';
 import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { clusterConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { sourceId } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 import { validator } from './filter.ts';
 
 let login: LoginServer;

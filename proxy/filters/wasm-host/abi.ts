@@ -4,6 +4,7 @@
 import { gunzipSync } from 'node:zlib';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { ModuleError, Sections } from '#proxy/toolkit/wasm/binary.ts';
 import { engine } from '#proxy/toolkit/wasm/engine.ts';
 import { type External, type Outline, outlineOf } from '#proxy/toolkit/wasm/outline.ts';
@@ -111,7 +112,7 @@ function unpacked(stored: Buffer): Buffer {
     try {
       bytes = gunzipSync(bytes, { maxOutputLength: maxModuleBytes });
     } catch (error) {
-      throw new ModuleError(`the gzip data is damaged or has more than ${maxModuleBytes / 2 ** 20} MiB`, {
+      throw new ModuleError(`the gzip data is damaged or has more than ${sizeText(maxModuleBytes)}`, {
         cause: error,
       });
     }

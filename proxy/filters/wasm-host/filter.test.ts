@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
 import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import {
@@ -27,7 +28,6 @@ import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { serversIn } from '#proxy/common/primitives/net/server-text.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { wasmHost } from './filter.ts';
 import { wasmHostSchema } from './schema.ts';

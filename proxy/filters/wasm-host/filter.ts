@@ -5,6 +5,7 @@
 // A module from a URL is fetched in the background. Until it has arrived, the filter's previous module runs.
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
 import type { Background } from '#proxy/pipeline/background.ts';
 import {
@@ -68,7 +69,7 @@ function download(spec: WasmHostSpec, scope: FilterScope, use: ModuleUse): Progr
       const stored = await scope.outbound.download(url, { maxBytes: maxModuleBytes, signal });
       return await programOf(await loadModule(stored, use), spec, scope);
     } catch (error) {
-      fault = withoutSecrets(messageOf(error));
+      fault = withoutSecrets(messageOf(error).slice(0, 1000));
       throw error;
     }
   };
@@ -181,7 +182,7 @@ class WasmHost implements FilterInstance {
       program.prepare();
     } catch (error) {
       this.trouble(error);
-      return this.unavailable(ctx, messageOf(error));
+      return this.unavailable(ctx, messageOf(error).slice(0, 1000));
     }
     if (ctx.response === null) answerWith(ctx, 200);
     this.scope.count('runs');
@@ -193,7 +194,7 @@ class WasmHost implements FilterInstance {
     } catch (error) {
       if (error instanceof TimeLimitError) this.scope.count('timeouts');
       this.trouble(error);
-      return this.fail(ctx, 500, `the module failed: ${messageOf(error)}`);
+      return this.fail(ctx, 500, `the module failed: ${messageOf(error).slice(0, 1000)}`);
     }
   }
 
@@ -238,8 +239,4 @@ function isBuffered(message: PipelineRequest | PipelineResponse | null): boolean
   if (message === null || message.body === null || message.body.length > maxWholeBody) return false;
   if ('status' in message && message.status === 101) return false;
   return !streamType.test(message.headers.get('content-type') ?? '');
-}
-
-function messageOf(error: unknown): string {
-  return (error instanceof Error ? error.message : String(error)).slice(0, 1000);
 }

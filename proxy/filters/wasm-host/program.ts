@@ -3,6 +3,7 @@
 //
 // Failed runs and new instances take time from all other requests of the thread. Beyond a tenth of it, the program pauses.
 
+import { asError } from '#proxy/common/primitives/errors.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import type { DataTable } from '#proxy/toolkit/shared-data/table.ts';
@@ -175,7 +176,7 @@ export class Program implements Host {
   private explained(thrown: unknown): Error {
     const isFull = (this.instance?.memory.bytes.length ?? 0) * 2 > this.maxBytes;
     this.stop();
-    const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+    const error = asError(thrown);
     if (error.name !== 'RuntimeError' && error.name !== 'RangeError') return error;
     // The stack has the function name if the module was built with debug names.
     const [, place] = /^\s+at (\S{1,200}) \(wasm:/m.exec(error.stack ?? '') ?? [];

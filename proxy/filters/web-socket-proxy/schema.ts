@@ -8,7 +8,13 @@ import { compileGlob } from '#proxy/toolkit/fields/glob.ts';
 import { anyHealthCheckSchema, webSocketHealthCheckSchema } from '#proxy/toolkit/pools/health-check-schema.ts';
 import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { checkMainPool, checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
-import { commonPoolFields, isServerUrl, type Pool, poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
+import {
+  commonPoolFields,
+  commonServerFields,
+  isServerUrl,
+  type Pool,
+  poolSchema,
+} from '#proxy/toolkit/pools/pool-schema.ts';
 
 const serverSchema = z
   .strictObject({
@@ -23,16 +29,7 @@ const serverSchema = z
           'URL of the server. `http` means `ws`, and `https` means `wss`. A path in it is prepended to the request path.',
         format: 'url',
       }),
-    tags: list(
-      requiredText('A tag.', 256),
-      64,
-      'Labels for readers. `serverTags` only selects instances of registries.',
-    ).default([]),
-    weight: integer(
-      'Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.',
-      0,
-      100,
-    ).optional(),
+    ...commonServerFields,
     keepHost: flag("Always sends the client's `Host` to this server.").default(false),
   })
   .meta({ description: 'A server.' });

@@ -23,6 +23,7 @@ import { constants } from 'node:crypto';
 import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { tellVerification } from '#proxy/protocols/http/server-context.ts';
 import { tieTransport } from '#proxy/protocols/http/socket-events.ts';
 import {
@@ -179,7 +180,7 @@ export class TlsAcceptor {
       server = this.current();
     } catch (error) {
       // OpenSSL does not support the policy: this port refuses all clients, but others are not affected.
-      this.deps.onUnusable('', error instanceof Error ? error.message : String(error));
+      this.deps.onUnusable('', messageOf(error));
       this.failed('policy', '', { raw });
       raw.destroy();
       return;
@@ -351,7 +352,7 @@ export class TlsAcceptor {
     try {
       return createSecureContext(this.contextOptions(served));
     } catch (error) {
-      this.deps.onUnusable(served.name, error instanceof Error ? error.message : String(error));
+      this.deps.onUnusable(served.name, messageOf(error));
       return null;
     }
   }

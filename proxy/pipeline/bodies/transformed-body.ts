@@ -1,6 +1,7 @@
 // Bodies that pass through a transform: a function per chunk, or a Node stream.
 
 import type { Transform } from 'node:stream';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { BodyRelay } from '#proxy/protocols/exchange/body-relay.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
@@ -34,7 +35,7 @@ abstract class TransformedBody extends BodyRelay {
   }
 
   protected failed(error: unknown): void {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     this.breakOff(new ProxyError(this.fault, `cannot transform the body: ${reason}`, { cause: error }));
   }
 }

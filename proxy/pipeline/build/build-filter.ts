@@ -4,6 +4,7 @@
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { withoutValue } from '#proxy/common/primitives/schema/redact.ts';
 import { SharedTexts } from '#proxy/common/primitives/text/shared-texts.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
@@ -173,8 +174,4 @@ function messageWithout(values: FilterValues, error: unknown): string {
 /** Logging an error also logs its cause. */
 function causeOf(values: FilterValues, error: unknown): { readonly cause?: unknown } {
   return values.size === 0 ? { cause: error } : {};
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -5,7 +5,7 @@ import type { TableRequest } from '#proxy/common/contract/reports/shared-data.ts
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 import { pathId, sourceId, type SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
-import type { Outbound } from '#proxy/upstream/outbound.ts';
+import type { Outbound } from '#proxy/common/process/outbound.ts';
 import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/upstream.ts';
 import { type Background, BackgroundFetch, type BackgroundDeps, type Backgrounds } from '../background.ts';
 import type { DataThread } from '../data-thread.ts';

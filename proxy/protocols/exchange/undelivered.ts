@@ -4,13 +4,14 @@
 // Some applications copy request headers into their responses, so a client could forge the mark. Therefore every hop
 // removes it from every response, callers believe only sidecars, and it must name the sidecar's own address.
 
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { Peer, ResponseHead } from './exchange.ts';
 import type { HeaderList } from './headers.ts';
 
 const undeliveredHeader = 'x-mesh-undelivered';
 
 export function markUndelivered(headers: HeaderList, { localAddress, localPort }: Peer): void {
-  headers.set(undeliveredHeader, `${localAddress.includes(':') ? `[${localAddress}]` : localAddress}:${localPort}`);
+  headers.set(undeliveredHeader, joinHostPort(localAddress, localPort));
 }
 
 /** Removes the mark, which is only for the next hop. Returns true if `endpoint` has set it. */

@@ -3,6 +3,7 @@
 
 import type { ExplainedCertificate } from '#proxy/common/contract/reports/explanation.ts';
 import type { CertificateContent, ListenerContent, OwnerContent } from '#proxy/common/contract/units/units.ts';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import type { HostOwner } from '#proxy/listeners/tls/sni-table.ts';
 import { isFor } from '#proxy/listeners/tls/tls-missing-hosts.ts';
 import { Certificates } from '#proxy/runtime/worker/certificates.ts';
@@ -29,7 +30,7 @@ export function explainCertificate(asked: Asked): ExplainedCertificate | null {
     if (content !== null && content.certificate !== '') certificates.set(name, content);
   }
   for (const { name, content } of owners) certificates.setOwner({ name, content });
-  const host = asked.host.replace(/^\[|\]$/g, '');
+  const host = unbracketed(asked.host);
   const selected = certificates.source(listener.name).select(host);
   if (selected !== null) return { name: selected.name, fits: isFor(selected.content, host) };
   const standard = tls.defaultCertificate === null ? null : asked.certificate(tls.defaultCertificate);

@@ -18,6 +18,8 @@ import type {
   UnitContent,
   UnitKind,
 } from '#proxy/common/contract/units/units.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -205,7 +207,7 @@ function explained(found: Found): Explanation {
     after: owner.content.after,
     target: match.path === null || !isInside ? null : sent.target,
     ...considerRoutes({ ...found, rule: (name) => contentOf(units.get(name), 'rule'), slot: slotOf(units) }),
-    others: cut(rivals.map(losing)),
+    others: someOf(rivals.map(losing), maxLines),
     rivals: rivals.slice(0, maxLines),
   };
 }
@@ -261,13 +263,13 @@ function upstreamOf(units: Units, name: string): ExplainedUpstream {
   const live = content?.endpoints ?? null;
   const endpoints = live === null ? null : contentOf(units.get(live), 'endpoints');
   const servers = (content === null ? [] : statedServers(content, endpoints)).map(
-    ({ scheme, host, port, path }) => `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}${path}`,
+    ({ scheme, host, port, path }) => `${scheme}://${joinHostPort(host, port)}${path}`,
   );
   const { shown, usable } = addressesOf(endpoints);
   return {
     name,
     title: content?.title ?? '',
-    servers: cut(servers),
+    servers: someOf(servers, maxLines),
     endpoints: live,
     addresses: shown,
     usable: usable || servers.length > 0,
@@ -278,13 +280,9 @@ function addressesOf(endpoints: EndpointsContent | null): { shown: string[]; usa
   const { addresses = [] } = endpoints ?? {};
   const shown = addresses.map(({ ip, port, ready, terminating }) => {
     const state = terminating ? ' (terminating)' : ready ? '' : ' (not ready)';
-    return `${ip.includes(':') ? `[${ip}]` : ip}:${port}${state}`;
+    return `${joinHostPort(ip, port)}${state}`;
   });
-  return { shown: cut(shown), usable: addresses.some(({ ready, terminating }) => ready || terminating) };
-}
-
-function cut(lines: string[]): string[] {
-  return lines.length > maxLines ? [...lines.slice(0, maxLines), `and ${lines.length - maxLines} more`] : lines;
+  return { shown: someOf(shown, maxLines), usable: addresses.some(({ ready, terminating }) => ready || terminating) };
 }
 
 /** Owners that would get the request without this one. */

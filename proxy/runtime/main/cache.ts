@@ -1,6 +1,7 @@
 // Connects the cache to the main thread: its size, memory pressure, purges, live states and metrics.
 
 import { freemem } from 'node:os';
+import { counted, sizeText } from '#proxy/common/primitives/text/wording.ts';
 import type { CacheManager, Usage } from '#proxy/toolkit/cache/store/manager.ts';
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { type PurgeAnswer, purgeRequest } from '#proxy/common/contract/reports/purge.ts';
@@ -68,13 +69,9 @@ function* statesOf(cache: CacheManager, usage: readonly Usage[]): Iterable<LiveS
     yield { ...common, unit: '', state: 'reduced', degraded: true, reason };
   }
   for (const { unit, responses, bytes } of usage) {
-    const reason = `${responses} ${responses === 1 ? 'response' : 'responses'}, ${sizeText(bytes)} of ${capacity}`;
+    const reason = `${counted(responses, 'response')}, ${sizeText(bytes)} of ${capacity}`;
     yield { ...common, unit, state: 'in use', degraded: false, reason };
   }
-}
-
-function sizeText(bytes: number): string {
-  return bytes < mebibyte ? `${Math.ceil(bytes / 1024)} KiB` : `${Math.round(bytes / mebibyte)} MiB`;
 }
 
 function registerMetrics(metrics: Metrics, cache: CacheManager, usage: () => Usage[]): void {

@@ -6,6 +6,7 @@
 import { lookup } from 'node:dns/promises';
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import { endianness } from 'node:os';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { addressBytes } from '#proxy/common/primitives/net/ip.ts';
 
 interface Row {
@@ -63,7 +64,7 @@ async function readTable(name: string): Promise<string> {
   try {
     return await readFile(`/proc/net/${name}`, 'latin1');
   } catch (error) {
-    if (error instanceof Error && 'code' in error && (error.code === 'ENOENT' || error.code === 'EACCES')) return '';
+    if (['ENOENT', 'EACCES'].includes(codeOf(error))) return '';
     throw error;
   }
 }

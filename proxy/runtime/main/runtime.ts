@@ -12,6 +12,7 @@ import path from 'node:path';
 import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/common/contract/messages.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import type { TicketSecret, TicketSecrets } from '#proxy/common/primitives/crypto/ticket-keys.ts';
+import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
 import { loadUnits, openJournal, type Journal, type JournalStats } from '#proxy/runtime/sources/disk.ts';
@@ -86,7 +87,7 @@ export interface Runtime extends UnitSink, AsyncDisposable {
   /** Statistics for the units on disk; null = none are stored. */
   readonly disk: JournalStats | null;
   /** The address of a listener, once it is bound. */
-  addressOf(listener: string): { readonly host: string; readonly port: number } | null;
+  addressOf(listener: string): Address | null;
   /**
    * Shuts down gracefully. Keeps accepting connections for the grace period, and stays ready for that time unless
    * `readyUntil` overrides it. Then closes the listeners and gives requests `deadlineMs` to finish.
@@ -256,7 +257,7 @@ class MainRuntime implements Runtime {
     return this.journal;
   }
 
-  addressOf(listener: string): { readonly host: string; readonly port: number } | null {
+  addressOf(listener: string): Address | null {
     return this.units.accepted.has(listener) ? this.addresses.of(listener) : null;
   }
 

@@ -2,6 +2,7 @@
 // They get the headers that the route's pipelines add to all responses. No other filter runs, so nothing is counted or
 // called.
 
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
@@ -42,5 +43,5 @@ export function emptyResponse(status: number, headers = new HeaderList()): Pipel
 }
 
 export function internalError(error: unknown): ProxyError {
-  return new ProxyError('Internal', error instanceof Error ? error.message : String(error), { cause: error });
+  return new ProxyError('Internal', messageOf(error), { cause: error });
 }

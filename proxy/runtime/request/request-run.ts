@@ -5,6 +5,7 @@
 //   start ─▶ before ─▶ through ─▶ main ─▶ after ─▶ answer ───┼─▶ exchange.onDone ─▶ record
 //              └ client gone, limit crossed ─▶ ctx.abort ────┘
 
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { requestOver } from '#proxy/protocols/exchange/body-size.ts';
 import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/protocols/exchange/error.ts';
 import type { Body, Exchange, Outcome, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
@@ -346,7 +347,7 @@ export class RequestRun {
       } catch (error) {
         misuse.failures++;
         this.refusal = 'FilterFailed';
-        this.refusalDetail = error instanceof Error ? error.message : String(error);
+        this.refusalDetail = messageOf(error);
         response.body?.cancel(null);
         response = emptyResponse(proxyErrors.FilterFailed.status);
       }

@@ -2,6 +2,7 @@
 // message size. The fleet member defines which questions exist.
 
 import { maxAnswerBytes, maxQuestions, type ToOperator, type ToProxy } from '#proxy/common/contract/messages.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { FleetMember } from './source.ts';
 
 type Answer = Extract<ToOperator, { type: 'answer' }>;
@@ -27,7 +28,7 @@ export class Answers {
       if (bytes > maxAnswerBytes) refuse(`the answer has ${bytes} bytes; at most ${maxAnswerBytes} can be sent`);
       else send({ type: 'answer', id, value, error: '' });
     } catch (error) {
-      refuse(error instanceof Error ? error.message : String(error));
+      refuse(messageOf(error));
     } finally {
       this.working--;
     }

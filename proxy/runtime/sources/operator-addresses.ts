@@ -3,6 +3,8 @@
 // because Pods come and go. While DNS does not respond, the last known addresses are used.
 
 import { lookup } from 'node:dns/promises';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
+import { joinHostPort, unbracketed } from '#proxy/common/primitives/net/address.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 
 export interface AddressesOptions {
@@ -55,13 +57,13 @@ export class OperatorAddresses {
     const colon = address.lastIndexOf(':');
     const [host, port] = [address.slice(0, colon), address.slice(colon + 1)];
     try {
-      const all = await this.options.resolve(host.replace(/^\[|\]$/g, ''));
-      const found = all.map((each) => (each.includes(':') ? `[${each}]:${port}` : `${each}:${port}`));
+      const all = await this.options.resolve(unbracketed(host));
+      const found = all.map((each) => joinHostPort(each, port));
       this.known.set(address, found);
       return found;
     } catch (error) {
       this.options.log.debug({ host, err: error }, 'cannot resolve the host name of the operator');
-      const isNone = error instanceof Error && 'code' in error && error.code === 'ENOTFOUND';
+      const isNone = codeOf(error) === 'ENOTFOUND';
       // With the unresolved name, connecting fails in the same way and reports the error.
       return (isNone ? undefined : this.known.get(address)) ?? [address];
     }

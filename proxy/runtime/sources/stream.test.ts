@@ -3,7 +3,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { FakeSink } from '#test/support/harness/fake-sink.ts';
 import { sourceFor, startPushOperator, tokens } from '#test/support/gateway/push-operator.ts';
-import { backOff, streamTimes } from './stream.ts';
+import { reconnectDelay, streamTimes } from './stream.ts';
 
 async function turn(): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve));
@@ -18,7 +18,7 @@ describe('a proxy without its operator', () => {
     [1000, 1, 10_000],
     [1000, 0, 0],
   ])('waits after %i failures with the random number %d for %d ms', (failures, chance, ms) => {
-    expect(backOff(failures, streamTimes, () => chance)).toBe(ms);
+    expect(reconnectDelay(failures, streamTimes, () => chance)).toBe(ms);
   });
 
   it('retries within a second if it has never reached an operator, however often it has failed', async () => {

@@ -5,12 +5,14 @@
 //
 // TLS is verified only against the given CA. The token is read again for every connection.
 
-import type { ClientHttp2Stream } from 'node:http2';
-import { encodeMessage, FramingError, MessageDecoder } from '#proxy/common/contract/framing.ts';
+import { MessageDecoder } from '#proxy/common/contract/framing.ts';
 import { maxMessageBytes, streamPath, toProxy } from '#proxy/common/contract/messages.ts';
 import { serviceClaimHeader } from '#proxy/common/contract/sidecar.ts';
-import { connectHttp2, type Http2Client } from '#proxy/common/process/http2-client.ts';
+import { backOff } from '#proxy/common/primitives/back-off.ts';
+import { codeOf, messageOf } from '#proxy/common/primitives/errors.ts';
+import { pause, systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import { PushStream } from '#proxy/common/process/push-client.ts';
 import { lookUp, OperatorAddresses } from './operator-addresses.ts';
 import { StreamConversation, type Connection, type ProxySelf } from './stream-conversation.ts';
 import type { UnitSink, UnitSource, StreamStatus } from './source.ts';
@@ -114,7 +116,7 @@ export class StreamSource implements UnitSource {
       this.lastError = ended.reason;
       this.toldError = ended.reason;
       const maxWait = this.operator === '' ? Math.min(times.maxFirstWait, times.maxWait) : times.maxWait;
-      await pause(backOff(failures, { ...times, maxWait }, random), signal);
+      await pause(systemClock, reconnectDelay(failures, { ...times, maxWait }, random), signal);
     }
   }
 
@@ -134,26 +136,81 @@ export class StreamSource implements UnitSource {
       const remedy = 'start the operator, which writes them, or correct --ca-file and --token-file';
       return { reason: `CA or token cannot be read: ${messageOf(error)}; ${remedy}`, useful: false };
     }
-    const link = new Link(this.options, { address, ca, token }, this.stopped.signal);
-    link.onAcknowledged = () => this.step(true);
-    return link.hold(conversation, (connected) => {
-      this.connected = connected;
-      this.step(false);
-      if (!connected) return;
-      this.operator = address;
-      this.toldError = '';
-      this.options.log.info({ operator: address }, 'operator accepted the connection');
+    if (this.stopped.signal.aborted) return { reason: 'stopping', useful: false };
+    return this.converse(conversation, { address, ca, token });
+  }
+
+  private converse(conversation: StreamConversation, target: Target): Promise<Ended> {
+    const { serverName, headers, times, log } = this.options;
+    const { promise, resolve } = Promise.withResolvers<Ended>();
+    let useful = false;
+    let tokenTimer: NodeJS.Timeout | undefined;
+    const connection: Connection = {
+      send: (message) => void stream.send(message),
+      fail: (reason) => stream.end(reason),
+      welcomed: () => {
+        this.connected = true;
+        this.step(false);
+        this.operator = target.address;
+        this.toldError = '';
+        log.info({ operator: target.address }, 'operator accepted the connection');
+      },
+      acknowledged: () => {
+        useful = true;
+        this.step(true);
+      },
+      goodbye: (reason) => {
+        useful ||= this.connected;
+        stream.end(`operator said goodbye: ${reason}`);
+      },
+    };
+    const stream = new PushStream({
+      ...target,
+      path: streamPath,
+      serverName,
+      headers,
+      windowBytes,
+      decoder: new MessageDecoder(toProxy, maxMessageBytes, windowBytes),
+      peer: 'operator',
+      explain: (fault) => explained(fault, headers),
+      times,
+      signal: this.stopped.signal,
+      opened: () => {
+        tokenTimer = setInterval(() => void this.refreshToken(conversation, target), times.token);
+        conversation.connected(connection);
+      },
+      take: (message) => conversation.receive(message),
+      undecodable: (reason) => conversation.undecodable(reason),
+      ended: (reason) => {
+        clearInterval(tokenTimer);
+        conversation.disconnected();
+        this.connected = false;
+        this.step(false);
+        resolve({ reason, useful });
+      },
     });
+    return promise;
+  }
+
+  private async refreshToken(conversation: StreamConversation, target: Target): Promise<void> {
+    try {
+      const token = firstToken(await this.options.readToken());
+      if (token === target.token) return;
+      target.token = token;
+      conversation.token(token);
+    } catch (error) {
+      this.options.log.warn({ err: error }, 'token cannot be read');
+    }
   }
 }
 
 /** Full jitter: a random delay up to a doubling limit, so that a fleet does not reconnect all at once. */
-export function backOff(
+export function reconnectDelay(
   failures: number,
   times: Pick<StreamTimes, 'firstWait' | 'maxWait'>,
   random: () => number,
 ): number {
-  return Math.min(times.maxWait, times.firstWait * 2 ** Math.min(failures, 30)) * random();
+  return backOff(times.firstWait, times.maxWait, failures) * random();
 }
 
 interface Ended {
@@ -165,139 +222,7 @@ interface Ended {
 interface Target {
   readonly address: string;
   readonly ca: string;
-  readonly token: string;
-}
-
-/** One connection. */
-class Link implements Connection {
-  onAcknowledged: () => void = () => {};
-  private readonly options: Required<StreamSourceOptions>;
-  private readonly signal: AbortSignal;
-  private readonly client: Http2Client;
-  private readonly stream: ClientHttp2Stream;
-  private readonly ended = Promise.withResolvers<Ended>();
-  private readonly timers = new Set<NodeJS.Timeout>();
-  private conversation: StreamConversation | null = null;
-  private onConnected: (connected: boolean) => void = () => {};
-  private useful = false;
-  private welcome = false;
-  private token: string;
-
-  constructor(options: Required<StreamSourceOptions>, target: Target, signal: AbortSignal) {
-    this.options = options;
-    this.signal = signal;
-    this.token = target.token;
-    const { serverName } = options;
-    this.client = connectHttp2(`https://${target.address}`, { ca: target.ca, servername: serverName, settings });
-    const { session } = this.client;
-    session.on('connect', () => session.setLocalWindowSize(windowBytes));
-    session.on('error', (error) => this.end(messageOf(error)));
-    session.on('close', () => this.end('connection closed'));
-    this.stream = session.request(
-      { ...options.headers, ':method': 'POST', ':path': streamPath, authorization: `Bearer ${target.token}` },
-      { endStream: false },
-    );
-  }
-
-  /** Resolves when the connection has ended. */
-  async hold(conversation: StreamConversation, onConnected: (connected: boolean) => void): Promise<Ended> {
-    this.conversation = conversation;
-    this.onConnected = onConnected;
-    const stop = (): void => this.end('stopping');
-    this.signal.addEventListener('abort', stop, { once: true });
-    if (this.signal.aborted) stop();
-    const { times } = this.options;
-    const timeoutTimer = setTimeout(() => this.end('operator does not answer'), times.connect);
-    this.timers.add(timeoutTimer);
-    this.stream.on('error', (error) => this.end(messageOf(error)));
-    this.stream.on('close', () => this.end('stream closed'));
-    this.stream.on('end', () => this.end('operator closed the stream'));
-    this.stream.on('response', (headers) => {
-      clearTimeout(timeoutTimer);
-      if (headers[':status'] !== 200) return this.end(refusalOf(headers[':status'], this.options.headers));
-      this.listen(conversation);
-    });
-    const ended = await this.ended.promise;
-    this.signal.removeEventListener('abort', stop);
-    return ended;
-  }
-
-  send(message: Parameters<Connection['send']>[0]): void {
-    if (!this.stream.destroyed && !this.stream.writableEnded) this.stream.write(encodeMessage(message));
-  }
-
-  fail(reason: string): void {
-    this.end(reason);
-  }
-
-  welcomed(): void {
-    this.welcome = true;
-    this.onConnected(true);
-  }
-
-  acknowledged(): void {
-    this.useful = true;
-    this.onAcknowledged();
-  }
-
-  goodbye(reason: string): void {
-    if (this.welcome) this.useful = true;
-    this.end(`operator said goodbye: ${reason}`);
-  }
-
-  private listen(conversation: StreamConversation): void {
-    const decoder = new MessageDecoder(toProxy, maxMessageBytes, windowBytes);
-    this.stream.on('data', (chunk: Buffer) => {
-      try {
-        for (const message of decoder.push(chunk)) conversation.receive(message);
-      } catch (error) {
-        if (!(error instanceof FramingError)) throw error;
-        conversation.undecodable(error.message);
-      }
-    });
-    conversation.connected(this);
-    this.every(this.options.times.ping, () => this.ping());
-    this.every(this.options.times.token, () => void this.refreshToken(conversation));
-  }
-
-  /** Detects a dead peer on a connection that still looks open. */
-  private ping(): void {
-    if (this.client.session.destroyed) return;
-    const late = setTimeout(() => this.end('operator does not respond to pings'), this.options.times.ping);
-    this.timers.add(late);
-    this.client.session.ping(() => {
-      clearTimeout(late);
-      this.timers.delete(late);
-    });
-  }
-
-  private async refreshToken(conversation: StreamConversation): Promise<void> {
-    try {
-      const token = firstToken(await this.options.readToken());
-      if (token === this.token) return;
-      this.token = token;
-      conversation.token(token);
-    } catch (error) {
-      this.options.log.warn({ err: error }, 'token cannot be read');
-    }
-  }
-
-  private every(ms: number, run: () => void): void {
-    this.timers.add(setInterval(run, ms));
-  }
-
-  /** Only the first reason is kept. */
-  private end(reason: string): void {
-    for (const timer of this.timers) clearTimeout(timer);
-    this.timers.clear();
-    this.conversation?.disconnected();
-    this.conversation = null;
-    this.onConnected(false);
-    this.ended.resolve({ reason, useful: this.useful });
-    if (!this.stream.destroyed) this.stream.end();
-    // Give pending writes (a nack) a chance to be sent, then destroy the socket so that it does not linger.
-    setImmediate(() => this.client.destroy());
-  }
+  token: string;
 }
 
 /**
@@ -312,17 +237,6 @@ export function firstToken(text: string): string {
 }
 
 const windowBytes = 4 * 1024 * 1024;
-const settings = { enablePush: false, initialWindowSize: windowBytes };
-
-/** When a connection fails, Node wraps the real cause in its own stream error. */
-function messageOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  const { cause } = error;
-  if (cause instanceof Error) return messageOf(cause);
-  const code = 'code' in error ? String(error.code) : '';
-  if (!untrusted.has(code)) return error.message;
-  return `the operator's certificate was not issued by the CA of this proxy (${code}); use the operator's ca.pem, or in a cluster the ConfigMap <release>-ca`;
-}
 
 const untrusted: ReadonlySet<string> = new Set([
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
@@ -336,23 +250,14 @@ export const refusedSidecar =
   'the operator has refused the token. In a cluster, a ServiceMesh must list the service with the ServiceAccount of this ' +
   'Pod, and the token needs the audience easegress-mesh. Elsewhere, the token file of the operator must allow the service';
 
-function refusalOf(status: number | undefined, sent: Readonly<Record<string, string>>): string {
-  if (status !== 401) return `operator answered ${status ?? 'nothing'}`;
+function explained(fault: number | Error, sent: Readonly<Record<string, string>>): string | undefined {
+  if (untrusted.has(codeOf(fault))) {
+    return `the operator's certificate was not issued by the CA of this proxy (${codeOf(fault)}); use the operator's ca.pem, or in a cluster the ConfigMap <release>-ca`;
+  }
+  if (fault !== 401) return undefined;
   if (serviceClaimHeader in sent) return refusedSidecar;
   return (
     'operator answered 401: it does not know the token; give the proxy one that is in the token file of the operator, ' +
     'or in a cluster one for the audience easegress-push, of a ServiceAccount among its --proxy-service-accounts'
   );
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const done = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', done);
-      resolve();
-    };
-    const timer = setTimeout(done, ms);
-    signal.addEventListener('abort', done, { once: true });
-  });
 }

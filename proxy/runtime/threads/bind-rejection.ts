@@ -3,12 +3,14 @@
 import { diagnostic, type DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
 import type { Rejection } from '#proxy/common/contract/messages.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
+import { codeOf, messageOf } from '#proxy/common/primitives/errors.ts';
+import { bracketed } from '#proxy/common/primitives/net/address.ts';
 import type { BindAddress } from './thread-messages.ts';
 
 /** The rejection for a bind that failed, here or in a data thread. */
 export function bindRejection(unit: Unit<'listener'>, address: BindAddress, error: unknown): Rejection {
   const where = addressText(address.host, address.port);
-  const code = error instanceof Error && 'code' in error ? error.code : undefined;
+  const code = codeOf(error);
   switch (code) {
     case 'EADDRINUSE':
       return inUse(unit, address);
@@ -17,7 +19,7 @@ export function bindRejection(unit: Unit<'listener'>, address: BindAddress, erro
     case 'EADDRNOTAVAIL':
       return rejectionOf(unit, 'PortNotPermitted', `${address.host} is not an address of this machine`);
     default: {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       return rejectionOf(unit, 'BuildFailed', `cannot listen on ${where}: ${reason}`);
     }
   }
@@ -44,6 +46,6 @@ export function rejectionOf(unit: Unit<'listener'>, code: DiagnosticCode, messag
 
 /** `*:80`, `[::1]:80`. */
 export function addressText(host: string, port: number): string {
-  const shown = host === '' ? '*' : host.includes(':') ? `[${host}]` : host;
+  const shown = host === '' ? '*' : bracketed(host);
   return `${shown}:${port}`;
 }

@@ -1,6 +1,7 @@
 // The main thread's end of a data thread, which is either a worker or the data path in the main thread.
 
 import { Worker } from 'node:worker_threads';
+import { asError } from '#proxy/common/primitives/errors.ts';
 import { hostDataPlane, type DataPlane } from './thread-host.ts';
 import { packedMessage } from './packed-message.ts';
 import type { FromThread, ToThread } from './thread-messages.ts';
@@ -29,7 +30,7 @@ export function localPort(createPlane: (answer: (message: FromThread) => void) =
     await plane.drain(0, 0).catch(() => undefined);
     port.onExit?.(error);
   };
-  const fail = (error: unknown): void => void end(error instanceof Error ? error : new Error(String(error)));
+  const fail = (error: unknown): void => void end(asError(error));
   const port: ThreadPort = {
     post: (message) =>
       void setImmediate(() => {
@@ -87,7 +88,7 @@ export function workerPort(workerData: object): ThreadPort {
   };
   worker.on('message', (message: FromThread) => port.onMessage?.(message));
   worker.on('error', (error: unknown) => {
-    failure = error instanceof Error ? error : new Error(String(error));
+    failure = asError(error);
   });
   worker.on('exit', (code) => {
     port.onExit?.(failure ?? (code === 0 ? null : new Error(`data thread ended with code ${code}`)));

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Rejection, WireUnit } from '#proxy/common/contract/messages.ts';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import type { Deferred, FilterDefinition, FilterInstance } from '#proxy/pipeline/filter.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import { selfMadeCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
@@ -9,7 +10,6 @@ import { newTicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts'
 import { logTo } from '#proxy/common/process/log.ts';
 import { SeriesPages, pageBytes } from '#proxy/common/process/metrics/series.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 import { filters } from '#test/support/fixtures/all-filters.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { pipelineText, scriptedFilter, type Life, type Script } from '#test/support/harness/pipeline-deps.ts';

@@ -1,5 +1,6 @@
 // Connects the access log of a data thread with its destinations, counters and the process log.
 
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import type { CollectorClient } from '#proxy/telemetry/otlp/collector-client.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
@@ -11,7 +12,6 @@ import { LogRotation } from '#proxy/telemetry/access-log/log-rotation.ts';
 import { LogWriter } from '#proxy/telemetry/access-log/log-writer.ts';
 import type { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 
 export interface AccessLogStart {
   /** `stdout`, `off`, or a file. */

@@ -2,6 +2,7 @@
 // when it ends. Like a tunnel, it survives configuration changes, and is closed a while after its route was removed.
 
 import type { EndpointsContent } from '#proxy/common/contract/units/units.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Outcome, Peer } from '#proxy/protocols/exchange/exchange.ts';
 import type { Passthrough, PassthroughRoute } from '#proxy/listeners/tls/passthrough.ts';
@@ -88,7 +89,7 @@ export class ServiceRoute implements PassthroughRoute, OpenTunnel {
       return;
     }
     const { host: address, port, outside = false } = server;
-    this.endpoint = address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
+    this.endpoint = joinHostPort(address, port);
     this.cancel = connect(
       { address, port, outside, tls: null, protocol: 'http1' },
       null,

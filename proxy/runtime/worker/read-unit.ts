@@ -4,6 +4,7 @@
 import { diagnostic, type Diagnostic, type DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
 import type { Rejection, WireUnit } from '#proxy/common/contract/messages.ts';
 import { unitKinds, type AnyUnit, type Origin, type UnitKind } from '#proxy/common/contract/units/units.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { PipelineBuildError } from '#proxy/pipeline/pipeline.ts';
 import { RouterBuildError } from '#proxy/router/build-error.ts';
 
@@ -41,7 +42,7 @@ export function rejectionOf(unit: Named, error: unknown): Rejection {
   if (error instanceof RouterBuildError) {
     return reject(unit, 'BuildFailed', pathInObject(unit.name, error.path), error.message);
   }
-  return reject(unit, 'BuildFailed', '', error instanceof Error ? error.message : String(error));
+  return reject(unit, 'BuildFailed', '', messageOf(error));
 }
 
 /** The name of a rule unit ends with its index in `rules` of the object (common/contract/units/units.ts), but not for routes. */

@@ -1,6 +1,7 @@
 // Starts a data thread and connects its parts. Without data threads, the main thread uses the same composition.
 
 import { parentPort, workerData } from 'node:worker_threads';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import type { CacheMemory } from '#proxy/toolkit/cache/store/memory.ts';
 import { CacheStore } from '#proxy/toolkit/cache/store/store.ts';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
@@ -39,7 +40,6 @@ import { countSpans } from '#proxy/telemetry/tracing/span-metrics.ts';
 import { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
 import { IdleConnections } from '#proxy/upstream/connections/idle.ts';
 import { MeshClient } from '#proxy/upstream/connections/mesh-client.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 import { createDataPlane } from './data-plane.ts';
 import { openAccessLog } from './open-access-log.ts';
 import { PortTls } from './port-tls.ts';

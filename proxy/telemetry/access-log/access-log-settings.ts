@@ -15,6 +15,7 @@ import {
   templateFault,
 } from '#proxy/common/contract/units/access-log.ts';
 import { collectorUrl } from '#proxy/common/contract/units/collector.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { oneOf, SettingsError } from '#proxy/common/process/flags.ts';
 import type { AccessLogFormat } from './access-log.ts';
@@ -200,7 +201,7 @@ export function checkAccessLog(place: string, tuning: AccessLogTuning | undefine
   try {
     closeSync(openSync(place, 'a', 0o640));
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new SettingsError(`--access-log ${place} cannot be written: ${reason}`, { cause: error });
   }
   if (tuning?.rotation && !lstatSync(place).isFile()) {

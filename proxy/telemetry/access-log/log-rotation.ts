@@ -5,6 +5,7 @@
 // renames the files. The others keep writing meanwhile, and detect the new file by its inode.
 
 import { rename, stat } from 'node:fs/promises';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 
 export interface RotationOptions {
   readonly file: string;
@@ -67,6 +68,6 @@ export class LogRotation {
 }
 
 function ignoreMissing(error: unknown): null {
-  if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;
+  if (codeOf(error) === 'ENOENT') return null;
   throw error;
 }

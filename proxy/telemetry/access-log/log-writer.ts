@@ -5,6 +5,7 @@
 import { close, fstatSync, openSync, write } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { accessLogLimits } from '#proxy/common/contract/units/access-log.ts';
+import { asError, codeOf } from '#proxy/common/primitives/errors.ts';
 import { QueueShares } from '#proxy/common/process/queue-shares.ts';
 import type { TextBytes } from '#proxy/common/process/metrics/text-bytes.ts';
 import type { LogRotation } from './log-rotation.ts';
@@ -175,7 +176,7 @@ export class LogWriter {
     try {
       return (await stat(this.options.place, { bigint: true })).ino !== this.inode;
     } catch (error) {
-      return error instanceof Error && 'code' in error && error.code === 'ENOENT';
+      return codeOf(error) === 'ENOENT';
     }
   }
 
@@ -249,7 +250,7 @@ export class LogWriter {
   }
 
   private fail(error: unknown): void {
-    if (!this.failing) this.options.troubled(error instanceof Error ? error : new Error(String(error)));
+    if (!this.failing) this.options.troubled(asError(error));
     this.failing = true;
   }
 

@@ -4,6 +4,7 @@
 // each would cost too much.
 
 import { constants, fstatSync, openSync, writeSync } from 'node:fs';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 
 /** PIPE_BUF of Linux, the only system with several data threads. */
 const atomicBytes = 4096;
@@ -29,7 +30,7 @@ export function writePiece(fd: number, batch: Buffer, from: number): number {
   try {
     return writeSync(fd, batch, from, end - from);
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'EAGAIN') return 0;
+    if (codeOf(error) === 'EAGAIN') return 0;
     throw error;
   }
 }

@@ -2,15 +2,14 @@
 // OpenTelemetry's exporters have transports of their own, but those would bypass the connect policy, and that of gRPC
 // adds 474 KB. Queueing and retries are in export-queue.ts.
 
-import { Agent as HttpAgent, type IncomingMessage, request as requestPlainly } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import type { IncomingHttpHeaders } from 'node:http2';
-import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
 import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { Collector } from '#proxy/common/contract/units/collector.ts';
 import { connectHttp2, type Http2Client } from '#proxy/common/process/http2-client.ts';
-import type { Outbound } from '#proxy/upstream/outbound.ts';
+import { type Outbound, responseTo } from '#proxy/common/process/outbound.ts';
 import { ExportError } from './export-error.ts';
 import { retryDelayIn } from './retry-info.ts';
 
@@ -68,9 +67,7 @@ export function postingClient(
 ): CollectorClient {
   const url = new URL(collector.url);
   if (url.pathname === '/') url.pathname = usualPath;
-  const isSecure = url.protocol === 'https:';
-  const options = { keepAlive: true, timeout: 30_000, lookup: outbound.lookup, ca: collector.ca };
-  const agent = isSecure ? new HttpsAgent(options) : new HttpAgent(options);
+  const client = outbound.withConnections({ keepAlive: true, timeout: 30_000, ca: collector.ca });
   const headers = {
     'user-agent': 'easegress',
     ...collector.headers,
@@ -79,14 +76,9 @@ export function postingClient(
   };
   return {
     async send(body, signal) {
-      outbound.checkHost(url.hostname);
       const bytes = collector.gzip ? await compress(body) : body;
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        (isSecure ? requestSecurely : requestPlainly)(url, { method: 'POST', headers, agent, signal })
-          .on('response', resolve)
-          .on('error', (error) => reject(explained(error)))
-          .end(bytes);
-      });
+      const request = client.open(url, { method: 'POST', headers, signal });
+      const response = await responseTo(request, bytes).catch((error: Error) => Promise.reject(explained(error)));
       // The body is not logged, because a tenant could otherwise read the response of any server.
       const chunks = firstChunks(response);
       await new Promise((resolve) => response.on('error', resolve).on('close', resolve));
@@ -96,7 +88,7 @@ export function postingClient(
       }
       return rejectedIn?.(Buffer.concat(chunks)) ?? 0;
     },
-    close: () => agent.destroy(),
+    close: () => client.close(),
   };
 }
 

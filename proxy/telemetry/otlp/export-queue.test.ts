@@ -7,7 +7,7 @@ import { gzipSync } from 'node:zlib';
 import { expect, it, vi } from 'vitest';
 import type { Collector } from '#proxy/common/contract/units/collector.ts';
 import { allowAll, clusterConnectPolicy, type ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { serveLocally } from '#test/support/servers/spans.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';

@@ -6,6 +6,7 @@ import {
   type FailureKind,
   type SeenRequest,
 } from '#proxy/common/contract/reports/seen-requests.ts';
+import { abridged } from '#proxy/common/primitives/text/wording.ts';
 import { proxyErrors } from '#proxy/protocols/exchange/error.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { headerText } from '#proxy/common/primitives/paths/request-path.ts';
@@ -147,5 +148,5 @@ function withoutValues(detail: string, { target, requestHeaders: headers }: Requ
 }
 
 export function cut(text: string, maxLength = maxText): string {
-  return text.length <= maxLength ? text : `${text.slice(0, maxLength)}…`;
+  return abridged(text, maxLength);
 }

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { collectorUrl, isCollectorHeader } from '#proxy/common/contract/units/collector.ts';
 import { headerFormats, type ProxyTracing, type SpanCollector } from '#proxy/common/contract/units/tracing.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { oneOf, SettingsError } from '#proxy/common/process/flags.ts';
 
@@ -111,6 +112,6 @@ function readAuthorities(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (error) {
-    throw new SettingsError(`--tracing-ca-file: ${error instanceof Error ? error.message : String(error)}`);
+    throw new SettingsError(`--tracing-ca-file: ${messageOf(error)}`);
   }
 }

@@ -2,9 +2,10 @@
 
 import { createSocket } from 'node:dgram';
 import type { SpanCollector } from '#proxy/common/contract/units/tracing.ts';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
+import type { Outbound } from '#proxy/common/process/outbound.ts';
 import { type CollectorClient, collectorClient, postingClient } from '#proxy/telemetry/otlp/collector-client.ts';
 import { ExportError } from '#proxy/telemetry/otlp/export-error.ts';
-import type { Outbound } from '#proxy/upstream/outbound.ts';
 
 /** The default limit of Jaeger's agent. */
 export const maxDatagramBytes = 65_000;
@@ -27,7 +28,7 @@ function agentClient({ hostname, port }: URL, outbound: Outbound): CollectorClie
     async send(body) {
       if (body.length > maxDatagramBytes) throw new ExportError('the spans do not fit into a UDP datagram', null);
       const { address, family } = await new Promise<{ address: string; family: number }>((resolve, reject) => {
-        outbound.lookup(hostname.replace(/^\[|\]$/g, ''), {}, (error, found, version = 4) => {
+        outbound.lookup(unbracketed(hostname), {}, (error, found, version = 4) => {
           if (error === null && typeof found === 'string') resolve({ address: found, family: version });
           else reject(error ?? new Error(`${hostname} has no address`));
         });

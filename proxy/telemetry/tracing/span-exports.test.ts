@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { largestBatchLimits, usualBatchLimits } from '#proxy/common/contract/units/tracing.ts';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 import { serveLocally } from '#test/support/servers/spans.ts';
 import { requestTo } from '#test/support/clients/traffic.ts';
 import { policyOf } from './policy.ts';

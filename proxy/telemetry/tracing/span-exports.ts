@@ -1,11 +1,11 @@
 // The export queues of a data thread, one for each collector. A queue is opened by its first span and closed when it has
 // been idle for a minute, so that changes of the configuration need no bookkeeping and lose no spans.
 
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import { ExportQueue } from '#proxy/telemetry/otlp/export-queue.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { QueueShares } from '#proxy/common/process/queue-shares.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Destination, Service } from './policy.ts';
 import { maxDatagramBytes, spanClient, spansPerDatagram } from './span-client.ts';
 import type { RequestSpans, SpanFacts } from './spans.ts';

@@ -1,6 +1,7 @@
 // A body that is compressed while it streams. The chunks of one turn of the event loop are compressed together and flushed,
 // so events and tokens are never held back, and many small chunks cost no more than a large one.
 
+import type { Coding } from '#proxy/common/primitives/net/negotiate.ts';
 import { BodyRelay } from '#proxy/protocols/exchange/body-relay.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
@@ -8,7 +9,6 @@ import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { validTrailers } from '#proxy/pipeline/bodies/content-fields.ts';
 import { createEncoder, type Encoder, type EncoderOutput } from './encoders.ts';
-import type { Coding } from './negotiate.ts';
 
 /** Bytes that are compressed at a time, in about a millisecond. Other requests are served between two parts. */
 const partBytes = 128 * 1024;

@@ -1,11 +1,11 @@
 // Applies the field `compression` of a filter: decides whether and how a response is compressed, and corrects its header
 // fields. This happens when the flow has ended, so later filters and the cache see the body as the server sent it.
 
+import { type Coding, negotiate } from '#proxy/common/primitives/net/negotiate.ts';
 import { encodeOnce } from '#proxy/toolkit/cache/encoded-hits.ts';
 import { notModified } from '#proxy/toolkit/cache/reply.ts';
 import { CompressedBody, hasEncoderFor } from './compressed-body.ts';
 import { compressibleTypes, matchContentTypes } from './content-types.ts';
-import { type Coding, negotiate } from './negotiate.ts';
 import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { adjustValidators, hasChangedCopy } from '#proxy/pipeline/bodies/content-fields.ts';

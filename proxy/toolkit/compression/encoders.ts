@@ -5,7 +5,7 @@
 
 import type { Transform } from 'node:stream';
 import zlib, { constants } from 'node:zlib';
-import type { Coding } from './negotiate.ts';
+import type { Coding } from '#proxy/common/primitives/net/negotiate.ts';
 
 export interface EncoderOutput {
   encoded(data: Buffer): void;

@@ -1,8 +1,8 @@
 // The fields `compress` and `decompress` of filters, which apply gzip to a body while it streams.
 
 import { createGunzip, createGzip } from 'node:zlib';
+import { negotiate } from '#proxy/common/primitives/net/negotiate.ts';
 import { CompressedBody } from './compressed-body.ts';
-import { negotiate } from './negotiate.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { noteDecompressed } from '#proxy/pipeline/build/built-memory.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';

@@ -5,6 +5,7 @@
 //      │         └─┘ transient failure: the same batch again, with the same sequence number
 //      └─────────┘ too large or invalid: again in smaller batches, until the culprit is alone
 
+import { backOff } from '#proxy/common/primitives/back-off.ts';
 import type { Failure, Message, ProducerId, RecordBatch } from './brokers.ts';
 import type { Idempotence } from './idempotence.ts';
 
@@ -41,7 +42,7 @@ export const maxWaitMs = 10_000;
 const maxLookupWaitMs = 6000;
 const stalledMs = 1000;
 
-export const backoffMs = (failures: number): number => Math.min(1000, 25 * 2 ** failures);
+export const backoffMs = (failures: number): number => backOff(25, 1000, failures);
 
 export class Partition<Topic extends TopicState = TopicState> {
   readonly topic: Topic;

@@ -12,6 +12,7 @@ import {
   ProtocolError,
   protocolErrorsCodesById,
 } from '@platformatic/kafka';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { Brokers, Failure, ProduceRequest, ProducerId, RecordBatch } from './brokers.ts';
 import { Connections, failureOf, responseOf } from './connections.ts';
@@ -74,9 +75,7 @@ export class Producer implements Brokers, Disposable {
       const [connection, metadata] = await this.questions.open(address, 'Metadata');
       // Brokers decide whether they allow creating the topic.
       const { brokers, topics } = await responseOf(metadata(connection, [topic], true, false));
-      const addresses = new Map(
-        brokers.map(({ nodeId, host, port }) => [nodeId, `${host.includes(':') ? `[${host}]` : host}:${port}`]),
-      );
+      const addresses = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, joinHostPort(host, port)]));
       const current = new Set([...this.bootstrap, ...addresses.values()]);
       this.known = new Set([...[...this.known].filter((each) => current.has(each)), ...current]);
       const { errorCode = 0, partitions = [] } = topics[0] ?? {};

@@ -1,6 +1,7 @@
 // The servers that a forward proxy may connect to: `api.test`, `*.api.test:8443`, `10.0.0.0/8`, `[::1]:80`.
 
 import { isIP } from 'node:net';
+import { type Address, unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import { compileGlob } from '#proxy/toolkit/fields/glob.ts';
 
@@ -35,7 +36,7 @@ function networkOf(entry: string): CidrSet | null {
 }
 
 /** `usual` is the default port, used if the authority has none. */
-export function serverOf(authority: string, usual: number): { readonly host: string; readonly port: number } {
+export function serverOf(authority: string, usual: number): Address {
   const [, host = '', port = ''] = /^(.*?)(?::(\d*))?$/.exec(authority.toLowerCase()) ?? [];
-  return { host: host.replace(/^\[(.*)\]$/, '$1'), port: port === '' ? usual : Number(port) };
+  return { host: unbracketed(host), port: port === '' ? usual : Number(port) };
 }

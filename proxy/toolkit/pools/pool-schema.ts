@@ -22,6 +22,19 @@ import { memoryCacheSchema } from '#proxy/toolkit/cache/schema.ts';
 
 const bytes = Number.MAX_SAFE_INTEGER;
 
+export const commonServerFields = {
+  tags: list(
+    requiredText('A tag.', 256),
+    64,
+    'Labels for readers. `serverTags` only selects instances of registries.',
+  ).default([]),
+  weight: integer(
+    'Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.',
+    0,
+    100,
+  ).optional(),
+};
+
 const serverSchema = z
   .strictObject({
     url: z
@@ -35,16 +48,7 @@ const serverSchema = z
           'URL of the server. A path in it is prepended to the request path. `h2c://` means HTTP/2 without TLS.',
         format: 'url',
       }),
-    tags: list(
-      requiredText('A tag.', 256),
-      64,
-      'Labels for readers. `serverTags` only selects instances of registries.',
-    ).default([]),
-    weight: integer(
-      'Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.',
-      0,
-      100,
-    ).optional(),
+    ...commonServerFields,
     keepHost: flag("Always sends the client's `Host` to this server.").default(false),
   })
   .meta({ description: 'A server.' });

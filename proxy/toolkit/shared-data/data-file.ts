@@ -4,6 +4,7 @@ import { readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
 import { dataLimits, dataRecord } from '#proxy/common/contract/reports/shared-data.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { DataStores, Store } from './stores.ts';
 
 const contents = z.object({
@@ -70,7 +71,7 @@ export class DataFile {
       this.savedState = state;
       this.tell(isComplete ? '' : 'there is too much of it, so the data of the largest filters is left out');
     } catch (error) {
-      this.tell(error instanceof Error ? error.message : String(error));
+      this.tell(messageOf(error));
     }
   }
 

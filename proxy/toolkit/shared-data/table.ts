@@ -8,6 +8,7 @@
 
 import { randomInt } from 'node:crypto';
 import { dataLimits } from '#proxy/common/contract/reports/shared-data.ts';
+import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 
 /** The table has no room, or a key or value is too long. */
 export class DataLimitError extends Error {}
@@ -80,7 +81,7 @@ export class DataTable {
       }
       const entry = this.write(found, key, value, 1);
       if (entry === -1) {
-        const limits = `${dataLimits.keys} keys or ${dataLimits.bytes / 2 ** 20} MiB`;
+        const limits = `${dataLimits.keys} keys or ${sizeText(dataLimits.bytes)}`;
         throw new DataLimitError(`the shared data is full (${limits}); delete it, or change \`sharedData.version\``);
       }
       this.mark(entry, change);

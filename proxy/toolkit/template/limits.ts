@@ -2,6 +2,7 @@
 // that serves all requests, so a template that needs too much fails instead of blocking others.
 
 import { beginEffort } from '#proxy/common/primitives/text/regexp.ts';
+import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { LimitFault } from './errors.ts';
 
 /** Steps are actions, iterations, list items that a function reads, and every 64 characters of a string. */
@@ -60,7 +61,7 @@ export function replaceEach(text: string, pattern: RegExp, change: (match: strin
 
 /** Must be called before building a string of that length. */
 export function spendText(length: number): void {
-  if (length > maxText) throw new LimitFault(`the template builds a string longer than ${maxText / 1024 / 1024} MiB`);
+  if (length > maxText) throw new LimitFault(`the template builds a string longer than ${sizeText(maxText)}`);
   spend(length / 64);
 }
 

@@ -4,6 +4,7 @@
 
 import { isIP } from 'node:net';
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import { bracketed } from '#proxy/common/primitives/net/address.ts';
 import type { Destination } from '#proxy/protocols/http/client-exchange.ts';
 import { answerHeadLimits, answerLimits, type ParserLimits } from '#proxy/protocols/http/limits.ts';
 import type { BalancerTarget } from './balancer.ts';
@@ -104,6 +105,6 @@ function chooseHost(server: Server, setUpstreamHost: boolean, ownHost: string): 
 }
 
 function hostOf(server: Server): string {
-  const host = isIP(server.host) === 6 ? `[${server.host}]` : server.host;
+  const host = bracketed(server.host);
   return server.port === (server.scheme === 'https' ? 443 : 80) ? host : `${host}:${server.port}`;
 }

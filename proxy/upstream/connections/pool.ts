@@ -6,6 +6,7 @@
 // used when it is close to the server's announced or observed timeout.
 
 import type { Socket } from 'node:net';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { ClientConnection, type ConnectionOwner } from '#proxy/protocols/http1/client.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
@@ -176,7 +177,7 @@ export class EndpointPool implements Pool {
 }
 
 export function endpointOf({ address, port }: Pick<ConnectTarget, 'address' | 'port'>): string {
-  return `${address.includes(':') ? `[${address}]` : address}:${port}`;
+  return joinHostPort(address, port);
 }
 
 /** A connection's entry in its pool. */

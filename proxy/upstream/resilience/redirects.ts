@@ -4,6 +4,7 @@
 
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { UpstreamEvent } from '#proxy/common/contract/reports/upstream-events.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { forbidStoring } from '#proxy/protocols/exchange/no-store.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
@@ -32,9 +33,7 @@ export class Redirects {
     this.limit = redirects;
     this.sender = sender;
     this.origins = new Set(
-      servers.map(
-        ({ scheme, host, port }) => URL.parse(`${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`)?.origin,
-      ),
+      servers.map(({ scheme, host, port }) => URL.parse(`${scheme}://${joinHostPort(host, port)}`)?.origin),
     );
     const prefix = servers[0]?.path ?? '';
     this.prefix = servers.every(({ path }) => path === prefix) ? prefix : null;

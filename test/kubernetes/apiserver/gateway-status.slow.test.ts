@@ -2,12 +2,11 @@
 // here have no schema, so their lists are atomic, as `parents` is in the official ones. The cluster ring uses those.
 
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
-import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingOf, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { convertCommand } from '#operator/commands/convert/convert.ts';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { collectionPath } from '#operator/kubernetes/client/collection.ts';
 import { gatewayGroup } from '#operator/dialects/gateway-api/resources/shared.ts';
-import { listOf } from '#operator/dialects/gateway-api/status/values.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { type Member, until } from '#test/support/gateway/fleet.ts';
@@ -55,12 +54,12 @@ function putRoute(host: string, ...parents: readonly string[]): Promise<unknown>
   return namespace.apply({ apiVersion, kind: 'HTTPRoute', metadata: { name: 'shop' }, spec });
 }
 
-const parentsOf = (route: Mapping): readonly Mapping[] => listOf(mappingOf(route['status'])['parents']);
+const parentsOf = (route: Mapping): readonly Mapping[] => mappingsIn(mappingOf(route['status'])['parents']);
 
 /** The names of the parents, each with the generation for which it is Programmed, if it is. */
 async function entries(): Promise<string> {
   const names = parentsOf(await namespace.get('HTTPRoute', 'shop')).map(({ parentRef, conditions }) => {
-    const found = listOf(conditions).find(({ type, status }) => type === 'Programmed' && status === 'True');
+    const found = mappingsIn(conditions).find(({ type, status }) => type === 'Programmed' && status === 'True');
     return [mappingOf(parentRef)['name'], ...(found === undefined ? [] : [found['observedGeneration']])].join('@');
   });
   return names.toSorted().join(' ');

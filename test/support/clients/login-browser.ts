@@ -1,11 +1,11 @@
 // A browser in front of an OIDCAdaptor whose users log in at a LoginServer.
 
 import { expect } from 'vitest';
+import type { Outbound } from '#proxy/common/process/outbound.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { oidcAdaptor } from '#proxy/filters/oidc-adaptor/filter.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
-import type { Outbound } from '#proxy/upstream/outbound.ts';
 import { FilterBench, type FilterRun } from '../harness/filter-run.ts';
 import type { LoginServer } from '../servers/login-server.ts';
 import { TestDeps } from '../harness/pipeline-deps.ts';

@@ -3,6 +3,7 @@
 
 import type { z } from 'zod';
 import type { FleetValues, TopicName } from '#proxy/common/contract/reports/fleet-topics.ts';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import { Pipelines } from '#proxy/runtime/worker/pipelines.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
@@ -14,7 +15,6 @@ import type { Context } from '#proxy/pipeline/context.ts';
 import { DataThread } from '#proxy/pipeline/data-thread.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { pipelineText, testContext, TestDeps, testRequest } from './pipeline-deps.ts';
 

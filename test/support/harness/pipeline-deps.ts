@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import { Context, type FlowEnd } from '#proxy/pipeline/context.ts';
 import {
   type FilterDefinition,
@@ -19,7 +20,6 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { TableRequest } from '#proxy/common/contract/reports/shared-data.ts';
 import { DataStores } from '#proxy/toolkit/shared-data/stores.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { FakeClock } from './fake-clock.ts';
 

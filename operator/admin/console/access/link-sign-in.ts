@@ -2,8 +2,8 @@
 
 import { randomBytes } from 'node:crypto';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import { consoleLimits } from '../limits.ts';
-import { Refusal } from '../refusal.ts';
 import { allRights, type SignIn, type Viewer } from './viewer.ts';
 
 const owner: Viewer = { name: 'local user', rights: () => Promise.resolve(allRights) };

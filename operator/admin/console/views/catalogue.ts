@@ -13,6 +13,8 @@ import {
 } from '#proxy/common/contract/units/units.ts';
 import { whyNotOurs, type WhyNotOurs } from '#operator/admin/explain/not-ours.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { bracketed } from '#proxy/common/primitives/net/address.ts';
+import { compareText } from '#proxy/common/primitives/text/wording.ts';
 import type { ObjectRef, RouteRow } from '../api.ts';
 import type { ConsoleSource } from '../source.ts';
 import type { Scopes, ViewRights } from '../access/viewer.ts';
@@ -71,7 +73,7 @@ export class Catalogue {
   all<K extends UnitKind>(kind: K): Unit<K>[] {
     const found = [...this.units.values()].filter((unit) => unit.kind === kind);
     // The filter has checked the kind.
-    return found.toSorted((a, b) => byText(a.name, b.name)) as Unit[] as Unit<K>[];
+    return found.toSorted((a, b) => compareText(a.name, b.name)) as Unit[] as Unit<K>[];
   }
 
   unitsOf(object: ObjectRef): readonly AnyUnit[] {
@@ -86,7 +88,7 @@ export class Catalogue {
   listenerLabel(name: string): string {
     const content = this.unit(name, 'listener')?.content;
     if (content === undefined) return name;
-    const address = content.address.includes(':') ? `[${content.address}]` : content.address;
+    const address = bracketed(content.address);
     return `${address}:${content.port + this.portOffset}`;
   }
 
@@ -134,10 +136,6 @@ export function maySee(rights: ViewRights, { origins }: Pick<Unit, 'origins'>): 
   return origins.every(
     (origin, index) => (index > 0 && rights.kinds.get(origin.kind)?.status === undefined) || rights.object(origin),
   );
-}
-
-export function byText(a: string, b: string): number {
-  return a < b ? -1 : Number(a > b);
 }
 
 function hostText({ kind, value }: HostMatch): string {

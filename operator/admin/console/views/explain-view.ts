@@ -6,10 +6,10 @@ import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { explainWhy } from '#operator/admin/explain/explain.ts';
 import type { WhyAnswer, WhyStep } from '#operator/admin/explain/types.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import type { ExplainResult, ObjectRef } from '../api.ts';
 import { maySee } from './catalogue.ts';
 import { findingOf } from './listing.ts';
-import { Refusal } from '../refusal.ts';
 import { stateText } from './state-text.ts';
 import type { ViewContext } from './view-context.ts';
 

@@ -3,15 +3,16 @@
 import { X509Certificate } from 'node:crypto';
 import type { z } from 'zod';
 import type { CertificateContent, Unit } from '#proxy/common/contract/units/units.ts';
+import { compareText } from '#proxy/common/primitives/text/wording.ts';
 import { build } from '#proxy/common/process/build.ts';
 import type { FleetProxy } from '#operator/fleet/publish/ask-fleet.ts';
 import { readGoneProxies } from '#operator/admin/traffic/gone-proxies.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import type { CertificateRow, Listing, ObjectRef, Overview, ProxyList, ProxyRow } from '../api.ts';
-import { byText, maySee } from './catalogue.ts';
+import { maySee } from './catalogue.ts';
 import { distinct, findingOf, matcher, pageOf, type listQuery } from './listing.ts';
 import { visibleRoutes } from './nodes.ts';
 import { objectRows } from './object-views.ts';
-import { Refusal } from '../refusal.ts';
 import { visibleBrokers } from './service-views.ts';
 import type { ViewContext } from './view-context.ts';
 
@@ -74,7 +75,11 @@ export async function listProxies(context: ViewContext): Promise<ProxyList> {
       rejected: rejected.slice(0, maxListed),
     };
   });
-  return { operatorVersion: build, rows: rows.toSorted((a, b) => byText(a.name, b.name)), gone: await goneOf(context) };
+  return {
+    operatorVersion: build,
+    rows: rows.toSorted((a, b) => compareText(a.name, b.name)),
+    gone: await goneOf(context),
+  };
 }
 
 async function goneOf({ control, now, rights }: ViewContext): Promise<ProxyList['gone']> {

@@ -1,6 +1,7 @@
 // Turns the flow of a pipeline into steps and links that the page can draw.
 
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { Flow, FlowStep, Traffic } from '../api.ts';
 import { maySee } from './catalogue.ts';
 import type { ViewContext } from './view-context.ts';
@@ -73,5 +74,5 @@ export function serversOf({ catalogue, rights }: ViewContext, { content }: Unit<
   const endpoints = catalogue.unit(content.endpoints, 'endpoints');
   const addresses = endpoints !== undefined && maySee(rights, endpoints) ? endpoints.content.addresses : [];
   const all = [...content.servers, ...addresses.map(({ ip, port }) => ({ host: ip, port }))];
-  return [...new Set(all.map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port}`))];
+  return [...new Set(all.map(({ host, port }) => joinHostPort(host, port)))];
 }

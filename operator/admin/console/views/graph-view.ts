@@ -5,13 +5,13 @@ import { statsId, maxNames, maxRows } from '#proxy/common/contract/reports/traff
 import { sumStats, type TrafficStats } from '#operator/admin/traffic/stats.ts';
 import { edgesOf } from '#operator/admin/traffic/graph.ts';
 import { readStats } from '#operator/admin/traffic/read-stats.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import type { GraphEdge, TrafficGraph } from '../api.ts';
 import type { Route } from './catalogue.ts';
 import { serversOf } from './flow.ts';
 import { consoleLimits } from '../limits.ts';
 import { coverageOf } from './listing.ts';
 import { nodeOf, routeNode, seesListeners, trafficOf, visibleRoutes, type PlainNode } from './nodes.ts';
-import { Refusal } from '../refusal.ts';
 import type { ViewContext } from './view-context.ts';
 
 export const graphQuery = z.object({

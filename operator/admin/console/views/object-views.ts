@@ -9,12 +9,12 @@ import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { redactedObject } from '#operator/resources/redacted.ts';
 import { writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { conditionReasons, intendedReasons, type Condition } from '#operator/control/status/conditions.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import type { Health, Listing, ObjectDetail, ObjectListing, ObjectRef, ObjectRow, RouteRow } from '../api.ts';
 import { isListable, maySee, type Route } from './catalogue.ts';
 import { stepTraffic } from './stats-views.ts';
 import { flowOf } from './flow.ts';
 import { distinct, findingOf, listQuery, matcher, pageOf } from './listing.ts';
-import { Refusal } from '../refusal.ts';
 import { stateText } from './state-text.ts';
 import type { ViewContext } from './view-context.ts';
 

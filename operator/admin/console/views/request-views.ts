@@ -5,11 +5,11 @@ import { parseFilter, type RequestFilter } from '#proxy/common/contract/reports/
 import { shownFailures } from '#proxy/common/contract/reports/seen-requests.ts';
 import { readFailures, readSample } from '#operator/admin/explain/requests.ts';
 import type { Sample, ShownRequest, Silent } from '#operator/admin/explain/types.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import type { RequestList, RequestRow } from '../api.ts';
 import { maySee } from './catalogue.ts';
 import { consoleLimits } from '../limits.ts';
 import { coverageOf } from './listing.ts';
-import { Refusal } from '../refusal.ts';
 import type { ViewContext } from './view-context.ts';
 
 export const failuresQuery = z.object({ kind: z.enum(['error', 'refusal']).optional() });

@@ -5,11 +5,11 @@ import { statsId, maxNames } from '#proxy/common/contract/reports/traffic.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { sumStats } from '#operator/admin/traffic/stats.ts';
 import { readStats, type FleetStats } from '#operator/admin/traffic/read-stats.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import type { NodeStats, Traffic, WindowName } from '../api.ts';
 import { amongRoutes } from './graph-view.ts';
 import { coverageOf } from './listing.ts';
 import { nodeOf, seesListeners, trafficOf, visibleRoutes, windows, type PlainNode } from './nodes.ts';
-import { Refusal } from '../refusal.ts';
 import type { ViewContext } from './view-context.ts';
 
 export const statsQuery = z.object({ id: z.string().max(2048) });

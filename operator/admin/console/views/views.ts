@@ -3,6 +3,7 @@
 
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import { TimeShares } from '#proxy/common/process/time-shares.ts';
 import type { ConsoleReads } from '../api.ts';
 import { Catalogue } from './catalogue.ts';
@@ -14,7 +15,6 @@ import { consoleLimits } from '../limits.ts';
 import { listQuery } from './listing.ts';
 import { listObjects, listRoutes, objectQuery, objectsQuery, showObject } from './object-views.ts';
 import { listProblems } from './problem-view.ts';
-import { Refusal } from '../refusal.ts';
 import { failuresQuery, listFailures, listSample, sampleQuery } from './request-views.ts';
 import type { Answer } from '../server.ts';
 import { listBrokers, listMesh } from './service-views.ts';

@@ -4,6 +4,7 @@
 //   inner source ──▶ policy index ──▶ opa build, two at a time ──▶ compiled policies and the events that waited for them
 
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { backOff } from '#proxy/common/primitives/back-off.ts';
 import { fileEvent } from '../named-files.ts';
 import type { ObjectEvent, ObjectSource } from '../object-event.ts';
 import { buildRego } from './opa-build.ts';
@@ -136,7 +137,7 @@ class CompilingSource implements ObjectSource {
       this.queue.add(job);
       this.startBuilds();
     };
-    if (retry) job.retryTimer = setTimeout(again, Math.min(firstRetryMs * 2 ** job.attempts, lastRetryMs));
+    if (retry) job.retryTimer = setTimeout(again, backOff(firstRetryMs, lastRetryMs, job.attempts));
     job.attempts++;
     this.release([fileEvent(job.key, result), ...this.plan()]);
   }

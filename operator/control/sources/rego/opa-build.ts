@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import type { CompiledRego } from '#operator/resources/pipeline/rego.ts';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 
 export interface Build {
   readonly result: CompiledRego;
@@ -42,7 +43,7 @@ async function temporaryFolder(): Promise<string> {
   try {
     return await mkdtemp(path.join(tmpdir(), 'easegress-rego-'));
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EROFS') throw error;
+    if (codeOf(error) !== 'EROFS') throw error;
     // Containers with a read-only root file system still have /dev/shm. It needs no volume, which would hinder draining
     // the node.
     return mkdtemp('/dev/shm/easegress-rego-');

@@ -5,6 +5,7 @@
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import { ListWatch, type Change } from '#operator/kubernetes/watch/list-watch.ts';
 import type { ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
+import { mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { publishedAddresses, serviceAddresses, type PublishedAddress } from './addresses.ts';
@@ -122,12 +123,8 @@ class WatchedAddresses implements AddressSource {
 /** The addresses of the Pod's node, if the Pod is ready. */
 function nodeAddresses({ status }: ApiObject): readonly PublishedAddress[] {
   const { conditions, hostIPs, hostIP } = (status ?? {}) as Readonly<Record<string, unknown>>;
-  const ready = listOf(conditions).some(({ type, status: value }) => type === 'Ready' && value === 'True');
+  const ready = mappingsIn(conditions).some(({ type, status: value }) => type === 'Ready' && value === 'True');
   if (!ready) return [];
-  const all = listOf(hostIPs).map(({ ip }) => ip);
+  const all = mappingsIn(hostIPs).map(({ ip }) => ip);
   return publishedAddresses((all.length > 0 ? all : [hostIP]).filter((ip) => typeof ip === 'string'));
-}
-
-function listOf(value: unknown): readonly Readonly<Record<string, unknown>>[] {
-  return Array.isArray(value) ? value.filter((each) => typeof each === 'object' && each !== null) : [];
 }

@@ -5,6 +5,7 @@
 // Objects of another class are left alone. If one used to be ours, an empty apply under our field manager removes what we
 // wrote and keeps what others wrote. Kinds with a custom status have their own writer (kind-writer.ts).
 
+import { backOff } from '#proxy/common/primitives/back-off.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
@@ -208,7 +209,7 @@ export class StatusAttempts {
     if (track.written === wanted) {
       // Another writer overwrote the status. Back off further each time, so that the conflict causes little load.
       track.overwrittenSince ??= clock.now();
-      const wait = Math.min(maxOverwrittenWaitMs, writerTimes.overwritten * 2 ** Math.min(track.overwritten, 20));
+      const wait = backOff(writerTimes.overwritten, maxOverwrittenWaitMs, track.overwritten);
       const left = track.overwrittenSince + wait - clock.now();
       if (left > 0) return later(left);
     }

@@ -9,7 +9,7 @@
 // releases still exist: every operator whose proxies have judged the object corrects them until they agree with its own.
 // An operator whose proxies have not does so only while no other class has judged the object as it is now.
 
-import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { type Condition, conditionReasons, conditionTypes, shortened } from '../conditions.ts';
@@ -54,7 +54,7 @@ export function conditionsBody(
     const isThere = same && (fields === undefined || sameValue(rest, fields));
     return isThere ? null : { ...fields, conditions: written };
   }
-  const others = listOf(present['classes']).filter((each) => each['className'] !== className);
+  const others = mappingsIn(present['classes']).filter((each) => each['className'] !== className);
   const generation = Math.max(...written.map(({ observedGeneration }) => observedGeneration));
   const decides =
     hasVerdict(written, generation) || !others.some((each) => hasVerdict(readConditions(each), generation));
@@ -101,12 +101,14 @@ export function presentConditions(
   className: string,
   status: Mapping,
 ): readonly WrittenCondition[] {
-  const entry = hasOneClass(kind) ? status : listOf(status['classes']).find((each) => each['className'] === className);
+  const entry = hasOneClass(kind)
+    ? status
+    : mappingsIn(status['classes']).find((each) => each['className'] === className);
   return readConditions(entry);
 }
 
 export function readConditions(entry: Mapping | undefined): readonly WrittenCondition[] {
-  return listOf(entry?.['conditions']).flatMap((each) => {
+  return mappingsIn(entry?.['conditions']).flatMap((each) => {
     const { type, status: value, observedGeneration } = each;
     if (typeof type !== 'string' || !typeNames.has(type) || !statuses.has(value)) return [];
     const texts = { reason: textOf(each['reason']), message: textOf(each['message']) };
@@ -126,14 +128,14 @@ export function readConditions(entry: Mapping | undefined): readonly WrittenCond
 }
 
 export function hasAddresses(status: Mapping): boolean {
-  return presentAddresses(status).length > 0 || listOf(status['addresses']).length > 0;
+  return presentAddresses(status).length > 0 || mappingsIn(status['addresses']).length > 0;
 }
 
 /** The stored addresses, with their fields in our order. */
 export function presentAddresses(status: Mapping): readonly Mapping[] {
   const { loadBalancer } = status;
   const balancer = typeof loadBalancer === 'object' && loadBalancer !== null ? (loadBalancer as Mapping) : {};
-  return listOf(balancer['ingress']);
+  return mappingsIn(balancer['ingress']);
 }
 
 export function sameCondition(a: Condition, b: Condition): boolean {
@@ -144,12 +146,4 @@ export function sameCondition(a: Condition, b: Condition): boolean {
     a.message === b.message &&
     a.observedGeneration === b.observedGeneration
   );
-}
-
-function listOf(value: unknown): readonly Mapping[] {
-  return Array.isArray(value) ? value.filter((each) => typeof each === 'object' && each !== null) : [];
-}
-
-function textOf(value: unknown): string {
-  return typeof value === 'string' ? value : '';
 }

@@ -1,11 +1,10 @@
 // Finds the ancestors of each BackendTLSPolicy: our Gateways that accept a route to one of the Services that it targets.
 // Links are counted, so a change costs one route, however many routes use the same Service.
 
-import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingOf, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import type { RouteFacts } from '../compile/facts.ts';
 import { gatewayGroup } from '../resources/shared.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { listOf } from './values.ts';
 
 export interface Ancestor {
   readonly ref: Mapping;
@@ -46,7 +45,7 @@ export class Ancestors {
     if (policy === undefined) return;
     // Version v1alpha2 has a single `targetRef`.
     const { targetRef, targetRefs = [targetRef] } = policy.spec;
-    const services = servicesIn(listOf(targetRefs), policy.namespace);
+    const services = servicesIn(mappingsIn(targetRefs), policy.namespace);
     this.targets.set(key, services);
     for (const service of services) this.policies.set(service, (this.policies.get(service) ?? new Set()).add(key));
   }
@@ -74,7 +73,7 @@ export class Ancestors {
 
 function linksOf({ spec, namespace }: RawObject, facts: RouteFacts): readonly Link[] {
   if (facts.refused !== undefined) return [];
-  const parentRefs = listOf(spec['parentRefs']);
+  const parentRefs = mappingsIn(spec['parentRefs']);
   const accepting = facts.parents.filter(
     ({ index, refused }) => refused === undefined && parentRefs[index]?.['kind'] !== 'Service',
   );
@@ -83,9 +82,9 @@ function linksOf({ spec, namespace }: RawObject, facts: RouteFacts): readonly Li
       `${gateway} ${controller}`.trim(),
     ),
   );
-  const refs = listOf(spec['rules']).flatMap((rule) => {
-    const backends = listOf(rule['backendRefs']);
-    const filters = [rule, ...backends].flatMap((each) => listOf(each['filters']));
+  const refs = mappingsIn(spec['rules']).flatMap((rule) => {
+    const backends = mappingsIn(rule['backendRefs']);
+    const filters = [rule, ...backends].flatMap((each) => mappingsIn(each['filters']));
     return [...backends, ...filters.map((filter) => mappingOf(mappingOf(filter['requestMirror'])['backendRef']))];
   });
   // A route without a grant must not show in the status of another namespace's policy.

@@ -9,12 +9,11 @@
 // The API server merges `conditions` by type and `listeners` by name, so only ours are sent. It replaces `parents` and
 // `ancestors` as a whole, so the entries of other controllers are sent back unchanged.
 
-import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { gatewayGroup } from '../resources/shared.ts';
 import { type Condition, conditionReasons, conditionTypes, shortened } from '#operator/control/status/conditions.ts';
 import type { EntryStatus, GatewayDetails, ListenerStatus } from './describe.ts';
-import { listOf } from './values.ts';
 
 export interface Stored {
   readonly present: Mapping;
@@ -62,7 +61,7 @@ export function gatewayBody(
   const same =
     isStored &&
     hasConditions(present, conditions) &&
-    sameValue(listOf(present['addresses']), addresses) &&
+    sameValue(mappingsIn(present['addresses']), addresses) &&
     (present['attachedListenerSets'] ?? 0) === attachedSets;
   return same ? null : { conditions, addresses, listeners, ...sets };
 }
@@ -78,12 +77,12 @@ export function listenerSetBody(
   const same =
     isStored &&
     hasConditions(stored.present, conditions) &&
-    listOf(stored.present['listeners']).length === listeners.length;
+    mappingsIn(stored.present['listeners']).length === listeners.length;
   return same ? null : { conditions, listeners };
 }
 
 function listenersBody(statuses: readonly ListenerStatus[], { present, now }: Stored) {
-  const before = new Map(listOf(present['listeners']).map((listener) => [listener['name'], listener]));
+  const before = new Map(mappingsIn(present['listeners']).map((listener) => [listener['name'], listener]));
   const listeners = statuses.map((listener) => ({
     name: listener.name,
     supportedKinds: listener.supportedKinds.map((kind) => ({ group: gatewayGroup, kind })),
@@ -95,7 +94,7 @@ function listenersBody(statuses: readonly ListenerStatus[], { present, now }: St
     const stored = before.get(listener.name) ?? {};
     return (
       stored['attachedRoutes'] === listener.attachedRoutes &&
-      sameValue(listOf(stored['supportedKinds']), listener.supportedKinds) &&
+      sameValue(mappingsIn(stored['supportedKinds']), listener.supportedKinds) &&
       hasConditions(stored, listener.conditions)
     );
   });
@@ -135,13 +134,13 @@ export function entriesBody(
   { present, now, ...controllers }: Stored & Controllers,
 ): Mapping | null {
   const { ref: field, maxEntries } = lists[list];
-  const all = listOf(present[list]);
+  const all = mappingsIn(present[list]);
   const foreign = all.filter((entry) => !isOurs(entry, controllers));
   const before = all.filter((entry) => isOurs(entry, controllers));
   const ours = entries.slice(0, Math.max(0, maxEntries - foreign.length)).map(({ ref, controller, conditions }) => {
     const stored = before.find((entry) => sameValue(entry[field], ref)) ?? {};
     // Other controllers, such as those of policies, may add conditions to our entry.
-    const added = listOf(stored['conditions']).filter(({ type }) => !ourTypes.has(type));
+    const added = mappingsIn(stored['conditions']).filter(({ type }) => !ourTypes.has(type));
     const merged = [...timed(conditions, stored, now), ...added].slice(0, maxConditions);
     return { [field]: ref, controllerName: controller ?? controllers.controllerName, conditions: merged };
   });
@@ -178,7 +177,7 @@ const ourTypes: ReadonlySet<unknown> = new Set([
 
 /** `holder` is a status, a listener or an entry. */
 function hasConditions(holder: Mapping, wanted: readonly Mapping[]): boolean {
-  const stored = listOf(holder['conditions']);
+  const stored = mappingsIn(holder['conditions']);
   return (
     wanted.every((condition) => stored.some((each) => sameValue(each, condition))) &&
     stored.every(({ type }) => !ourTypes.has(type) || wanted.some((condition) => condition['type'] === type))
@@ -187,7 +186,7 @@ function hasConditions(holder: Mapping, wanted: readonly Mapping[]): boolean {
 
 /** A condition keeps its transition time as long as its status is unchanged. */
 function timed(conditions: readonly Condition[], holder: Mapping, now: number): readonly Mapping[] {
-  const stored = listOf(holder['conditions']);
+  const stored = mappingsIn(holder['conditions']);
   const time = `${new Date(now).toISOString().slice(0, 19)}Z`;
   return conditions.map((condition) => {
     const former = stored.find(({ type, status }) => type === condition.type && status === condition.status);
@@ -199,8 +198,8 @@ function timed(conditions: readonly Condition[], holder: Mapping, now: number): 
 /** The part of a stored status that has our Programmed condition. */
 export function programmedHolder(status: Mapping, controllers: Controllers): Mapping {
   const isProgrammed = ({ type }: Mapping): boolean => type === conditionTypes.programmed;
-  const entry = listOf(status['parents']).find(
-    (each) => isOurs(each, controllers) && listOf(each['conditions']).some(isProgrammed),
+  const entry = mappingsIn(status['parents']).find(
+    (each) => isOurs(each, controllers) && mappingsIn(each['conditions']).some(isProgrammed),
   );
   return entry ?? status;
 }

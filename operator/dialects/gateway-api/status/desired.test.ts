@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { ingressController } from '#operator/dialects/ingress/resources/class.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { listOf } from './values.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
 import { WriterWorld } from '#test/support/kubernetes/writer-world.ts';
 
@@ -37,14 +36,14 @@ const term = 10_000;
 
 /** Such as `Accepted=True Accepted 1`, with the observed generation last. */
 function lines(holder: Mapping | undefined): readonly string[] {
-  return listOf(holder?.['conditions']).map(
+  return mappingsIn(holder?.['conditions']).map(
     ({ type, status, reason, observedGeneration }) =>
       `${String(type)}=${String(status)} ${String(reason)} ${String(observedGeneration)}`,
   );
 }
 const served = ['Accepted=True Accepted 1', 'ResolvedRefs=True ResolvedRefs 1', 'Programmed=True Programmed 1'];
-const parents = (world: WriterWorld): readonly Mapping[] => listOf(world.statusOf(keys.route)['parents']);
-const listeners = (world: WriterWorld): readonly Mapping[] => listOf(world.statusOf(keys.gateway)['listeners']);
+const parents = (world: WriterWorld): readonly Mapping[] => mappingsIn(world.statusOf(keys.route)['parents']);
+const listeners = (world: WriterWorld): readonly Mapping[] => mappingsIn(world.statusOf(keys.gateway)['listeners']);
 
 async function running(objects: readonly RawObject[], before: Record<string, Mapping> = {}): Promise<WriterWorld> {
   const world = new WriterWorld(objects, before);
@@ -169,7 +168,7 @@ describe('the status of a route', () => {
     const added = { type: 'example.org/PolicyAffected', status: 'True', reason: 'Attached', observedGeneration: 1 };
     const writes = world.sent.length;
     world.overwrite(keys.route, {
-      parents: [{ ...ours, conditions: [added, ...listOf(ours?.['conditions'])] }, foreign],
+      parents: [{ ...ours, conditions: [added, ...mappingsIn(ours?.['conditions'])] }, foreign],
     });
     await world.settle(60_000);
     expect(world.sent).toHaveLength(writes);
@@ -186,13 +185,13 @@ describe('the status of a route', () => {
 
   it('waits two seconds for the proxies, and keeps the timestamp of an unchanged condition', async () => {
     using world = await running(all);
-    const [accepted] = listOf(parents(world)[0]?.['conditions']);
+    const [accepted] = mappingsIn(parents(world)[0]?.['conditions']);
     world.put(route({ hostnames: ['shop.test'] }, 2));
     await world.settle(1_999);
     expect(lines(parents(world)[0])).toEqual(served);
     await world.settle(1);
     expect(lines(parents(world)[0])).toContain('Programmed=Unknown Pending 2');
-    expect(listOf(parents(world)[0]?.['conditions'])[0]).toEqual({ ...accepted, observedGeneration: 2 });
+    expect(mappingsIn(parents(world)[0]?.['conditions'])[0]).toEqual({ ...accepted, observedGeneration: 2 });
   });
 
   it('names a missing backend, and an invalid rule until it is corrected', async () => {
@@ -205,7 +204,7 @@ describe('the status of a route', () => {
       'Programmed=False Refused 1',
       'PartiallyInvalid=True UnsupportedValue 1',
     ]);
-    expect(listOf(parents(world)[0]?.['conditions'])[3]?.['message']).toMatch(/^Dropped Rule/);
+    expect(mappingsIn(parents(world)[0]?.['conditions'])[3]?.['message']).toMatch(/^Dropped Rule/);
     await change(world, route({}, 2));
     expect(lines(parents(world)[0])).toHaveLength(3);
   });
@@ -262,7 +261,7 @@ describe('the status of a BackendTLSPolicy', () => {
   it('names a Gateway for as long as one of its routes uses the Service', async () => {
     const second = { ...route(), name: 'second' };
     using world = await running([...all, second, policy]);
-    const ancestors = () => listOf(world.statusOf(keys.policy)['ancestors']);
+    const ancestors = () => mappingsIn(world.statusOf(keys.policy)['ancestors']);
     const ancestorRef = { group: 'gateway.networking.k8s.io', kind: 'Gateway', namespace: 'default', name: 'edge' };
     expect(ancestors().map(lines)).toEqual([served.slice(0, 2)]);
     world.remove(second);
@@ -277,7 +276,7 @@ describe('the status of a GatewayClass', () => {
   it('lists the features in order, and notices CRDs of a newer release', async () => {
     using world = await running([gatewayClass]);
     expect(lines(world.statusOf(keys.class))).toEqual([served[0], 'SupportedVersion=True SupportedVersion 1']);
-    const features = listOf(world.statusOf(keys.class)['supportedFeatures']).map(({ name }) => String(name));
+    const features = mappingsIn(world.statusOf(keys.class)['supportedFeatures']).map(({ name }) => String(name));
     expect(features).toEqual(features.toSorted());
     expect(features).toEqual(expect.arrayContaining(['Gateway', 'HTTPRoute', 'GRPCRoute', 'ReferenceGrant']));
     expect(features).not.toContain('GatewayStaticAddresses');

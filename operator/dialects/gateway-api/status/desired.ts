@@ -2,7 +2,7 @@
 // writer.ts does the waiting and the writing.
 
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
-import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import type { Fault } from '../compile/facts.ts';
 import type { Observed } from '#operator/kubernetes/watch/read-object.ts';
 import { keyOf } from '#operator/resources/object.ts';
@@ -19,7 +19,6 @@ import {
 import { type GatewayDetails, unless } from './describe.ts';
 import { supportedFeatures } from './features.ts';
 import { withFindings } from './findings.ts';
-import { listOf } from './values.ts';
 import type { ObjectStatus } from '#operator/control/status/status.ts';
 import type { PublishedAddress } from '#operator/control/status/writing/addresses.ts';
 import type { BundleWatch } from './bundle-watch.ts';
@@ -98,7 +97,7 @@ function gatewayWrite(
   deps: GatewayApiDeps,
 ): GatewayApiWrite | null {
   const key = keyOf(object);
-  const before = stored.owned ? listOf(stored.present['addresses']) : [];
+  const before = stored.owned ? mappingsIn(stored.present['addresses']) : [];
   const known = details.ownAddresses ? (deps.ownAddresses?.addressesOf(key) ?? []) : deps.sharedAddresses;
   const refused = conditions.some(({ type, status }) => type === conditionTypes.accepted && status === 'False');
   // As on an Ingress, the stored shared address stays while the current one is unknown. Without an address,

@@ -1,13 +1,13 @@
 // The tests supply the facts directly, so that no case needs certificates, Services or classes.
 
 import { describe, expect, it } from 'vitest';
+import { mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import type { GatewayFacts, ListenerFacts } from '../compile/facts.ts';
 import type { SessionAcks } from '#operator/fleet/publish/acks.ts';
 import { type StatusTable } from '#operator/control/status/status.ts';
 import { type GatewayAddresses, gatewayApiWrite } from './desired.ts';
 import { diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
-import { listOf } from './values.ts';
 import { createStatusTable } from '#test/support/extensions.ts';
 
 const object = rawObject('Gateway', 'edge', {});
@@ -49,11 +49,11 @@ function written(table: StatusTable, given: Partial<GatewayAddresses> = {}) {
     { status: {}, owned: false },
     { ...deps, ownAddresses: { ...ownAddresses, ...given } },
   );
-  const programmed = [write?.body, ...listOf(write?.body?.['listeners'])].map((holder) => {
-    const found = listOf(holder?.['conditions']).find(({ type }) => type === 'Programmed');
+  const programmed = [write?.body, ...mappingsIn(write?.body?.['listeners'])].map((holder) => {
+    const found = mappingsIn(holder?.['conditions']).find(({ type }) => type === 'Programmed');
     return `${String(found?.['status'])} ${String(found?.['reason'])}`;
   });
-  return { programmed, doubt: write?.doubt, conditions: listOf(write?.body?.['conditions']) };
+  return { programmed, doubt: write?.doubt, conditions: mappingsIn(write?.body?.['conditions']) };
 }
 
 describe('Programmed of a Gateway', () => {

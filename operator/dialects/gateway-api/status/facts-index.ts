@@ -1,5 +1,6 @@
 // Keeps the facts about the objects of the Gateway API for the status table, and knows whose status a change affects.
 
+import { mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { type GatewayApiFacts, gatewayFactsIn } from '../compile/facts.ts';
 import { gatewayApiKinds } from '../resources/shared.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
@@ -16,7 +17,6 @@ import {
   type Description,
   type GatewayApiStatus,
 } from './describe.ts';
-import { listOf } from './values.ts';
 
 declare module '#operator/control/status/status.ts' {
   interface Described {
@@ -75,7 +75,7 @@ export class FactsIndex implements KindStatus {
       case 'listenerSet':
         return describeListenerSet(facts, input);
       case 'route':
-        return describeRoute(facts, listOf(this.objects.get(key)?.spec['parentRefs']), input);
+        return describeRoute(facts, mappingsIn(this.objects.get(key)?.spec['parentRefs']), input);
       case 'policy':
         return describePolicy(facts, this.ancestors.of(key), input);
     }

@@ -2,7 +2,7 @@
 // all of its hosts answer 503, so that no other object gets their requests. Only hosts and paths are then read, so that it
 // costs no more than the largest valid Ingress.
 
-import { mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { closes, type Finding } from '#operator/resources/validation/finding.ts';
 
 export const ingressBounds = { rules: 1000, paths: 2000, tls: 1000, tlsHosts: 2000 };
@@ -43,8 +43,4 @@ function hostsOfTls(entry: unknown): readonly unknown[] {
 
 function countOf(list: unknown, membersOf: (entry: unknown) => readonly unknown[]): number {
   return listOf(list).reduce((sum: number, entry) => sum + membersOf(entry).length, 0);
-}
-
-export function listOf(value: unknown): readonly unknown[] {
-  return Array.isArray(value) ? (value as unknown[]) : [];
 }

@@ -4,13 +4,13 @@
 import { addAll } from '#proxy/common/primitives/add-all.ts';
 import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
-import { mappingOf as mapping } from '#proxy/common/primitives/mapping.ts';
+import { listOf as list, mappingOf as mapping, textOf } from '#proxy/common/primitives/mapping.ts';
 import { type NginxOptions, noNginxClass } from '../nginx/annotations/options.ts';
 import type { Translation } from '../nginx/annotations/translate.ts';
 import { toIngressBackend } from './backend.ts';
 import { isError, type FieldPath, type Finding, type Reading } from '#operator/resources/validation/finding.ts';
 import { isIssued, legacyClassAnnotation, readIngressAnnotations, type AnnotationReading } from './annotations.ts';
-import { ingressFaults, listOf as list, pathsOfRule } from './bounds.ts';
+import { ingressFaults, pathsOfRule } from './bounds.ts';
 import {
   type ClosedHost,
   ingressSchema,
@@ -39,7 +39,7 @@ export function readIngress(
   const { cleaned, findings: found } = readFields(ingressSchema, readable, { at: ['spec'] });
   const fields = mapping(cleaned);
   const findings: Finding[] = [...faults, ...found];
-  const className = text(fields['ingressClassName']) || null;
+  const className = textOf(fields['ingressClassName']) || null;
   const legacyClass = annotations[legacyClassAnnotation] ?? null;
   const nginx = readNginx(annotations, className ?? legacyClass, options);
   const read: AnnotationReading = readIngressAnnotations(annotations, nginx);
@@ -209,7 +209,7 @@ function readTls(entry: Fields, index: number, findings: Finding[]): IngressTls 
     findings.push(wrong(['spec', 'tls', index, 'hosts', i], message));
     return [];
   });
-  const secretName = text(entry['secretName']);
+  const secretName = textOf(entry['secretName']);
   if (!secretName.includes('/')) return { index, hosts, secretName };
   const message = `\`secretName\` is ${JSON.stringify(secretName)}; expected the name of a Secret in the same namespace`;
   findings.push(wrong(['spec', 'tls', index, 'secretName'], message));
@@ -232,8 +232,4 @@ function nameFor(host: string): string {
 
 function wrong(path: FieldPath, message: string): Finding {
   return { code: 'InvalidField', path, message };
-}
-
-function text(value: unknown): string {
-  return typeof value === 'string' ? value : '';
 }

@@ -1,6 +1,7 @@
 // The addresses of a function: those that clients use, for its status, and the one that the operator uses, for cron
 // triggers. Pure.
 
+import { type Address, bracketed } from '#proxy/common/primitives/net/address.ts';
 import { routeHosts, routePath } from '../resources/route.ts';
 import type { FunctionSpec } from '../resources/spec.ts';
 
@@ -12,7 +13,7 @@ export interface Gateway {
   /** The TLS port as clients see it. */
   readonly publicHttps: number;
   /** For `visibility: cluster`. */
-  readonly private: { readonly host: string; readonly port: number } | null;
+  readonly private: Address | null;
 }
 
 export interface Located {
@@ -40,7 +41,7 @@ export function urlsOf(located: Located, gateway: Gateway, published: readonly s
     inside === undefined ? (published.length > 0 ? published : [gateway.host || 'localhost']) : [inside.host];
   return routeHosts(located)
     .flatMap(({ host }) => (host === '*' ? anyHost : [host]))
-    .map((host) => (host.includes(':') ? `[${host}]` : host))
+    .map(bracketed)
     .map((host) => `${scheme}://${host}${port === usual ? '' : `:${port}`}${routePath(located)}`);
 }
 

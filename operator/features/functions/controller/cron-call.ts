@@ -2,10 +2,14 @@
 // split between revisions and appears in logs and metrics like any other. It only ever connects to the gateway.
 
 import { randomBytes } from 'node:crypto';
-import { request as httpRequest, type OutgoingHttpHeaders } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import type { OutgoingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
+import { finished } from 'node:stream/promises';
+import { tryJson } from '#proxy/common/primitives/mapping.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { Outbound, responseTo } from '#proxy/common/process/outbound.ts';
 import { callTargetOf, type Gateway } from './addresses.ts';
 import type { CronCall } from './cron.ts';
 
@@ -20,8 +24,6 @@ export async function callFunction(call: CronCall, gateway: Gateway, signal: Abo
   const { route, timeout, coldStart } = call.spec;
   const [first = 'POST'] = route.methods;
   const options = {
-    host: target.address,
-    port: target.port,
     path: target.path.replace(/[^!-~]+/gu, (text) => encodeURIComponent(text)),
     method: route.methods.includes('POST') ? 'POST' : first,
     headers: { Host: target.host, ...headersOf(call) },
@@ -33,14 +35,10 @@ export async function callFunction(call: CronCall, gateway: Gateway, signal: Abo
   };
   // The certificate is the tenant's and may come from any CA. The address is our own, as it is for plain HTTP.
   const tls = { servername: isIP(target.host) === 0 ? target.host : '', rejectUnauthorized: false };
-  return new Promise((resolve, reject) => {
-    const request = target.tls ? httpsRequest({ ...options, ...tls }) : httpRequest(options);
-    request.on('error', reject).on('response', (response) => {
-      response.on('error', reject).on('end', () => resolve(response.statusCode ?? 0));
-      response.resume();
-    });
-    request.end(call.data);
-  });
+  const url = new URL(`${target.tls ? 'https' : 'http'}://${joinHostPort(target.address, target.port)}`);
+  const response = await responseTo(new Outbound(allowAll).open(url, { ...options, ...tls }), call.data);
+  await finished(response.resume());
+  return response.statusCode ?? 0;
 }
 
 function headersOf({ namespace, name, spec, trigger, data, scheduled }: CronCall): OutgoingHttpHeaders {
@@ -57,16 +55,9 @@ function headersOf({ namespace, name, spec, trigger, data, scheduled }: CronCall
     'X-Trigger': 'cron',
     'X-Scheduled-Time': time,
     'Content-Length': Buffer.byteLength(data),
-    ...(data === '' ? {} : { 'Content-Type': isJson(data) ? 'application/json' : 'text/plain; charset=utf-8' }),
+    ...(data === ''
+      ? {}
+      : { 'Content-Type': tryJson(data) !== undefined ? 'application/json' : 'text/plain; charset=utf-8' }),
     ...(spec.invoke === 'cloudevent' ? event : {}),
   };
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -1,6 +1,7 @@
 // Runs the cron triggers of functions. Only the leader does, and it keeps no record: a new leader starts with the next time
 // that is due, so a time in which no replica leads is missed and none is repeated.
 
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -114,10 +115,9 @@ export class CronTriggers implements Disposable {
       return log.warn({ ...fields, reason }, 'skipped a cron call');
     }
     job.running++;
-    const outcome = await this.deps.call(call, this.ended.signal).then(
-      (status) => (status >= 200 && status < 300 ? null : `the response has status ${status}`),
-      (error: unknown) => (error instanceof Error ? error.message : String(error)),
-    );
+    const outcome = await this.deps
+      .call(call, this.ended.signal)
+      .then((status) => (status >= 200 && status < 300 ? null : `the response has status ${status}`), messageOf);
     job.running--;
     job.counts[outcome === null ? 'succeeded' : 'failed']++;
     if (outcome === null) log.debug(fields, 'a cron call succeeded');

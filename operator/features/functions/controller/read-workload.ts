@@ -1,7 +1,7 @@
 // What is kept of the Deployments, Services, autoscalers, Pods and Knative Services of functions: their owner, and a
 // short reason why they are not ready.
 
-import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingOf, mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import type { ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
 import { functionLabel } from '../resources/revision.ts';
 import { functionKind } from '../resources/spec.ts';
@@ -63,7 +63,7 @@ interface Health {
 export function readWorkload(kind: WorkloadKind, object: ApiObject): Workload {
   const { metadata } = object;
   const labels = mappingOf(metadata['labels']);
-  const owner = listOf(metadata['ownerReferences']).find((each) => each['kind'] === functionKind.kind);
+  const owner = mappingsIn(metadata['ownerReferences']).find((each) => each['kind'] === functionKind.kind);
   return {
     kind,
     namespace: metadata.namespace ?? '',
@@ -87,7 +87,7 @@ export function readWorkload(kind: WorkloadKind, object: ApiObject): Workload {
 }
 
 function mirroredOf(status: Mapping): Mapping {
-  const traffic = listOf(status['traffic'])
+  const traffic = mappingsIn(status['traffic'])
     .slice(0, maxShares)
     .map(({ revisionName, latestRevision, percent, tag }) => ({
       revision: textOf(revisionName),
@@ -131,7 +131,7 @@ const pullReasons = new Set(['ErrImagePull', 'ImagePullBackOff', 'InvalidImageNa
 function podProblem(status: Mapping): Problem | null {
   const scheduled = conditionOf(status, 'PodScheduled');
   if (scheduled.reason === 'Unschedulable') return { reason: scheduled.reason, message: scheduled.message };
-  const container = listOf(status['containerStatuses']).find((each) => each['name'] === 'function');
+  const container = mappingsIn(status['containerStatuses']).find((each) => each['name'] === 'function');
   if (container === undefined || container['ready'] === true) return null;
   const state = mappingOf(container['state']);
   const waiting = mappingOf(state['waiting']);
@@ -149,16 +149,8 @@ function podProblem(status: Mapping): Problem | null {
 }
 
 function conditionOf(status: Mapping, type: string): Problem & { readonly status: string } {
-  const found = listOf(status['conditions']).find((each) => each['type'] === type) ?? {};
+  const found = mappingsIn(status['conditions']).find((each) => each['type'] === type) ?? {};
   return { status: textOf(found['status']), reason: textOf(found['reason']), message: textOf(found['message']) };
-}
-
-function listOf(value: unknown): readonly Mapping[] {
-  return Array.isArray(value) ? value.map(mappingOf) : [];
-}
-
-function textOf(value: unknown): string {
-  return typeof value === 'string' ? value.slice(0, 1024) : '';
 }
 
 function numberOf(value: unknown): number {

@@ -2,7 +2,7 @@
 // FunctionSpec must not be able to reach the node or another identity through it. This is an allowlist: a field that
 // Kubernetes adds later is refused until it has been reviewed.
 
-import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { listOf, type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 
 export interface PodFields {
   readonly serviceAccountName?: string | undefined;
@@ -94,13 +94,4 @@ function annotationFaults(annotations: Mapping): PodFault[] {
       path: 'spec.knative.annotations',
       message: `${key} is not an annotation of Knative; use keys such as autoscaling.knative.dev/window`,
     }));
-}
-
-function mappingOf(value: unknown): Mapping {
-  // Any object can be read by field name.
-  return typeof value === 'object' && value !== null ? (value as Mapping) : {};
-}
-
-function listOf(value: unknown): readonly unknown[] {
-  return Array.isArray(value) ? value : [];
 }

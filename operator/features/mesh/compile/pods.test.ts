@@ -42,7 +42,7 @@ describe('a Pod behind the Service', () => {
 
   it.each<[string, RawObject[], string]>([
     ['did not ask for a sidecar', [], 'add the label'],
-    ['started while the operator was away (M4)', [pod('b', { [meshServiceLabel]: 'stock' })], 'replace it'],
+    ['started while the operator was away', [pod('b', { [meshServiceLabel]: 'stock' })], 'replace it'],
     ['has the sidecar of another service', [pod('b', { ...injected, [meshServiceLabel]: 'rates' })], 'add the label'],
   ])('gets no calls if it %s', (_what, more, remedy) => {
     const result = compile([mesh, slice, pod('a', injected), ...more]);

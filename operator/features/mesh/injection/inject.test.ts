@@ -78,7 +78,7 @@ it.each<[string, Stated, string]>([
     { annotations: { 'application-host': '192.0.2.1' } },
     'expected `pod-ip`, or a loopback',
   ],
-  ['no port (M4)', { ports: [] }, 'mesh-port"]: the Pod declares no TCP port'],
+  ['no port', { ports: [] }, 'mesh-port"]: the Pod declares no TCP port'],
   ['an unknown port name', { annotations: { port: 'web' } }, 'is "web", but no TCP port has this name'],
   ['a port that is too high', { annotations: { port: '70000' } }, 'expected a port up to 65535'],
   ['a port of the sidecar', { ports: [{ containerPort: 13_001 }] }, 'spec.containers[0].ports: has 13001'],
@@ -95,9 +95,9 @@ it.each<[string, Stated, string]>([
 });
 
 it.each<[string, Stated, unknown[]]>([
-  ['kube-system (M3)', { namespace: 'kube-system' }, []],
+  ['kube-system', { namespace: 'kube-system' }, []],
   ['another class', { annotations: { class: 'inner' } }, []],
-  ['hostNetwork (M3)', { spec: { hostNetwork: true } }, [expect.stringContaining('hostNetwork')]],
+  ['hostNetwork', { spec: { hostNetwork: true } }, [expect.stringContaining('hostNetwork')]],
   ['Windows', { spec: { os: { name: 'windows' } } }, [expect.stringContaining('Linux')]],
 ])('leaves a Pod of %s alone', (_what, stated, warnings) => {
   expect(review(stated)).toEqual({ errors: [], warnings });

@@ -4,6 +4,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { z } from 'zod';
 import { instanceReport } from '#proxy/common/contract/sidecar.ts';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 
 const content = z.array(
@@ -26,7 +27,7 @@ export class InstanceFile implements AsyncDisposable {
     try {
       return content.parse(JSON.parse(await readFile(this.path, 'utf8')));
     } catch (error) {
-      const isAbsent = error instanceof Error && 'code' in error && error.code === 'ENOENT';
+      const isAbsent = codeOf(error) === 'ENOENT';
       if (!isAbsent)
         this.log.warn({ file: this.path, err: error }, 'cannot read the saved instances; starting without them');
       return [];

@@ -4,7 +4,6 @@
 // unknown.
 
 import { randomUUID } from 'node:crypto';
-import { ApiError } from '#operator/admin/api/route.ts';
 import {
   readAnswers,
   type FleetAnswer,
@@ -20,6 +19,7 @@ import {
   type MqttOutcome,
   type MqttQuestion,
 } from '#proxy/common/contract/reports/mqtt-questions.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 
 export type Questions = Pick<FleetQuestions, 'askFleet' | 'askSome'>;
 
@@ -45,7 +45,7 @@ export async function askBrokers(questions: Questions, object: string, action: M
   );
   if (faults.length === 0) return outcomes;
   if (action.type === 'list' || outcomes.every(({ type }) => type === 'unavailable')) throw nothingDone(faults);
-  throw new ApiError(502, `${faults.join('; ')}; the request may have taken effect`);
+  throw new Refusal(502, `${faults.join('; ')}; the request may have taken effect`);
 }
 
 async function choose(questions: Questions, object: string): Promise<Located[]> {
@@ -76,6 +76,6 @@ function mayRunBroker({ proxy }: MissingAnswer): boolean {
   return proxy === null || Number(proxy.protocol.split('.')[1]) >= mqttSince;
 }
 
-function nothingDone(faults: readonly string[]): ApiError {
-  return new ApiError(503, `${faults.join('; ')}; nothing was done, so try again`);
+function nothingDone(faults: readonly string[]): Refusal {
+  return new Refusal(503, `${faults.join('; ')}; nothing was done, so try again`);
 }

@@ -1,10 +1,13 @@
 // Reads the bodies and queries of the HTTP interface for MQTT. The fields of Easegress keep their names and meaning.
 
 import { z } from 'zod';
-import { ApiError, type Call } from '#operator/admin/api/route.ts';
+import { type Call } from '#operator/admin/api/route.ts';
 import { mqttApiLimits as limits, type MqttAction } from '#proxy/common/contract/reports/mqtt-questions.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { isTopicName, MAX_TOPIC_LEVELS } from '#proxy/common/primitives/mqtt-topics.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { abridged } from '#proxy/common/primitives/text/wording.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 
 const maxStringBytes = 65_535;
 
@@ -55,10 +58,10 @@ export function publishAction(body: string): MqttAction {
   const { qos, retain, contentType, responseTopic, messageExpiryInterval: expirySeconds } = read;
   const bytesOf = (field: string, value: string, limit: number): string => {
     if (read.base64 && !isBase64(value)) {
-      throw new ApiError(400, `${field}: found ${shown(value)}; expected base64, because "base64" is true`);
+      throw new Refusal(400, `${field}: found ${shown(value)}; expected base64, because "base64" is true`);
     }
     const bytes = Buffer.from(value, read.base64 ? 'base64' : 'utf8');
-    if (bytes.length > limit) throw new ApiError(413, `${field} has ${bytes.length} bytes; send at most ${limit}`);
+    if (bytes.length > limit) throw new Refusal(413, `${field} has ${bytes.length} bytes; send at most ${limit}`);
     return bytes.toString('base64');
   };
   const correlationData =
@@ -71,7 +74,7 @@ export function publishAction(body: string): MqttAction {
   const properties = { contentType, responseTopic, correlationData, userProperties };
   const size = Buffer.byteLength(JSON.stringify(properties));
   if (size > limits.propertyBytes) {
-    throw new ApiError(413, `the properties have ${size} bytes; send at most ${limits.propertyBytes}`);
+    throw new Refusal(413, `the properties have ${size} bytes; send at most ${limits.propertyBytes}`);
   }
   const payload = bytesOf('payload', read.payload, limits.payloadBytes);
   return { type: 'publish', topic: read.topic, payload, qos, retain, expirySeconds, ...properties };
@@ -81,7 +84,7 @@ export function listAction(query: Call['query']): MqttAction {
   const whole = (name: string, usual: number, limit: number): number => {
     const stated = query[name] || String(usual);
     if (/^[1-9]\d*$/.test(stated) && Number(stated) <= limit) return Number(stated);
-    throw new ApiError(400, `${name}: found ${shown(stated)}; expected a whole number from 1 to ${limit}`);
+    throw new Refusal(400, `${name}: found ${shown(stated)}; expected a whole number from 1 to ${limit}`);
   };
   const limit = whole('page_size', limits.sessions, limits.sessions);
   const offset = (whole('page', 1, 1_000_000) - 1) * limit;
@@ -92,7 +95,7 @@ export function clientIdsIn(body: string): string[] {
   const clientIds = [...new Set(parse(endBody, body).sessions.map(({ sessionID }) => sessionID))];
   const size = Buffer.byteLength(JSON.stringify(clientIds));
   if (size <= limits.payloadBytes) return clientIds;
-  throw new ApiError(413, `the client ids have ${size} bytes; send at most ${limits.payloadBytes} in one request`);
+  throw new Refusal(413, `the client ids have ${size} bytes; send at most ${limits.payloadBytes} in one request`);
 }
 
 function parse<T>(schema: z.ZodType<T>, body: string): T {
@@ -102,13 +105,13 @@ function parse<T>(schema: z.ZodType<T>, body: string): T {
   if (issue?.code === 'unrecognized_keys') {
     const [key = ''] = issue.keys;
     const near = nearest(key, Object.keys(publishBody.shape));
-    throw new ApiError(
+    throw new Refusal(
       400,
       `the field ${shown(key)} is unknown; ${near === null ? 'remove it' : `did you mean ${near}?`}`,
     );
   }
   const place = issue?.path.join('.').slice(0, 200) || 'the body';
-  throw new ApiError(400, `${place}: found ${shown(issue?.input)}; expected ${issue?.message}`);
+  throw new Refusal(400, `${place}: found ${shown(issue?.input)}; expected ${issue?.message}`);
 }
 
 function jsonIn(body: string): unknown {
@@ -116,7 +119,7 @@ function jsonIn(body: string): unknown {
     // Clients in Go and Java write null for a field that is not set.
     return JSON.parse(body, (_key, value: unknown) => value ?? undefined);
   } catch (error) {
-    throw new ApiError(400, `the body is not JSON: ${error instanceof Error ? error.message : String(error)}`);
+    throw new Refusal(400, `the body is not JSON: ${messageOf(error)}`);
   }
 }
 
@@ -128,5 +131,5 @@ function isBase64(value: string): boolean {
 
 function shown(value: unknown): string {
   const json = value === undefined ? 'nothing' : JSON.stringify(value);
-  return json.length > 80 ? `${json.slice(0, 80)}…` : json;
+  return abridged(json, 80);
 }

@@ -1,10 +1,10 @@
 // From the routes to the stores of proxies, in one process. The proxies belong to two operator replicas.
 
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ApiError } from '#operator/admin/api/route.ts';
 import { FleetQuestions } from '#operator/fleet/publish/ask-fleet.ts';
 import { Sessions } from '#operator/fleet/publish/sessions/sessions.ts';
 import { protocolVersion, type ToProxy } from '#proxy/common/contract/messages.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import { brokerAnswers } from '#proxy/features/mqtt/worker/broker-answers.ts';
 import { MemoryStore } from '#proxy/features/mqtt/store/memory-store.ts';
 import { DEFAULT_STORE_LIMITS, type Message } from '#proxy/features/mqtt/store/store.ts';
@@ -80,7 +80,7 @@ function world() {
       const answer = await routes.find((route) => route.method === method)?.handle(request);
       return answer && 'value' in answer ? answer.value : answer;
     } catch (error) {
-      if (error instanceof ApiError) return `${error.status} ${error.message}`;
+      if (error instanceof Refusal) return `${error.status} ${error.message}`;
       throw error;
     }
   };

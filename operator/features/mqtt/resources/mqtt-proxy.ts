@@ -3,6 +3,7 @@
 
 import { z } from 'zod';
 import { packetTypes } from '#proxy/common/contract/units/broker-unit.ts';
+import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { durationField, parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
@@ -26,7 +27,7 @@ const rateLimit = (description: string) =>
     .optional();
 
 /** Reads `host:port`, with an IPv6 address in brackets. */
-export function storeAddress(written: string): { readonly host: string; readonly port: number } | null {
+export function storeAddress(written: string): Address | null {
   const [, bracketed, name, digits] = /^(?:\[([\da-f:.]+)\]|([\w.-]+)):(\d{1,5})$/i.exec(written) ?? [];
   const host = bracketed ?? name;
   const port = Number(digits);

@@ -2,8 +2,8 @@
 // reconciles periodically, because some registries lose everything when they restart. Disposing of it withdraws
 // nothing: announcements must outlive the operator.
 
-import { type Clock, systemClock } from '#proxy/common/process/clock.ts';
-import { backOffMs, pause } from '#operator/kubernetes/back-off.ts';
+import { type Clock, pause, systemClock } from '#proxy/common/process/clock.ts';
+import { backOffMs } from '#operator/kubernetes/back-off.ts';
 import type { Announcement, Announcer } from '../discovery/driver.ts';
 import { RegistryError } from '../discovery/registry-error.ts';
 import { Link, type LinkOptions } from '../discovery/link.ts';

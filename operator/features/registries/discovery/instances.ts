@@ -1,6 +1,7 @@
 // Checks what a registry lists. Anyone who can register can write anything there, so every field is validated.
 
 import { isIP, SocketAddress } from 'node:net';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import type { Instance } from './driver.ts';
 
 /** Per service. */
@@ -51,7 +52,7 @@ export function together(former: readonly Instance[], current: readonly Instance
 
 /** Returns the normalised address, or null if it cannot be the address of a server. */
 function addressOf(written: string): string | null {
-  const bare = written.trim().replace(/^\[(.*)\]$/, '$1');
+  const bare = unbracketed(written.trim());
   const family = isIP(bare);
   if (family === 4) return bare === '0.0.0.0' ? null : bare;
   if (family === 6) {

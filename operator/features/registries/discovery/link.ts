@@ -8,10 +8,12 @@ import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
-import { type Clock, systemClock } from '#proxy/common/process/clock.ts';
+import { type Clock, pause, systemClock } from '#proxy/common/process/clock.ts';
+import { readAtMost, responseTo } from '#proxy/common/process/outbound.ts';
 import type { RegistryAccess } from '../compile/registry.ts';
-import { pause } from '#operator/kubernetes/back-off.ts';
 import { type RegistryEndpoint, registryEndpoint, type ServiceRegistrySpec } from '../resources/service-registry.ts';
 import { RegistryError, TooLargeError } from './registry-error.ts';
 
@@ -78,7 +80,7 @@ export class Link {
     const endpoint = registryEndpoint(written);
     if (endpoint === null) throw new TypeError('the schema has let an invalid endpoint pass');
     this.endpoint = { ...endpoint, secure: endpoint.secure || (spec.tls !== undefined && !written.includes('://')) };
-    this.authority = `${isIP(endpoint.host) === 6 ? `[${endpoint.host}]` : endpoint.host}:${endpoint.port}`;
+    this.authority = joinHostPort(endpoint.host, endpoint.port);
     this.spec = spec;
     this.credentials = credentials;
     this.allows = allows;
@@ -127,15 +129,9 @@ export class Link {
   async request(call: Call): Promise<Answer> {
     const headers = { 'accept-encoding': 'gzip', ...call.headers };
     return this.exchange({ ...call, headers }, async (response) => {
-      const chunks: Buffer[] = [];
-      let size = 0;
-      for await (const chunk of response as AsyncIterable<Buffer>) {
-        size += chunk.length;
-        if (size > maxResponseBytes) throw new TooLargeError();
-        chunks.push(chunk);
-      }
-      const body = Buffer.concat(chunks);
-      const plain = response.headers['content-encoding'] === 'gzip' && size > 0 ? await unzipped(body) : body;
+      const body = await readAtMost(response, maxResponseBytes);
+      if (body === null) throw new TooLargeError();
+      const plain = response.headers['content-encoding'] === 'gzip' && body.length > 0 ? await unzipped(body) : body;
       return { status: response.statusCode ?? 0, headers: response.headers, text: plain.toString() };
     });
   }
@@ -181,15 +177,12 @@ export class Link {
     });
     let answered = false;
     try {
-      const head = new Promise<IncomingMessage>((resolve, reject) => {
-        sent.on('error', reject).on('response', resolve).end(body);
-      });
-      const response = await Promise.race([head, late.promise]);
+      const response = await Promise.race([responseTo(sent, body), late.promise]);
       answered = true;
       return await Promise.race([take(response), late.promise]);
     } catch (error) {
       // The server may have closed an idle connection just as it was reused.
-      const reset = error instanceof Error && 'code' in error && error.code === 'ECONNRESET';
+      const reset = codeOf(error) === 'ECONNRESET';
       if (!(reset && sent.reusedSocket && !answered)) throw this.failure(error);
     } finally {
       cancel();

@@ -14,21 +14,9 @@ const internalKey = /^(?:easegress-|preserved\.|@class$|tags$)/;
 /** Servers that expire instances keep an announcement this long without renewal. Eureka overflows at 24 days. */
 export const leaseSeconds = 7 * 24 * 3600;
 
-export function isFields(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-export function fieldsOf(value: unknown): Fields {
-  return isFields(value) ? value : {};
-}
-
 /** Older servers send numbers and booleans as strings, so all scalars are read as text. */
 export function textOf(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean' ? String(value) : '';
-}
-
-export function itemsOf(value: unknown): readonly unknown[] {
-  return Array.isArray(value) ? value : [];
 }
 
 /** For valid JSON of another shape, which must not be mistaken for an empty list. */

@@ -2,6 +2,7 @@
 // that the gateway writes.
 
 import { z } from 'zod';
+import { tryJson } from '#proxy/common/primitives/mapping.ts';
 import type { Instance } from './driver.ts';
 import { RegistryError } from './registry-error.ts';
 
@@ -83,7 +84,7 @@ export function announcedIn(value: string): Stored {
 function storedIn(value: string): Stored | 'off' | null {
   const text = value.trim();
   if (!text.startsWith('{')) return locationIn(text);
-  const fields = storedSchema.safeParse(parsed(text)).data;
+  const fields = storedSchema.safeParse(tryJson(text)).data;
   if (fields === undefined) return null;
   const more = fields.payload?.metadata ?? fields.metadata;
   if (fields.enabled === false || (more?.instance_status ?? 'UP').toUpperCase() !== 'UP') return 'off';
@@ -117,12 +118,4 @@ function locationIn(text: string): Stored | null {
   if (protocol === undefined && port === undefined) return null;
   const secure = protocol?.toLowerCase().endsWith('s') === true;
   return { address: ipv6 ?? host ?? '', port: Number(port ?? (secure ? 443 : 80)), scheme: secure ? 'https' : 'http' };
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }

@@ -6,10 +6,10 @@
 // empty until its clients register again, one by one. After an outage, a service that has lost more than half of its
 // instances therefore keeps them alongside the listed ones, until it has as many as before or `startMs` has passed.
 
+import { backOff, jittered } from '#proxy/common/primitives/back-off.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
-import { type Clock, systemClock } from '#proxy/common/process/clock.ts';
+import { type Clock, pause, systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { pause } from '#operator/kubernetes/back-off.ts';
 import type { Driver, Instance, Watch } from './driver.ts';
 import { type FailureReason, RegistryError } from './registry-error.ts';
 import { checkInstances, together } from './instances.ts';
@@ -163,7 +163,7 @@ export class RegistryWatcher implements AsyncDisposable {
       }
       const rounds = Math.floor(attempts++ / this.options.spec.endpoints.length);
       const maxDelayMs = failure === null || failure.reason === 'Unreachable' ? unreachableMs : maxBackOffMs;
-      await pause(this.clock, Math.min(maxDelayMs, firstMs * 2 ** rounds) * (0.5 + Math.random() / 2), signal);
+      await pause(this.clock, jittered(backOff(firstMs, maxDelayMs, rounds)), signal);
     }
   }
 

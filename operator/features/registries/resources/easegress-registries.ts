@@ -2,6 +2,7 @@
 // the defaults of Easegress. Unknown fields and invalid values pass through, so that the schema reports them.
 
 import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { serviceRegistryKind } from './service-registry.ts';
 
 const translations: Readonly<Record<string, (fields: Mapping) => Mapping>> = {
@@ -84,7 +85,7 @@ function nacosUrl(server: unknown): unknown {
   if (!isMapping(server)) return server;
   const { scheme, ipAddr, port = 8848, contextPath = '/nacos' } = stated(server);
   if (typeof ipAddr !== 'string' || typeof port !== 'number' || typeof contextPath !== 'string') return server;
-  return urlOf(scheme, `${ipAddr.includes(':') ? `[${ipAddr}]` : ipAddr}:${port}/${contextPath.replace(/^\//, '')}`);
+  return urlOf(scheme, `${joinHostPort(ipAddr, port)}/${contextPath.replace(/^\//, '')}`);
 }
 
 /** Eureka clients put the user and password in the URL. */

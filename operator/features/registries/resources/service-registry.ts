@@ -2,6 +2,7 @@
 // pools.
 
 import { z } from 'zod';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { durationField, parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
@@ -34,7 +35,7 @@ export function registryEndpoint(written: string): RegistryEndpoint | null {
   if (url === null || !/^https?:$/.test(url.protocol) || url.port === '0') return null;
   const secure = url.protocol === 'https:';
   const port = url.port === '' ? (secure ? 443 : 80) : Number(url.port);
-  return { secure, host: url.hostname.replace(/^\[(.*)\]$/, '$1'), port, path: url.pathname.replace(/\/+$/, '') };
+  return { secure, host: unbracketed(url.hostname), port, path: url.pathname.replace(/\/+$/, '') };
 }
 
 const endpointField = text('A URL or `host:port`.', 2048).refine((written) => registryEndpoint(written) !== null, {

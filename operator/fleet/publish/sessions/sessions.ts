@@ -3,6 +3,7 @@
 
 import { randomBytes } from 'node:crypto';
 import type { CompileDelta } from '#operator/compile/result.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { AckState, SessionAcks } from '../acks.ts';
 import { isTopic, type FleetState, type FleetValues } from '#proxy/common/contract/reports/fleet-topics.ts';
 import { protocolVersion, type ToProxy } from '#proxy/common/contract/messages.ts';
@@ -194,7 +195,7 @@ export class Sessions {
         try {
           return { ...row, value: await questions.ask(question, input, ms) };
         } catch (error) {
-          return { ...row, error: error instanceof Error ? error.message : String(error) };
+          return { ...row, error: messageOf(error) };
         }
       }),
     );

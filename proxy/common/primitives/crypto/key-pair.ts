@@ -4,6 +4,7 @@
 
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { createSecureContext, getCiphers } from 'node:tls';
+import { messageOf } from '../errors.ts';
 
 export interface ReadCertificate {
   /** Lower case: host names, `*.a.io`, addresses. */
@@ -170,7 +171,7 @@ function contextFault(options: Parameters<typeof createSecureContext>[0]): strin
     createSecureContext(options);
     return null;
   } catch (error) {
-    const text = error instanceof Error ? error.message : String(error);
+    const text = messageOf(error);
     // `error:0A00018F:SSL routines::ee key too small`.
     return text.slice(text.lastIndexOf(':') + 1).trim();
   }

@@ -1,6 +1,8 @@
 // Explains failed calls to servers that filters depend on. Node's own messages for the common failures are empty, say only
 // "aborted", or quote OpenSSL internals.
 
+import { messageOf } from '../errors.ts';
+
 /** Node's own message for these recommends a flag that users of the gateway cannot pass. */
 const unknownAuthority: ReadonlySet<unknown> = new Set([
   'DEPTH_ZERO_SELF_SIGNED_CERT',
@@ -27,9 +29,7 @@ export function explained(
 function reasonOf(error: unknown, abortReason: unknown): string | null {
   if (abortReason instanceof Error && abortReason.name === 'TimeoutError') return 'the request timed out';
   // The host has several addresses, and all of them failed.
-  if (error instanceof AggregateError) {
-    return error.errors.map((each: unknown) => (each instanceof Error ? each.message : String(each))).join(', ');
-  }
+  if (error instanceof AggregateError) return error.errors.map(messageOf).join(', ');
   if (!(error instanceof Error)) return null;
   if (error.message.includes('wrong version number')) return 'the server does not use TLS on this port; check the port';
   return error.message === 'aborted' && abortReason === undefined

@@ -2,6 +2,8 @@
 // with it, and the operator the instances of registries. A name is looked up on first use and then every ten seconds.
 // The last result stays valid while DNS fails. Only changes are reported.
 
+import { codeOf } from '../errors.ts';
+
 export type Addresses = Readonly<Record<string, readonly string[]>>;
 
 export interface ResolverOptions {
@@ -108,7 +110,7 @@ class NameResolver implements Resolver {
       found = await this.options.lookup(name);
     } catch (error) {
       // A failed lookup is not an internal error. The last good addresses stay in use.
-      reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
+      reason = codeOf(error) || String(error);
     }
     this.running--;
     if (this.disposed) return;

@@ -3,6 +3,7 @@
 
 import type { z } from 'zod';
 import { metaOf, shapeOf } from '../schema/shape.ts';
+import { unbracketed } from './address.ts';
 
 export interface ServerUse {
   readonly path: readonly (string | number)[];
@@ -38,5 +39,5 @@ export function serversIn(schema: z.ZodType, value: unknown, path: ServerUse['pa
 function hostIn(text: string): string {
   const [, named = text] = /^(\[.*\]|[^:]*):\d+$/.exec(text) ?? [];
   const host = text.includes('://') ? (URL.parse(text)?.hostname ?? text) : named || 'localhost';
-  return host.toLowerCase().replace(/^\[(.*)\]$/, '$1');
+  return unbracketed(host.toLowerCase());
 }

@@ -8,6 +8,7 @@
 
 import { RE2JS } from 're2js';
 import { isSimpleText, simpleRegexp } from './simple-regexp.ts';
+import { abridged } from './wording.ts';
 
 /** Longer patterns are refused: the automaton grows with them. */
 export const maxPatternLength = 4096;
@@ -465,5 +466,5 @@ function isNumber(name: string): boolean {
 }
 
 function quote(pattern: string): string {
-  return `"${pattern.length > 80 ? `${pattern.slice(0, 80)}…` : pattern}"`;
+  return `"${abridged(pattern, 80)}"`;
 }

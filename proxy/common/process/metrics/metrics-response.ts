@@ -5,6 +5,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { constants, createGzip } from 'node:zlib';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
+import { negotiate } from '#proxy/common/primitives/net/negotiate.ts';
 import { contentTypes, type Format } from './exposition.ts';
 import type { Metrics } from './metrics.ts';
 import { TextBytes } from './text-bytes.ts';
@@ -36,13 +38,13 @@ export async function sendMetrics(request: IncomingMessage, response: ServerResp
   try {
     await (isCompressed ? sendCompressed(page(), response) : pipeline(page, response));
   } catch (error) {
-    const hasScraperLeft = (error as NodeJS.ErrnoException).code === 'ERR_STREAM_PREMATURE_CLOSE';
+    const hasScraperLeft = codeOf(error) === 'ERR_STREAM_PREMATURE_CLOSE';
     if (!hasScraperLeft) throw error;
   }
 }
 
 export function acceptsGzip({ headers }: IncomingMessage): boolean {
-  return qualityOf(headers['accept-encoding'] ?? '', /^gzip$/) > 0;
+  return negotiate(headers['accept-encoding'] ?? '', ['gzip']).length > 0;
 }
 
 /** All slices share one buffer. With a new buffer for each, a large page would trigger a major collection. */

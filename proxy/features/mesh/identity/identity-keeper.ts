@@ -10,10 +10,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import { serviceClaimHeader, type MeshServiceName } from '#proxy/common/contract/sidecar.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import { lookUp, OperatorAddresses } from '#proxy/runtime/sources/operator-addresses.ts';
-import { backOff, firstToken } from '#proxy/runtime/sources/stream.ts';
+import { reconnectDelay, firstToken } from '#proxy/runtime/sources/stream.ts';
 import { requestCertificate } from './signing-client.ts';
 import { isUsable, loadIdentity, saveIdentity, type StoredIdentity } from './stored-identity.ts';
 
@@ -135,7 +136,7 @@ export class IdentityKeeper implements AsyncDisposable {
       let waitMs = (this.identity?.renewAt ?? 0) - Date.now();
       if (waitMs <= 0) {
         failures = (await this.renew()) ? 0 : failures + 1;
-        waitMs = backOff(failures, this.isValid ? retryTimes : urgentTimes, Math.random);
+        waitMs = reconnectDelay(failures, this.isValid ? retryTimes : urgentTimes, Math.random);
         if (this.hasExpired && !wasExpired && !signal.aborted) {
           const message = 'the mesh certificate has expired; calls with mutual TLS fail until an operator renews it';
           this.options.log.error({ reason: this.lastError }, message);
@@ -156,7 +157,7 @@ export class IdentityKeeper implements AsyncDisposable {
     } catch (error) {
       if (this.stopped.signal.aborted) return false;
       this.counts.failed++;
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       if (reason !== this.lastError) log.warn({ operator: address, reason }, 'cannot get a mesh certificate; retrying');
       this.lastError = reason;
       return false;

@@ -4,7 +4,8 @@
 import { connect as connectPlainly, isIP, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 import { AbstractConnector, Redis } from 'ioredis';
-import type { Outbound } from '#proxy/upstream/outbound.ts';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
+import type { Outbound } from '#proxy/common/process/outbound.ts';
 
 export interface RedisServer {
   /** `host:port`. */
@@ -49,7 +50,7 @@ export function createClient(server: RedisServer, policy: Policy): Redis {
 
 function dial({ address, tls, ca }: RedisServer, policy: Policy): Socket {
   const [, name = address, port = '6379'] = /^(\[.*\]|[^:]*):(\d+)$/.exec(address) ?? [];
-  const host = name.replace(/^\[(.*)\]$/, '$1');
+  const host = unbracketed(name);
   policy.checkHost(host);
   const options = { host, port: Number(port), lookup: policy.lookup };
   if (tls !== true) return connectPlainly(options);

@@ -7,6 +7,7 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { StoreLimits } from '../store/store.ts';
 import { createClient, type Policy, type RedisServer } from './client.ts';
 import { decodeParcel, NODE_PREFIX, type Outcome, type Parcel, type Results } from './protocol.ts';
@@ -199,7 +200,7 @@ export class Link {
   #fail(cause: unknown): void {
     if (this.#failure) return;
     // The library's errors carry the command with its arguments, which may be a password or a payload.
-    const told = cause instanceof Error ? cause.message || String(Reflect.get(cause, 'code')) : String(cause);
+    const told = messageOf(cause);
     const reason = /^(?:Stream isn't writeable|Connection is closed)/.test(told) ? CLOSED : told;
     const failure = new Error(`the store at ${this.#options.server.address} is unavailable: ${reason}`);
     this.#failure = failure;

@@ -2,6 +2,7 @@
 // acknowledged is lost when a proxy dies. While the server is unavailable, clients are disconnected and refused. Import
 // this file dynamically: it loads the client library.
 
+import { jittered } from '#proxy/common/primitives/back-off.ts';
 import type {
   DropReason,
   Message,
@@ -241,7 +242,7 @@ class RedisStore implements Store {
       );
     }
     this.fault = error.message;
-    this.#retry = setTimeout(() => (this.#link = this.#connect()), this.#retryMs * (0.5 + Math.random() / 2)).unref();
+    this.#retry = setTimeout(() => (this.#link = this.#connect()), jittered(this.#retryMs)).unref();
     this.#retryMs = Math.min(this.#retryMs * 2, MAX_RETRY_MS);
   }
 

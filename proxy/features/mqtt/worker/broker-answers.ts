@@ -8,6 +8,8 @@ import {
   type MqttOutcome,
   type MqttQuestion,
 } from '#proxy/common/contract/reports/mqtt-questions.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { truncated } from '#proxy/common/primitives/text/wording.ts';
 import type { Message, SessionSummary, Store } from '../store/store.ts';
 
 type Action<T> = Extract<MqttAction, { type: T }>;
@@ -31,20 +33,20 @@ export function brokerAnswers(running: ReadonlyMap<string, { readonly store: Sto
       try {
         return await act(store, action);
       } catch (error) {
-        return { type: 'failed', reason: error instanceof Error ? error.message : String(error) };
+        return { type: 'failed', reason: messageOf(error) };
       }
     },
   };
 }
 
 async function act(store: Store, action: MqttAction): Promise<MqttOutcome> {
-  if (action.type === 'publish') return { type: 'published', result: await store.publish(messageOf(action)) };
+  if (action.type === 'publish') return { type: 'published', result: await store.publish(publicationOf(action)) };
   if (action.type === 'list') return list(store, action);
   const existed = await Promise.all(action.clientIds.map(async (clientId) => store.end(clientId)));
   return { type: 'ended', found: existed.flatMap((did, at) => (did ? at : [])) };
 }
 
-function messageOf(action: Action<'publish'>): Message {
+function publicationOf(action: Action<'publish'>): Message {
   const { topic, payload, qos, retain, expirySeconds, contentType, responseTopic, correlationData, userProperties } =
     action;
   const properties = {
@@ -93,5 +95,5 @@ function listed(session: SessionSummary, matched: string | undefined): ListedSes
 }
 
 function shortened(text: string): string {
-  return text.length > maxListedText ? `${text.slice(0, maxListedText - 1)}…` : text;
+  return truncated(text, maxListedText);
 }

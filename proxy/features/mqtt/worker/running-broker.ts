@@ -1,7 +1,8 @@
 // One running MQTTProxy: its broker, its store and its pipelines. brokers.ts loads this file when it first needs a broker.
 
-import { isIPv6 } from 'node:net';
 import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import type { Outbound } from '#proxy/common/process/outbound.ts';
 import { createBroker } from '../broker.ts';
 import { defaultBrokerSettings } from '../broker-settings.ts';
 import type { Broker, BrokerSettings, PacketHooks, Verdict } from '../broker-types.ts';
@@ -12,7 +13,6 @@ import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
-import type { Outbound } from '#proxy/upstream/outbound.ts';
 import { BrokerLog } from './broker-log.ts';
 
 export interface RunningDeps {
@@ -33,7 +33,7 @@ export async function starter(service: BrokerService): Promise<(object: string, 
   }
   const { openRedisStore } = await import('../redis/redis-store.ts');
   const { host, port, outside, ...access } = service.redis;
-  const server = { ...access, address: `${isIPv6(host) ? `[${host}]` : host}:${port}` };
+  const server = { ...access, address: joinHostPort(host, port) };
   return (object, deps) => {
     const outbound = outside === true ? deps.outbound.within([]) : deps.outbound;
     const open: OpenStore = (options) => openRedisStore({ ...options, server, object, outbound, log: deps.log });

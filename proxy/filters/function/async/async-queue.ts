@@ -4,6 +4,8 @@
 //            ▲               ├─▶ failed for good, too old ┘
 //            └─── paused ◀───┘                                cancel ─▶ gone, from any state before the callbacks
 
+import { backOff } from '#proxy/common/primitives/back-off.ts';
+import { counted } from '#proxy/common/primitives/text/wording.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
@@ -187,8 +189,8 @@ export class AsyncQueue implements Line {
     call.last = { ...result, headers: {}, body: Buffer.alloc(0) };
     if (gate.scope.now() >= call.expiresAt) return this.expire(call);
     if (!isUnsent) gate.count('retries');
-    const doubled = durationMs(waitDuration) * 2 ** (isUnsent ? call.pauses++ : call.attempts - 1);
-    const ms = Math.min(doubled, isUnsent ? maxUnsentPauseMs : maxPauseMs) * (1 + gate.scope.random() / 4);
+    const [maxMs, doublings] = isUnsent ? [maxUnsentPauseMs, call.pauses++] : [maxPauseMs, call.attempts - 1];
+    const ms = backOff(durationMs(waitDuration), maxMs, doublings) * (1 + gate.scope.random() / 4);
     call.cancelPause = gate.scope.timer(this.flushed === null ? ms : pauseAtShutdownMs, () => this.makeReady(call));
   }
 
@@ -208,7 +210,7 @@ export class AsyncQueue implements Line {
     this.stop(call);
     gate.count(hasSucceeded ? 'succeeded' : 'failed');
     if (!hasSucceeded) {
-      const tried = `${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}`;
+      const tried = counted(attempts, 'attempt');
       this.state.troubles.note('dropping calls', `asynchronous call ${id} failed after ${tried}: ${result.detail}`);
     }
     const urls = [callback, (hasSucceeded ? onSuccess : onFailure)?.url].flatMap((url) => url ?? []);

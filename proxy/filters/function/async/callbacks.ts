@@ -1,5 +1,6 @@
 // Posts the result of an asynchronous call to a receiver, with the headers that OpenFaaS uses.
 
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { AsyncResult } from './async-run.ts';
 import type { Gate } from '../gate.ts';
 
@@ -58,9 +59,4 @@ function headersOf(gate: Gate, { id, result, startedAt, durationMs, attempts }: 
     'X-Duration-Seconds': (durationMs / 1000).toFixed(6),
     'X-Start-Time': `${Math.round(startedAt)}000000`,
   };
-}
-
-function messageOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.message === '' && 'code' in error ? String(error.code) : error.message;
 }

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import { startDeafPort } from '#test/support/servers/deaf-port.ts';
 import { skippedBecause } from '#test/support/full-run.ts';
 import { type DirectoryServer, installSlapd, startDirectory } from '#test/support/servers/directory-server.ts';
@@ -10,7 +11,6 @@ import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { clusterConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
 import { validator } from '../filter.ts';
 
 const installed = installSlapd();

@@ -10,6 +10,7 @@ import {
 } from '#proxy/common/contract/reports/live-state.ts';
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import { truncated } from '#proxy/common/primitives/text/wording.ts';
 
 export interface LiveStatesDeps {
   readonly ofThreads: () => Promise<readonly UnitState[]>;
@@ -70,17 +71,13 @@ function reported({ unit, kind, subject, state, degraded, reason, forMs = 0 }: U
   return {
     unit,
     ...label,
-    kind: shortened(kind),
-    subject: shortened(subject),
-    state: shortened(state),
+    kind: truncated(kind, maxStateText),
+    subject: truncated(subject, maxStateText),
+    state: truncated(state, maxStateText),
     degraded,
-    reason: shortened(reason),
+    reason: truncated(reason, maxStateText),
     until: forMs > 0 && forMs < yearMs ? new Date(Date.now() + forMs).toISOString() : null,
     proxies: 1,
     hosts: [hostname()],
   };
-}
-
-function shortened(text: string): string {
-  return text.length > maxStateText ? `${text.slice(0, maxStateText - 1)}…` : text;
 }

@@ -1,5 +1,6 @@
 // Reads the claims of a token.
 
+import { memberOf } from '#proxy/common/primitives/mapping.ts';
 import type { JwtClaims } from './token.ts';
 
 /** Checks nothing: checkToken() must have accepted the token, which guarantees that its payload is a JSON object. */
@@ -24,11 +25,6 @@ function nested(value: unknown, path: string): unknown {
     if (found !== undefined) return found;
   }
   return memberOf(value, path);
-}
-
-function memberOf(value: unknown, name: string): unknown {
-  if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return undefined;
-  return (value as Readonly<Record<string, unknown>>)[name];
 }
 
 /** Reads a string, number or boolean, or a list of them. */

@@ -3,6 +3,7 @@
 //   method, path, query, headers, body hash ─▶ canonical request ─▶ string to sign, with time and scope ─▶ HMAC
 
 import { createHmac } from 'node:crypto';
+import { compareText } from '#proxy/common/primitives/text/wording.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
@@ -81,13 +82,9 @@ function canonicalQuery(query: string): string {
       const [name, value] = equals === -1 ? [pair, ''] : [pair.slice(0, equals), pair.slice(equals + 1)];
       return [queryText(name), queryText(value)] as const;
     })
-    .toSorted(([nameA, valueA], [nameB, valueB]) => compare(nameA, nameB) || compare(valueA, valueB))
+    .toSorted(([nameA, valueA], [nameB, valueB]) => compareText(nameA, nameB) || compareText(valueA, valueB))
     .map(([name, value]) => `${name}=${value}`)
     .join('&');
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }
 
 function queryText(raw: string): string {

@@ -2,6 +2,7 @@
 // computed on demand.
 
 import { STATUS_CODES } from 'node:http';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { Peer, PeerTls } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
@@ -368,7 +369,7 @@ const requestMembers: ReadonlyMap<string, Member> = new Map([
       NormalizedPath: ({ request }) => normalizedPathOf(request.target),
       SentTarget: ({ sentTarget }) => sentTarget,
       Host: ({ request }) => request.authority,
-      RemoteAddr: ({ peer: { address, port } }) => `${address.includes(':') ? `[${address}]` : address}:${port}`,
+      RemoteAddr: ({ peer: { address, port } }) => joinHostPort(address, port),
       TLS: ({ peer: { tls } }) => (tls === undefined ? null : new TlsObject(tls)),
       Proto: ({ request }) => `HTTP/${request.version === '2' ? '2.0' : (request.version ?? '1.1')}`,
       ProtoMajor: ({ request }) => (request.version === '2' ? 2n : 1n),

@@ -3,7 +3,8 @@
 
 import { EventEmitter, once } from 'node:events';
 import { crc32 } from 'node:zlib';
-import { type Fields, fieldsOf, itemsOf, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { type Fields, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { type Call, type Reply, startJsonServer } from './json-server.ts';
 import type { RegistryServer } from './registry-server.ts';
 
@@ -22,7 +23,7 @@ export function consulClient(port: number): Omit<ConsulServer, 'breakHistory' | 
     if (!response.ok) throw new Error(`Consul answered ${response.status}: ${await response.text()}`);
     return response.json();
   };
-  const entries = async (service: string) => itemsOf(await send(`health/service/${encodeURIComponent(service)}`));
+  const entries = async (service: string) => listOf(await send(`health/service/${encodeURIComponent(service)}`));
   const register = async (entry: Fields) =>
     void (await send('catalog/register', { Node: 'apps', Address: '192.0.2.200', ...entry }));
   return {
@@ -37,12 +38,12 @@ export function consulClient(port: number): Omit<ConsulServer, 'breakHistory' | 
     remove: async (service, id) =>
       void (await send('catalog/deregister', { Node: nodeOf(service), ServiceID: `${service}#${id}` })),
     async list(service) {
-      const services = (await entries(service)).map((entry) => fieldsOf(fieldsOf(entry)['Service']));
+      const services = (await entries(service)).map((entry) => mappingOf(mappingOf(entry)['Service']));
       return services.map(({ Address, Port }) => `${textOf(Address)}:${textOf(Port)}`);
     },
     async forget(service) {
-      for (const { Node, Service } of (await entries(service)).map(fieldsOf)) {
-        await send('catalog/deregister', { Node: fieldsOf(Node)['Node'], ServiceID: fieldsOf(Service)['ID'] });
+      for (const { Node, Service } of (await entries(service)).map(mappingOf)) {
+        await send('catalog/deregister', { Node: mappingOf(Node)['Node'], ServiceID: mappingOf(Service)['ID'] });
       }
     },
   };
@@ -80,8 +81,8 @@ export async function startFakeConsul(): Promise<FakeConsul> {
     const token = headers['x-consul-token'];
     if (token !== undefined && token !== adminToken) return { status: 403, body: 'ACL not found' };
     if (body !== '') {
-      const { Node, Address, Service, ServiceID, Check = [] } = fieldsOf(JSON.parse(body));
-      const service = fieldsOf(Service);
+      const { Node, Address, Service, ServiceID, Check = [] } = mappingOf(JSON.parse(body));
+      const service = mappingOf(Service);
       const key = `${textOf(Node)}/${textOf(ServiceID ?? service['ID'])}`;
       if (path.endsWith('/deregister')) catalog.delete(key);
       else catalog.set(key, { node: { Node, Address }, service, checks: [Check].flat() });
@@ -107,7 +108,7 @@ export async function startFakeConsul(): Promise<FakeConsul> {
     }
     if (kind === 'health/state') {
       const checks = shown.flatMap(({ node, service, checks: own }) =>
-        own.map((check): Fields => ({ ...fieldsOf(check), Node: node['Node'], ServiceName: service['Service'] })),
+        own.map((check): Fields => ({ ...mappingOf(check), Node: node['Node'], ServiceName: service['Service'] })),
       );
       return reply(checks.filter((check) => check['Status'] === name));
     }

@@ -1,7 +1,8 @@
 // Eureka for the contract suite: a stand-in with full lists and recent changes, and a client that fills either the
 // stand-in or a real server.
 
-import { type Fields, fieldsOf, itemsOf, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { type Fields, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { type Call, type Reply, startJsonServer } from './json-server.ts';
 import type { RegistryServer } from './registry-server.ts';
 
@@ -24,8 +25,8 @@ export function eurekaClient(port: number): Omit<EurekaServer, 'breakHistory' | 
     return response.ok && text !== '' ? JSON.parse(text) : null;
   };
   const instances = async (service: string): Promise<Fields[]> => {
-    const { application } = fieldsOf(await send('GET', [service.toUpperCase()]));
-    return itemsOf(fieldsOf(application)['instance']).map(fieldsOf);
+    const { application } = mappingOf(await send('GET', [service.toUpperCase()]));
+    return listOf(mappingOf(application)['instance']).map(mappingOf);
   };
   const register = async (service: string, fields: Fields): Promise<void> => {
     const dataCenterInfo = { '@class': 'com.netflix.appinfo.InstanceInfo$DefaultDataCenterInfo', name: 'MyOwn' };
@@ -48,7 +49,7 @@ export function eurekaClient(port: number): Omit<EurekaServer, 'breakHistory' | 
         status: routable ? 'UP' : 'DOWN',
       }),
     list: async (service) =>
-      (await instances(service)).map((each) => `${textOf(each['ipAddr'])}:${textOf(fieldsOf(each['port'])['$'])}`),
+      (await instances(service)).map((each) => `${textOf(each['ipAddr'])}:${textOf(mappingOf(each['port'])['$'])}`),
     async forget(service) {
       for (const { instanceId } of await instances(service)) await remove(service, textOf(instanceId));
     },
@@ -82,7 +83,7 @@ export async function startFakeEureka(): Promise<FakeEureka> {
     if (isProtected && headers.authorization !== authorization) return { status: 401 };
     const [app = '', id = ''] = path.split('/').slice(3).map(decodeURIComponent);
     if (method === 'POST') {
-      const instance = fieldsOf(fieldsOf(JSON.parse(body))['instance']);
+      const instance = mappingOf(mappingOf(JSON.parse(body))['instance']);
       const key = `${app}/${textOf(instance['instanceId'])}`;
       for (const each of [registry, changes]) each.set(key, { ...instance, actionType: 'ADDED' });
       return { status: 204 };

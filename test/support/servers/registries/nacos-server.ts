@@ -6,7 +6,8 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { fieldsOf, itemsOf, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { accepts } from '#test/bench/processes.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -53,14 +54,14 @@ function nacosClient(
     const response = await fetch(url, { method, headers: { [identity.key]: identity.value } });
     const text = await response.text();
     if (!response.ok) throw new Error(`Nacos answered ${response.status} for ${url}: ${text}`);
-    return fieldsOf(JSON.parse(text))['data'];
+    return mappingOf(JSON.parse(text))['data'];
   };
   const named = (service: string): Record<string, string> => {
     const [serviceName = '', groupName = 'DEFAULT_GROUP'] = service.split('@@').toReversed();
     return { serviceName, groupName };
   };
   const list = async (service: string): Promise<string[]> => {
-    const hosts = itemsOf(await send('GET', 'client/ns/instance/list', named(service))).map(fieldsOf);
+    const hosts = listOf(await send('GET', 'client/ns/instance/list', named(service))).map(mappingOf);
     return hosts.map((host) => `${textOf(host['ip'])}:${textOf(host['port'])}`);
   };
   const write = async (method: string, service: string, place: string, more = {}): Promise<void> => {

@@ -2,8 +2,9 @@
 
 import { once } from 'node:events';
 import { createServer, type Http2Session, type ServerHttp2Stream } from 'node:http2';
+import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { encodeFrame, FrameReader, type Payload } from '#proxy/common/primitives/nacos-payload.ts';
-import { type Fields, fieldsOf, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { type Fields, textOf } from '#operator/features/registries/discovery/metadata.ts';
 import { type Call, type Reply, startJsonServer } from './json-server.ts';
 import type { RegistryServer } from './registry-server.ts';
 
@@ -76,7 +77,7 @@ export async function startFakeNacos({ api, grpc }: FakeNacosOptions): Promise<F
     if (path.endsWith('/instance/list')) return ok(info(key), hosts(key));
     if (path.endsWith('/beat') || 'heartBeat' in asked) return ok({ code: 10_200 }, 'ok');
     const { ip, port, weight, metadata = '{}' } = asked;
-    const host = { ip, port: Number(port), weight: Number(weight), metadata: fieldsOf(JSON.parse(metadata)) };
+    const host = { ip, port: Number(port), weight: Number(weight), metadata: mappingOf(JSON.parse(metadata)) };
     set(key, `${ip}:${port}`, method === 'DELETE' ? null : host);
     return ok('ok', 'ok');
   };
@@ -87,12 +88,12 @@ export async function startFakeNacos({ api, grpc }: FakeNacosOptions): Promise<F
     if (client === undefined) return failure(301);
     if (type === 'HealthCheckRequest') return ['HealthCheckResponse', {}];
     if (token !== null && headers?.['accessToken'] !== token) return failure(403);
-    const { groupName, serviceName, subscribe, instance, type: verb } = fieldsOf(body);
+    const { groupName, serviceName, subscribe, instance, type: verb } = mappingOf(body);
     const key = `${textOf(groupName)}@@${textOf(serviceName)}`;
     if (type === 'ServiceListRequest') return ['ServiceListResponse', { serviceNames: names(groupName) }];
     if (type === 'ServiceQueryRequest') return ['QueryServiceResponse', { serviceInfo: info(key) }];
     if (type === 'InstanceRequest') {
-      const host = fieldsOf(instance);
+      const host = mappingOf(instance);
       set(key, `${textOf(host['ip'])}:${textOf(host['port'])}`, verb === 'registerInstance' ? host : null);
       return ['InstanceResponse', { type: verb }];
     }
@@ -130,7 +131,7 @@ export async function startFakeNacos({ api, grpc }: FakeNacosOptions): Promise<F
     });
   });
   await once(h2.listen(0, '127.0.0.1'), 'listening');
-  const grpcPort = Number(fieldsOf(h2.address())['port']);
+  const grpcPort = Number(mappingOf(h2.address())['port']);
   const http = await startJsonServer(answerHttp);
 
   const fake: FakeNacos = {

@@ -2,6 +2,7 @@
 
 import { CidrError, CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import { compile, RegexpError } from '#proxy/common/primitives/text/regexp.ts';
+import { abridged } from '#proxy/common/primitives/text/wording.ts';
 
 export function parseFlag(text: string): boolean | null {
   if (/^(1|t|true|on|yes)$/i.test(text)) return true;
@@ -85,5 +86,5 @@ export function regexpProblem(pattern: string): string {
 
 /** For a message. */
 export function quoted(text: string): string {
-  return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text);
+  return JSON.stringify(abridged(text, 80));
 }

@@ -5,14 +5,12 @@ import type { Announcement, Announcer } from '#operator/features/registries/disc
 import { expectSuccess, jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
 import {
   announcementOf,
-  fieldsOf,
-  isFields,
-  itemsOf,
   markedMetadata,
   safeName,
   textOf,
   unexpected,
 } from '#operator/features/registries/discovery/metadata.ts';
+import { isMapping, listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { request } from './api.ts';
 
 const maxWeight = 65_535;
@@ -21,10 +19,10 @@ export const announcer: Announcer = {
   async list(link, owner) {
     const json = jsonOf(await request(link, { path: `/v1/catalog/node/${safeName(owner)}` }));
     if (json === null) return [];
-    if (!isFields(json) || !('Node' in json)) throw unexpected('Consul');
-    const services = Object.values(fieldsOf(json['Services'])).map(fieldsOf);
+    if (!isMapping(json) || !('Node' in json)) throw unexpected('Consul');
+    const services = Object.values(mappingOf(json['Services'])).map(mappingOf);
     return services.flatMap((service) => {
-      const metadata = { ...fieldsOf(service['Meta']), tags: itemsOf(service['Tags']).map(textOf).join(',') };
+      const metadata = { ...mappingOf(service['Meta']), tags: listOf(service['Tags']).map(textOf).join(',') };
       const target = { address: textOf(service['Address']), port: Number(service['Port']) };
       return announcementOf(owner, metadata, target) ?? [];
     });

@@ -3,15 +3,8 @@
 import type { Instance, Watch } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
 import { type Answer, type Call, jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
-import {
-  type Fields,
-  fieldsOf,
-  itemsOf,
-  tagsOf,
-  textOf,
-  unexpected,
-  weightOf,
-} from '#operator/features/registries/discovery/metadata.ts';
+import { type Fields, tagsOf, textOf, unexpected, weightOf } from '#operator/features/registries/discovery/metadata.ts';
+import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 
 export async function request(link: Link, call: Call): Promise<Answer> {
   const { datacenter, namespace, partition } = link.spec.consul;
@@ -82,10 +75,10 @@ export function isFiltered({ headers }: Answer): boolean {
 
 function healthyInstances(link: Link, json: unknown): Instance[] {
   if (!Array.isArray(json)) throw unexpected('Consul');
-  return json.map(fieldsOf).flatMap((entry) => {
+  return json.map(mappingOf).flatMap((entry) => {
     if (!('Service' in entry)) throw unexpected('Consul');
-    const checks = itemsOf(entry['Checks']).map(fieldsOf);
-    return instanceOf(link, { node: fieldsOf(entry['Node']), service: fieldsOf(entry['Service']), checks }) ?? [];
+    const checks = listOf(entry['Checks']).map(mappingOf);
+    return instanceOf(link, { node: mappingOf(entry['Node']), service: mappingOf(entry['Service']), checks }) ?? [];
   });
 }
 
@@ -93,12 +86,12 @@ function healthyInstances(link: Link, json: unknown): Instance[] {
 function instancesByService(link: Link, json: unknown): Map<string, Instance[]> {
   if (!Array.isArray(json)) throw unexpected('Consul');
   const found = new Map<string, Instance[]>();
-  for (const node of json.map(fieldsOf)) {
+  for (const node of json.map(mappingOf)) {
     if (!('Node' in node)) throw unexpected('Consul');
     // Services in peered clusters are distinct services, even if they have the same name.
     if (textOf(node['PeerName']) !== '') continue;
-    const byService = Map.groupBy(itemsOf(node['Checks']).map(fieldsOf), (check) => textOf(check['ServiceID']));
-    for (const service of itemsOf(node['Services']).map(fieldsOf)) {
+    const byService = Map.groupBy(listOf(node['Checks']).map(mappingOf), (check) => textOf(check['ServiceID']));
+    for (const service of listOf(node['Services']).map(mappingOf)) {
       const checks = ['', textOf(service['ID'])].flatMap((id) => byService.get(id) ?? []);
       const instance = instanceOf(link, { node, service, checks });
       const name = textOf(service['Service']).toLowerCase();
@@ -120,9 +113,9 @@ function instanceOf(link: Link, { node, service, checks }: Entry): Instance | nu
   const { serviceTags, includeWarning } = link.spec.consul;
   const troubles = checks.map((check) => check['Status']).filter((status) => status !== 'passing');
   if (troubles.some((status) => !includeWarning || status !== 'warning')) return null;
-  const weight = fieldsOf(service['Weights'])[troubles.length > 0 ? 'Warning' : 'Passing'];
+  const weight = mappingOf(service['Weights'])[troubles.length > 0 ? 'Warning' : 'Passing'];
   if (troubles.length > 0 && weight === 0) return null;
-  const tags = [...new Set([...itemsOf(service['Tags']).map(textOf), ...tagsOf(fieldsOf(service['Meta']))])];
+  const tags = [...new Set([...listOf(service['Tags']).map(textOf), ...tagsOf(mappingOf(service['Meta']))])];
   if (!serviceTags.every((tag) => tags.includes(tag))) return null;
   return {
     id: `${textOf(node['Node'])}/${textOf(service['ID'])}`,

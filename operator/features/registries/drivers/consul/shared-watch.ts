@@ -7,8 +7,9 @@
 
 import type { Watch } from '#operator/features/registries/discovery/driver.ts';
 import { type Answer, expectSuccess, jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
-import { fieldsOf, inBatches, itemsOf, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { inBatches, textOf } from '#operator/features/registries/discovery/metadata.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
+import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { fitsInPath, healthPath, isFiltered, readService, reportHealth, request } from './api.ts';
 import { changes, indexOf, maxWaitMs, RewoundError } from './blocking.ts';
 
@@ -150,7 +151,7 @@ export class SharedWatch {
   private checkReader(): (answer: Answer) => void {
     let before: ReadonlyMap<string, string> | undefined;
     return (answer) => {
-      const checks = itemsOf(jsonOf(answer)).map(fieldsOf);
+      const checks = listOf(jsonOf(answer)).map(mappingOf);
       const now = new Map(
         checks.map((check) => [JSON.stringify([check['Node'], check['CheckID']]), textOf(check['ServiceName'])]),
       );

@@ -12,6 +12,7 @@ import {
   markedName,
   type Entry,
 } from '#operator/features/registries/discovery/stored-instances.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { changedKeys, probe, put, remove, scan } from './client.ts';
 
 export const etcdDriver: Driver = {
@@ -47,7 +48,7 @@ export const etcdDriver: Driver = {
     put(link, owner, announcement) {
       const { service: serviceName, id, address, port, scheme = 'http', tags = [], weight = 0 } = announcement;
       // Easegress's format, plus the field that the gRPC resolver for Go reads.
-      const Addr = `${address.includes(':') ? `[${address}]` : address}:${port}`;
+      const Addr = joinHostPort(address, port);
       const value = { serviceName, instanceID: markedName(id, owner), address, port, scheme, tags, weight, Addr };
       return put(link, { key: keyOf(link, owner, announcement), value: JSON.stringify(value) });
     },

@@ -4,7 +4,6 @@ import type { Announcement, Announcer } from '#operator/features/registries/disc
 import { expectSuccess } from '#operator/features/registries/discovery/link.ts';
 import {
   announcementOf,
-  fieldsOf,
   inBatches,
   leaseSeconds,
   markedMetadata,
@@ -12,6 +11,7 @@ import {
   textOf,
   unexpected,
 } from '#operator/features/registries/discovery/metadata.ts';
+import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { appPath, fullListing, portOf, request } from './api.ts';
 
 export const announcer: Announcer = {
@@ -21,7 +21,7 @@ export const announcer: Announcer = {
     const { entries } = await fullListing(link);
     const listed = entries.flatMap(({ fields }) => {
       const target = { address: textOf(fields['ipAddr']), port: portOf(fields).port };
-      return announcementOf(owner, fieldsOf(fields['metadata']), target) ?? [];
+      return announcementOf(owner, mappingOf(fields['metadata']), target) ?? [];
     });
     const renewed = await inBatches(listed, async (announcement) => {
       const answer = await request(link, { method: 'PUT', path: pathOf(owner, announcement) });

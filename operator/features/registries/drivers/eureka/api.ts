@@ -3,15 +3,8 @@
 import type { Instance } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
 import { type Answer, type Call, jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
-import {
-  type Fields,
-  fieldsOf,
-  isFields,
-  tagsOf,
-  textOf,
-  unexpected,
-  weightOf,
-} from '#operator/features/registries/discovery/metadata.ts';
+import { type Fields, tagsOf, textOf, unexpected, weightOf } from '#operator/features/registries/discovery/metadata.ts';
+import { isMapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 
 /** One instance in any status. */
 export interface Entry {
@@ -51,14 +44,14 @@ export async function fullListing(link: Link): Promise<Listing> {
 }
 
 export function listingOf(answer: Answer): Listing {
-  const { applications } = fieldsOf(jsonOf(answer));
-  if (!isFields(applications)) throw unexpected('Eureka');
+  const { applications } = mappingOf(jsonOf(answer));
+  if (!isMapping(applications)) throw unexpected('Eureka');
   const entries = oneOrMany(applications['application']).flatMap((each) => entriesOf(each, answer));
   return { hash: textOf(applications['apps__hashcode']), entries };
 }
 
 export function entriesOf(application: unknown, { headers }: Answer): Entry[] {
-  if (!isFields(application)) throw unexpected('Eureka');
+  if (!isMapping(application)) throw unexpected('Eureka');
   const app = textOf(application['name']).toUpperCase();
   const listedAt = Date.parse(headers.date ?? '');
   return oneOrMany(application['instance']).map((fields) => ({
@@ -74,7 +67,7 @@ export function entriesOf(application: unknown, { headers }: Answer): Entry[] {
 /** Returns null unless the instance is routable. */
 export function instanceOf(link: Link, { id, status, fields, listedAt }: Entry): Instance | null {
   if (status !== 'UP') return null;
-  const metadata = fieldsOf(fields['metadata']);
+  const metadata = mappingOf(fields['metadata']);
   const { port, secure } = portOf(fields);
   const [ip, name] = [textOf(fields['ipAddr']), textOf(fields['hostName'])];
   return {
@@ -84,7 +77,7 @@ export function instanceOf(link: Link, { id, status, fields, listedAt }: Entry):
     scheme: secure ? 'https' : 'http',
     weight: weightOf(metadata['weight']),
     tags: tagsOf(metadata),
-    ...(hasExpired(fieldsOf(fields['leaseInfo']), listedAt) && { expired: true }),
+    ...(hasExpired(mappingOf(fields['leaseInfo']), listedAt) && { expired: true }),
   };
 }
 
@@ -101,12 +94,12 @@ function hasExpired(lease: Fields, now: number): boolean {
 }
 
 export function portOf(fields: Fields): { readonly port: number; readonly secure: boolean } {
-  const secure = textOf(fieldsOf(fields['securePort'])['@enabled']) === 'true';
+  const secure = textOf(mappingOf(fields['securePort'])['@enabled']) === 'true';
   const port = fields[secure ? 'securePort' : 'port'];
-  return { port: Number(textOf(isFields(port) ? port['$'] : port)), secure };
+  return { port: Number(textOf(isMapping(port) ? port['$'] : port)), secure };
 }
 
 /** Older encoders write a single-element list as the bare element. */
 function oneOrMany(value: unknown): Fields[] {
-  return [value].flat().filter(isFields);
+  return [value].flat().filter(isMapping);
 }

@@ -5,8 +5,9 @@
 import type { Driver, Instance, Watch } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError, TooLargeError } from '#operator/features/registries/discovery/registry-error.ts';
 import { jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
-import { fieldsOf, inBatches } from '#operator/features/registries/discovery/metadata.ts';
+import { inBatches } from '#operator/features/registries/discovery/metadata.ts';
 import { poll } from '#operator/features/registries/discovery/poll.ts';
+import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { announcer } from './announcer.ts';
 import { appPath, entriesOf, type Entry, fullListing, instanceOf, listingOf, request } from './api.ts';
 
@@ -114,5 +115,5 @@ async function entriesOfService(link: Link, service: string): Promise<readonly E
     return (await fullListing(link)).entries.filter(({ app }) => app === service.toUpperCase());
   }
   const answer = await request(link, { path: appPath(service) });
-  return answer.status === 404 ? [] : entriesOf(fieldsOf(jsonOf(answer))['application'], answer);
+  return answer.status === 404 ? [] : entriesOf(mappingOf(jsonOf(answer))['application'], answer);
 }

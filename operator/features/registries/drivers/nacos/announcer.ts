@@ -11,13 +11,13 @@ import { expectSuccess, jsonOf, type Link } from '#operator/features/registries/
 import {
   announcementOf,
   type Fields,
-  fieldsOf,
   inBatches,
   leaseSeconds,
   markedMetadata,
   textOf,
   unexpected,
 } from '#operator/features/registries/discovery/metadata.ts';
+import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { GrpcConnection } from './grpc-connection.ts';
 import { httpApi, nameOf } from './http-api.ts';
 
@@ -76,7 +76,10 @@ async function isTaken(link: Link, owner: string, { service, address, port }: An
 }
 
 function ownedBy(owner: string, host: Fields): Announcement | null {
-  return announcementOf(owner, fieldsOf(host['metadata']), { address: textOf(host['ip']), port: Number(host['port']) });
+  return announcementOf(owner, mappingOf(host['metadata']), {
+    address: textOf(host['ip']),
+    port: Number(host['port']),
+  });
 }
 
 function parameters(link: Link, { service, address, port }: Announcement): Record<string, string> {
@@ -90,7 +93,7 @@ async function write(link: Link, call: object): Promise<void> {
     throw new RegistryError('BadResponse', 'the service has persistent instances in Nacos; announce another name');
   }
   expectSuccess(answer);
-  if (answer.text !== 'ok' && fieldsOf(jsonOf(answer))['code'] !== 0) throw unexpected('Nacos');
+  if (answer.text !== 'ok' && mappingOf(jsonOf(answer))['code'] !== 0) throw unexpected('Nacos');
 }
 
 /** If the instance has disappeared in the meantime, the next listing shows that. */
@@ -112,15 +115,15 @@ async function serviceNames(link: Link): Promise<string[]> {
     const query = { namespaceId: namespace, pageNo: String(pageNo), pageSize: String(pageSize) };
     const v3 = { path: '/v3/admin/ns/service/list', query: { ...query, groupNameParam: groupName } };
     const v1 = { path: '/v1/ns/service/list', query: { ...query, groupName } };
-    const json = fieldsOf(jsonOf(await httpApi(link).request({ v3, v1 })));
-    return json['doms'] ?? fieldsOf(json['data'])['pageItems'];
+    const json = mappingOf(jsonOf(await httpApi(link).request({ v3, v1 })));
+    return json['doms'] ?? mappingOf(json['data'])['pageItems'];
   };
   const names: string[] = [];
   try {
     for (let pageNo = 1; pageNo <= maxPages; pageNo++) {
       const items = await page(pageNo);
       if (!Array.isArray(items)) throw unexpected('Nacos');
-      names.push(...items.map((item) => textOf(item) || textOf(fieldsOf(item)['name'])));
+      names.push(...items.map((item) => textOf(item) || textOf(mappingOf(item)['name'])));
       if (items.length < pageSize) break;
     }
   } finally {

@@ -4,8 +4,9 @@
 import { type Driver, eachService, type Instance, type Watch } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
 import type { Link } from '#operator/features/registries/discovery/link.ts';
-import { type Fields, fieldsOf, inBatches, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { type Fields, inBatches, textOf } from '#operator/features/registries/discovery/metadata.ts';
 import { poll } from '#operator/features/registries/discovery/poll.ts';
+import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { announcer } from './announcer.ts';
 import { GrpcConnection, RefusedError } from './grpc-connection.ts';
 import { hostsOf, httpApi, nameOf, routable } from './http-api.ts';
@@ -35,7 +36,7 @@ async function read(link: Link, service: string): Promise<Instance[]> {
   const connection = connections.get(link);
   if (connection === undefined) return routable(link, await httpApi(link).hosts(service));
   const { serviceInfo } = await connection.call('ServiceQueryRequest', requestFor(link, service));
-  return routable(link, hostsOf(fieldsOf(serviceInfo)['hosts']));
+  return routable(link, hostsOf(mappingOf(serviceInfo)['hosts']));
 }
 
 /** Returns null if the link closes first. */
@@ -106,7 +107,7 @@ function subscribe(link: Link, watch: Watch, connection: GrpcConnection): Promis
       let waitMs = refreshMs;
       try {
         const { serviceInfo } = await connection.call('SubscribeServiceRequest', { ...request, subscribe: true });
-        take(fieldsOf(serviceInfo));
+        take(mappingOf(serviceInfo));
       } catch (error) {
         if (!(error instanceof RefusedError)) throw error;
         watch.fail(service, error);

@@ -2,10 +2,11 @@
 // stream, which also registers the connection, and repeats each until it gets a response.
 
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
+import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { encodeFrame, FrameReader, type Payload } from '#proxy/common/primitives/nacos-payload.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
 import { type Link, maxResponseBytes } from '#operator/features/registries/discovery/link.ts';
-import { type Fields, fieldsOf, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { type Fields, textOf } from '#operator/features/registries/discovery/metadata.ts';
 import { httpApi, illegalName } from './http-api.ts';
 
 const portOffset = 1000;
@@ -94,8 +95,8 @@ export class GrpcConnection {
   }
 
   private answer(stream: ClientHttp2Stream, { type, body }: Payload): void {
-    const { requestId, serviceInfo } = fieldsOf(body);
-    if (type === 'NotifySubscriberRequest') this.onPush(fieldsOf(serviceInfo));
+    const { requestId, serviceInfo } = mappingOf(body);
+    if (type === 'NotifySubscriberRequest') this.onPush(mappingOf(serviceInfo));
     if (!/^(?:NotifySubscriber|ClientDetection|ConnectReset)Request$/.test(type)) return;
     if (stream.writableLength > maxResponseBytes) throw new Error('the server does not read the answers');
     stream.write(encodeFrame({ type: type.replace('Request', 'Response'), body: { requestId, resultCode: 200 } }));
@@ -106,7 +107,7 @@ export class GrpcConnection {
   private unary(payload: Payload & { readonly body: Fields }): Promise<Fields> {
     const { clock, timeoutMs, authority } = this.link;
     return new Promise((resolve, reject) => {
-      const stream = this.stream('/Request/request', reject, ({ body }) => resolve(fieldsOf(body)));
+      const stream = this.stream('/Request/request', reject, ({ body }) => resolve(mappingOf(body)));
       const cancel = clock.timer(timeoutMs, () => {
         reject(new RegistryError('Unreachable', `${authority} has not answered within ${timeoutMs} ms`));
         stream.close(constants.NGHTTP2_CANCEL);

@@ -4,15 +4,8 @@
 import type { Instance } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
 import { type Answer, type Call, jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
-import {
-  type Fields,
-  fieldsOf,
-  isFields,
-  tagsOf,
-  textOf,
-  unexpected,
-  weightOf,
-} from '#operator/features/registries/discovery/metadata.ts';
+import { type Fields, tagsOf, textOf, unexpected, weightOf } from '#operator/features/registries/discovery/metadata.ts';
+import { isMapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 
 export interface ServiceName {
   readonly groupName: string;
@@ -70,7 +63,7 @@ class HttpApi {
     const answer = await this.request({ v3, v1: { path: '/v1/ns/instance/list', query } });
     if (answer.status === 400 && answer.text.includes('is illegal'))
       throw new RegistryError('BadResponse', illegalName);
-    const json = fieldsOf(jsonOf(answer));
+    const json = mappingOf(jsonOf(answer));
     return hostsOf(json['code'] === 0 ? json['data'] : json['hosts']);
   }
 
@@ -88,7 +81,7 @@ class HttpApi {
         'Nacos answered the login with 500, as for a wrong password; check `auth`',
       );
     }
-    const token = textOf(fieldsOf(jsonOf(answer))['accessToken']);
+    const token = textOf(mappingOf(jsonOf(answer))['accessToken']);
     if (/^[!-~]+$/.test(token)) return token;
     throw new RegistryError('Unauthorized', 'the login to Nacos returned no token; check `auth`');
   }
@@ -112,7 +105,7 @@ export function nameOf(link: Link, service: string): ServiceName {
 
 export function hostsOf(value: unknown): Fields[] {
   if (!Array.isArray(value)) throw unexpected('Nacos');
-  return value.filter(isFields);
+  return value.filter(isMapping);
 }
 
 export function routable(link: Link, hosts: readonly Fields[]): Instance[] {
@@ -122,7 +115,7 @@ export function routable(link: Link, hosts: readonly Fields[]): Instance[] {
     const cluster = textOf(host['clusterName']) || 'DEFAULT';
     if (textOf(host['enabled']) === 'false' || textOf(host['healthy']) === 'false' || weight === undefined) return [];
     if (clusters.length > 0 && !clusters.includes(cluster)) return [];
-    const metadata = fieldsOf(host['metadata']);
+    const metadata = mappingOf(host['metadata']);
     const [address, port] = [textOf(host['ip']), Number(host['port'])];
     const scheme = textOf(metadata['secure']) === 'true' ? 'https' : 'http';
     const tags = [...tagsOf(metadata), `cluster=${cluster}`];

@@ -3,6 +3,7 @@
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { z } from 'zod';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { Registration } from '../registration.ts';
 import { registryBounds } from './bounds.ts';
@@ -133,7 +134,7 @@ export class Catalog implements AsyncDisposable {
     try {
       this.former = new Map(storedPorts.parse(JSON.parse(await readFile(file, 'utf8'))));
     } catch (error) {
-      if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return;
+      if (codeOf(error) === 'ENOENT') return;
       log.warn({ file, err: error }, 'cannot read the ports of services; using new ones');
     }
   }

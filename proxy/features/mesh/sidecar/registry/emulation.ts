@@ -2,6 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { readRequest } from '#proxy/common/process/http-server.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import { text } from './answer.ts';
 import { registryBounds } from './bounds.ts';
@@ -43,10 +44,11 @@ export class Emulation {
       method = '',
       headers: { accept = '' },
     } = request;
-    const sent = await bodyOf(request);
+    const sent = await readRequest(request, registryBounds.bodyBytes).catch(() => null);
+    // The client has disconnected.
     if (sent === null) return;
     const parameters = new URLSearchParams(query.join('?'));
-    const question = { method, path, query: parameters, accept, body: sent, signal: gone.signal };
+    const question = { method, path, query: parameters, accept, body: sent.text, signal: gone.signal };
     // A page in a browser on this machine must not take the application out of service.
     const isOfPage = method !== 'GET' && request.headers.origin !== undefined;
     const { status, headers, body } = isOfPage
@@ -60,19 +62,4 @@ export class Emulation {
     await this.catalog.settled();
     if (!socket.destroyed) serveNacosGrpc(socket, this.catalog, () => void this.requests.nacos++);
   }
-}
-
-/** Empty if the body is too large; null if the client has disconnected. */
-async function bodyOf(request: IncomingMessage): Promise<string | null> {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  try {
-    for await (const chunk of request as AsyncIterable<Buffer>) {
-      length += chunk.length;
-      if (length <= registryBounds.bodyBytes) chunks.push(chunk);
-    }
-  } catch {
-    return null;
-  }
-  return length > registryBounds.bodyBytes ? '' : Buffer.concat(chunks).toString();
 }

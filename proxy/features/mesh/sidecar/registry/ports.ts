@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer, type Socket } from 'node:net';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { ExchangeHandler } from '#proxy/protocols/exchange/exchange.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
@@ -86,7 +87,7 @@ export class RegistryPorts implements AsyncDisposable {
       } catch (error) {
         this.http.close();
         if (triesLeft > 1) continue;
-        const reason = error instanceof Error ? error.message : String(error);
+        const reason = messageOf(error);
         const needed = `--registry needs the ports ${port} and ${port + nacosGrpcOffset}`;
         throw new SettingsError(`${needed}: ${reason}; choose another port, or --registry off`);
       }

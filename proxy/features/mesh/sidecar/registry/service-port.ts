@@ -5,6 +5,7 @@
 
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import type { Address } from '#proxy/common/primitives/net/address.ts';
 
 /** Connections to the outgoing listener that a ServicePort has made, by their source port. */
 export type Relayed = Map<number, { readonly address: string; readonly service: string }>;
@@ -12,7 +13,7 @@ export type Relayed = Map<number, { readonly address: string; readonly service: 
 export interface PortDeps {
   readonly host: string;
   /** Null while the outgoing listener is closed. */
-  readonly outgoing: () => { readonly host: string; readonly port: number } | null;
+  readonly outgoing: () => Address | null;
   readonly relayed: Relayed;
 }
 

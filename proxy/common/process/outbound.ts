@@ -1,14 +1,14 @@
-// Calls from filters to servers that they depend on, such as a login server or a directory. They carry no client
-// traffic, so they use Node's own client and resolve names here. They share only the connect policy with upstreams,
-// which checks every address at connect time.
+// The HTTP client for the gateway's own calls: to login servers, collectors, and for the `fetch` of functions. They
+// carry no client traffic, so they use Node's client and resolver. The connect policy checks every address.
 
 import { lookup } from 'node:dns';
-import { Agent as HttpAgent, type IncomingMessage, request as requestPlainly } from 'node:http';
-import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
+import { Agent as HttpAgent, type ClientRequest, type IncomingMessage, request as requestPlainly } from 'node:http';
+import { Agent as HttpsAgent, type AgentOptions, request as requestSecurely, type RequestOptions } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
-import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
-import { contentDecoders, isGzip } from '#proxy/common/primitives/content-codings.ts';
-import { explained, statusError } from '#proxy/common/primitives/net/outbound-errors.ts';
+import { unbracketed } from '../primitives/net/address.ts';
+import type { ConnectPolicy } from '../primitives/net/connect-policy.ts';
+import { contentDecoders, isGzip } from '../primitives/content-codings.ts';
+import { explained, statusError } from '../primitives/net/outbound-errors.ts';
 
 /** Bytes. Key sets and verdicts are a few KB. */
 const maxBodyBytes = 1024 * 1024;
@@ -36,18 +36,22 @@ export interface OutboundAnswer {
   readonly body: string;
 }
 
+type Hosts = Pick<ReadonlySet<string>, 'has'>;
+
 export class Outbound {
   private readonly policy: ConnectPolicy;
   /** Hosts that may be inside the cluster; null = all. */
-  private readonly inside: ReadonlySet<string> | null;
+  private readonly inside: Hosts | null;
+  private readonly connections: AgentOptions;
   /** Created on demand: with tenants each filter has its own agents, and few filters make requests. */
   private plain: HttpAgent | null = null;
   private secure: HttpsAgent | null = null;
   private readonly reading = new Map<string, Promise<string>>();
 
-  constructor(policy: ConnectPolicy, inside: ReadonlySet<string> | null = null) {
+  constructor(policy: ConnectPolicy, inside: Hosts | null = null, connections: AgentOptions = idleConnections) {
     this.policy = policy;
     this.inside = inside;
+    this.connections = connections;
   }
 
   /**
@@ -56,6 +60,24 @@ export class Outbound {
    */
   within(inside: readonly string[]): Outbound {
     return new Outbound(this.policy, new Set(inside));
+  }
+
+  /** Returns a variant with its own connections, which the caller must close. */
+  withConnections(options: AgentOptions): Outbound {
+    return new Outbound(this.policy, this.inside, options);
+  }
+
+  close(): void {
+    this.plain?.destroy();
+    this.secure?.destroy();
+  }
+
+  /** Starts a request, which the caller must end. Throws for a forbidden address. */
+  open(url: URL, options: RequestOptions): ClientRequest {
+    this.checkHost(url.hostname);
+    const isSecure = url.protocol === 'https:';
+    const agent = options.agent ?? this.agent(isSecure);
+    return (isSecure ? requestSecurely : requestPlainly)(url, { lookup: this.lookup, ...options, agent });
   }
 
   /** For `net.connect` and APIs that pass their options to it. Resolves names to allowed addresses only. */
@@ -72,13 +94,13 @@ export class Outbound {
 
   /** Throws for a forbidden address. Needed because `net.connect` only calls `lookup` for names. */
   checkHost(host: string): void {
-    const address = host.replace(/^\[(.*)\]$/, '$1');
+    const address = unbracketed(host);
     if (isIP(address) !== 0 && !this.allows(address, address)) throw new Error(forbidden(address));
   }
 
   private agent(isSecure: boolean): HttpAgent {
-    if (isSecure) return (this.secure ??= new HttpsAgent(idleConnections));
-    return (this.plain ??= new HttpAgent(idleConnections));
+    if (isSecure) return (this.secure ??= new HttpsAgent(this.connections));
+    return (this.plain ??= new HttpAgent(this.connections));
   }
 
   private allows(address: string, host: string): boolean {
@@ -137,21 +159,14 @@ export class Outbound {
 
   private async send(call: OutboundCall): Promise<IncomingMessage> {
     const { url, body, headers = {}, insecure = false, repeatable = false, signal } = call;
-    const { protocol, hostname } = new URL(url);
-    this.checkHost(hostname);
-    const isSecure = protocol === 'https:';
-    const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
-    const sent = (isSecure ? requestSecurely : requestPlainly)(url, {
+    const sent = this.open(new URL(url), {
       method: body === undefined ? 'GET' : 'POST',
       // Firewalls in front of identity providers often block requests without a User-Agent.
       headers: { Accept: 'application/json', 'User-Agent': 'easegress', ...headers },
-      agent: this.agent(isSecure),
-      lookup: this.lookup,
       signal,
       ...(insecure ? { rejectUnauthorized: false } : {}),
     });
-    sent.on('response', resolve).on('error', reject).end(body);
-    const response = await promise.catch((error: NodeJS.ErrnoException) => {
+    const response = await responseTo(sent, body).catch((error: NodeJS.ErrnoException) => {
       if (repeatable && sent.reusedSocket && error.code === 'ECONNRESET') return null;
       throw error;
     });
@@ -159,16 +174,27 @@ export class Outbound {
   }
 }
 
-async function readBody(response: IncomingMessage, maxBytes: number): Promise<Buffer> {
-  const chunks: Buffer[] = [];
+/** Ends the request. Later errors also end the response, where the caller sees them. */
+export function responseTo(request: ClientRequest, body?: string | Uint8Array): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => request.on('response', resolve).on('error', reject).end(body));
+}
+
+/** Returns null, and ends the connection, if the body is longer. */
+export async function readAtMost(body: AsyncIterable<Uint8Array>, maxBytes: number): Promise<Buffer | null> {
+  const chunks: Uint8Array[] = [];
   let length = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
+  for await (const chunk of body) {
     length += chunk.length;
-    // Leaving the loop ends the connection.
-    if (length > maxBytes) throw new Error(`the response is longer than ${maxBytes} bytes`);
+    if (length > maxBytes) return null;
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);
+}
+
+async function readBody(response: IncomingMessage, maxBytes: number): Promise<Buffer> {
+  const body = await readAtMost(response, maxBytes);
+  if (body === null) throw new Error(`the response is longer than ${maxBytes} bytes`);
+  return body;
 }
 
 /**
