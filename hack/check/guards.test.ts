@@ -106,6 +106,7 @@ describe('the boundaries', () => {
     ['operator/resources/x.ts', 'export const x = Math.random();\n', 'randomness'],
     ['operator/control/status/conditions.ts', 'export const x = process.env;\n', 'the process'],
     ['operator/control/store.ts', "import { y } from './store.test.ts';\n", 'imports a test'],
+    ['operator/fleet/x.ts', "import { V1Pod } from '@kubernetes/client-node';\n", 'only types'],
     ['elsewhere/x.ts', 'export {};\n', 'has no level'],
   ])('refuse %s', (file, code, message) => {
     expect(checkFile(file, code).join('\n')).toContain(message);

@@ -4,6 +4,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import {
+  clientNodeLoader,
   impure,
   joinBothHalves,
   levels,
@@ -28,6 +29,9 @@ export function checkFile(file: string, text: string): string[] {
     const problem = /^[.#]/.test(target) ? checkSource(file, resolve(file, target)) : checkPackage(file, target);
     return problem === null ? [] : [`${file}: ${problem}`];
   });
+  if (/^import (?!type)[^;]*'@kubernetes\/client-node'/m.test(text) && file !== clientNodeLoader) {
+    findings.push(`${file}: may import only types of @kubernetes/client-node`);
+  }
   if (pure.test(file)) {
     const code = text.replaceAll(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '').replaceAll(/'(?:[^'\\\n]|\\.)*'/g, "''");
     for (const [pattern, why] of impure) {

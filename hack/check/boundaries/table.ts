@@ -57,6 +57,7 @@ export const joinBothHalves = ['operator/cli.ts', 'operator/commands/run'];
 export const packages: Readonly<Record<string, readonly string[]>> = {
   '@babel/parser': ['operator/features/functions/resources/code.ts'],
   '@dagrejs/dagre': ['operator/admin/console/page'],
+  '@kubernetes/client-node': ['operator'],
   '@opentelemetry/api': ['proxy/telemetry'],
   '@opentelemetry/otlp-transformer': ['proxy/telemetry'],
   '@opentelemetry/resources': ['proxy/telemetry'],
@@ -86,6 +87,9 @@ export const packages: Readonly<Record<string, readonly string[]>> = {
   uplot: ['operator/admin/console/page'],
   zod: ['operator', 'proxy'],
 };
+
+/** Only this file loads the code of @kubernetes/client-node. */
+export const clientNodeLoader = 'operator/kubernetes/client/library.ts';
 
 /** Files that use neither anything in `impure` nor modules of Node, other than `pureModules`. */
 export const pure =

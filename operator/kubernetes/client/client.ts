@@ -3,7 +3,7 @@
 
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import type { AgentOptions, ClientRequest, IncomingMessage } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import { Agent as HttpsAgent, type AgentOptions as HttpsOptions, request as httpsRequest } from 'node:https';
 import { tryJson, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
@@ -128,8 +128,10 @@ class Client implements ApiClient {
     try {
       // A failure to get a token or certificate also counts as an unreachable API server.
       const access = await this.cluster.access();
+      const special = await this.cluster.openAgent?.(this.tlsOf(access));
       request.signal?.throwIfAborted();
-      const response = await this.send(request, access, flight);
+      const agent = special ?? this.agentsFor(access)[request.alone === true ? 'alone' : 'kept'];
+      const response = await this.send(request, { token: access.token, agent }, flight);
       this.serverClock.saw(response.headers.date);
       const status = response.statusCode ?? 0;
       if (status === 401) this.cluster.forget();
@@ -162,7 +164,11 @@ class Client implements ApiClient {
     else if (cause.status >= 500) this.reach.faltered(cause);
   }
 
-  private send(request: ApiRequest, access: Access, flight: Flight): Promise<IncomingMessage> {
+  private send(
+    request: ApiRequest,
+    access: { token: string; agent: HttpAgent },
+    flight: Flight,
+  ): Promise<IncomingMessage> {
     const { method = 'GET', path, query, body, signal } = request;
     const text = body === undefined ? null : Buffer.from(jsonOf(body));
     const headers: Record<string, string | number | string[]> = {
@@ -183,7 +189,7 @@ class Client implements ApiClient {
       path: `${this.base.pathname.replace(/\/$/, '')}${path}${search}`,
       method,
       headers,
-      agent: this.agentsFor(access)[request.alone === true ? 'alone' : 'kept'],
+      agent: access.agent,
       ...(signal === undefined ? {} : { signal }),
     };
     const sent = this.base.protocol === 'http:' ? httpRequest(target) : httpsRequest(target);
@@ -209,19 +215,22 @@ class Client implements ApiClient {
   }
 
   private agent(access: Access, options: AgentOptions): HttpAgent {
-    const { serverName, insecure, proxy = '' } = this.cluster;
-    if (this.base.protocol === 'http:') {
-      return new HttpAgent({ ...options, ...(proxy === '' ? {} : { proxyEnv: { HTTP_PROXY: proxy } }) });
-    }
-    return new HttpsAgent({
-      ...options,
-      ...(proxy === '' ? {} : { proxyEnv: { HTTPS_PROXY: proxy } }),
+    const { proxy = '' } = this.cluster;
+    const proxied = { ...options, ...(proxy !== '' && { proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } }) };
+    return this.base.protocol === 'http:'
+      ? new HttpAgent(proxied)
+      : new HttpsAgent({ ...proxied, ...this.tlsOf(access) });
+  }
+
+  private tlsOf(access: Access): HttpsOptions {
+    const { serverName, insecure } = this.cluster;
+    return {
       rejectUnauthorized: !insecure,
       minVersion: 'TLSv1.2',
       ...(serverName === '' ? {} : { servername: serverName }),
       ...(access.ca === '' ? {} : { ca: access.ca }),
       ...(access.certificate === '' ? {} : { cert: access.certificate, key: access.key }),
-    });
+    };
   }
 }
 

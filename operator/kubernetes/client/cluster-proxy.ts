@@ -1,4 +1,4 @@
-// Selects the HTTP proxy for an API server as kubectl does: the cluster's `proxy-url`, else HTTPS_PROXY (HTTP_PROXY for
+// Selects the proxy for an API server as kubectl does: the cluster's `proxy-url`, else HTTPS_PROXY (HTTP_PROXY for
 // a cleartext server) unless NO_PROXY lists the server.
 
 import { isIP } from 'node:net';
@@ -23,10 +23,12 @@ function valueOf(env: Environment, name: string): string {
 }
 
 function checked(proxy: string, whence: string): string {
-  if (URL.canParse(proxy) && /^https?:$/.test(new URL(proxy).protocol)) return proxy;
+  if (URL.canParse(proxy) && /^(?:https?|socks5h?):$/.test(new URL(proxy).protocol)) return proxy;
   // The proxy URL may contain a password.
   const scheme = /^[a-z][a-z0-9+.-]*:/i.exec(proxy)?.[0] ?? '(none)';
-  throw new ClusterError(`${whence} has the scheme ${scheme}; only http:// and https:// proxies are supported`);
+  throw new ClusterError(
+    `${whence} has the scheme ${scheme}; only http://, https:// and socks5:// proxies are supported`,
+  );
 }
 
 /** NO_PROXY entries can be `*`, an address, a network, or a domain including its subdomains. Each may have a port. */

@@ -1,5 +1,7 @@
 // An API server's address and our credentials for it. Created by kubeconfig.ts or in-cluster.ts.
 
+import type { Agent, AgentOptions } from 'node:https';
+
 /** The cluster configuration is unusable. The message is for the user. */
 export class ClusterError extends Error {}
 
@@ -20,8 +22,10 @@ export interface Cluster {
   readonly insecure: boolean;
   /** Headers for every request, such as those for impersonation. */
   readonly headers?: Readonly<Record<string, string | string[]>>;
-  /** URL of the HTTP proxy for the server; `` = none. */
+  /** URL of the proxy for the server; `` = none. */
   readonly proxy?: string;
+  /** Replaces Node's agent, for a proxy that it does not support. */
+  readonly openAgent?: (options: AgentOptions) => Promise<Agent>;
   /** The namespace of the context or the Pod; `default` if neither has one. */
   readonly namespace: string;
   /** The current credentials. Files and plugins may return different ones later. */

@@ -169,9 +169,8 @@ describe('a kubeconfig', () => {
   });
 
   it.each([
-    ['a proxy of another kind', {}, { 'proxy-url': 'socks5://proxy' }, 'has the scheme socks5:; only http'],
+    ['a proxy of another kind', {}, { 'proxy-url': 'socks4://proxy' }, 'has the scheme socks4:; only http'],
     ['groups of nobody', { 'as-groups': ['root'] }, {}, 'without `as`'],
-    ['an auth-provider', { 'auth-provider': { name: 'gcp' } }, {}, 'auth-provider'],
   ])('is refused with %s, which would change the identity or the destination', async (_, user, cluster, message) => {
     await expect(open(await config(user, cluster))).rejects.toThrow(message);
   });
@@ -229,5 +228,43 @@ describe('the selected cluster', () => {
     const own = 'does the Pod mount its ServiceAccount token?';
     await expect(openCluster('', { ...inside, KUBECONFIG: empty }, () => 0)).rejects.toThrow(own);
     await expect(openCluster('', { KUBECONFIG: empty }, () => 0)).rejects.toThrow('the kubeconfig is empty; ');
+  });
+});
+
+describe('an auth-provider', () => {
+  const jwt = (exp: number): string =>
+    ['{}', JSON.stringify({ exp }), ''].map((part) => Buffer.from(part).toString('base64url')).join('.');
+  const tokenOf = async (name: string, fields: Fields): Promise<string> =>
+    (await (await open(await config({ 'auth-provider': { name, config: fields } }))).access()).token;
+
+  it('provides the stored token of oidc, gcp and azure', async () => {
+    expect(await tokenOf('oidc', { 'id-token': jwt(4e9) })).toBe(jwt(4e9));
+    expect(await tokenOf('gcp', { 'access-token': 'g' })).toBe('g');
+    expect(await tokenOf('azure', { 'access-token': 'a' })).toBe('a');
+  });
+
+  it('runs the command of gcp when the token has expired', async () => {
+    const command = await file(
+      'gcloud',
+      `#!/bin/sh\necho '{"c":{"token":"new","expiry":"2099-01-01T00:00:00Z"}}'`,
+      0o700,
+    );
+    const fields = { 'access-token': 'old', expiry: '2001-01-01T00:00:00Z', 'cmd-path': command };
+    expect(await tokenOf('gcp', { ...fields, 'token-key': '{.c.token}', 'expiry-key': '{.c.expiry}' })).toBe('new');
+  });
+
+  it.each([
+    ['oidc', { 'id-token': jwt(1), 'refresh-token': 'r', 'client-id': 'c', 'idp-issuer-url': 'https://127.0.0.1:1' }],
+    ['gcp', {}],
+    ['openstack', {}],
+  ])('%s without a valid token is an error instead of an anonymous request', async (name, fields) => {
+    await expect(tokenOf(name, fields)).rejects.toThrow(`auth-provider "${name}" has no valid token; run a kubectl`);
+  });
+
+  it('is refused in a Pod', async () => {
+    const path = await config({ 'auth-provider': { name: 'gcp' } });
+    await expect(openCluster(path, { KUBERNETES_SERVICE_HOST: '10.0.0.1' }, () => 0)).rejects.toThrow(
+      'not supported in a Pod',
+    );
   });
 });

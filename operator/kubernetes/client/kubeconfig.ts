@@ -24,7 +24,7 @@ export interface KubeconfigChoice {
   readonly whence?: string;
   /** `` = the current context. */
   readonly context?: string;
-  /** Used to select the HTTP proxy for the server. */
+  /** Selects the proxy for the server, and tells whether this is a Pod. */
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
@@ -67,16 +67,15 @@ async function clusterIn(paths: string, now: () => number, choice: KubeconfigCho
   const cluster = named(config.clusters, 'cluster', textOf(context['cluster']));
   const userName = textOf(context['user']);
   const user = userName === '' ? {} : named(config.users, 'user', userName);
-  if (isMapping(user['auth-provider'])) {
-    throw new ClusterError(
-      "the kubeconfig's user has auth-provider, which Kubernetes has replaced by exec plugins; create the context again with the command of your cloud",
-    );
-  }
   const server = textOf(cluster['server']).replace(/\/+$/, '');
   if (!/^https?:\/\/./.test(server)) {
     throw new ClusterError(`the cluster of context ${config.current} has server ${JSON.stringify(server)}`);
   }
   const proxy = clusterProxy(server, textOf(cluster['proxy-url']), choice.env ?? {});
+  const provider = user['auth-provider'];
+  const isSocks = /^socks/i.test(proxy);
+  const library = isSocks || isMapping(provider) ? await loadLibrary(choice) : null;
+  const provided = isMapping(provider) ? library?.providerToken(provider) : undefined;
   const plugin = pluginOf(user, () => clusterInfo(cluster, server));
   const exec = plugin === null ? null : execCredential(plugin, now);
   return {
@@ -85,16 +84,23 @@ async function clusterIn(paths: string, now: () => number, choice: KubeconfigCho
     insecure: cluster['insecure-skip-tls-verify'] === true,
     headers: { ...loginOf(user), ...impersonation(user) },
     proxy,
+    ...(isSocks && library !== null && { openAgent: (tls) => library.socksAgent(proxy, tls) }),
     namespace: textOf(context['namespace']) || 'default',
     async access(): Promise<Access> {
       const ca = await contents(cluster, 'certificate-authority');
       if (exec !== null) return { ca, ...(await exec.credential()) };
       const certificate = await contents(user, 'client-certificate');
       const key = await contents(user, 'client-key');
-      return { ca, certificate, key, token: await tokenOf(user) };
+      return { ca, certificate, key, token: await (provided?.() ?? tokenOf(user)) };
     },
     forget: () => exec?.forget(),
   };
+}
+
+async function loadLibrary({ env = {} }: KubeconfigChoice) {
+  // Its memory would count against the Pod's limit.
+  if ((env['KUBERNETES_SERVICE_HOST'] ?? '') === '') return import('./library.ts');
+  throw new ClusterError('auth-provider and SOCKS proxies are not supported in a Pod; use a token or an exec plugin');
 }
 
 /** Returns false if the file is missing and optional. */

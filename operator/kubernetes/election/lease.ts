@@ -1,8 +1,10 @@
 // Reads and writes one whole Lease. An update carries the resourceVersion that was read, so only one of two concurrent
 // writers succeeds. election.ts decides when to write.
 
+import type { V1Lease, V1ObjectMeta } from '@kubernetes/client-node';
 import type { ApiClient } from '../client/client.ts';
 import { ApiError } from '../client/client.ts';
+import type { Json } from '../json.ts';
 import { readApiObject } from '../watch/watch-lines.ts';
 
 /** The fields of a Lease that an election reads. Two equal records are the same renewal by the same holder. */
@@ -21,7 +23,7 @@ export interface StoredLease {
   readonly record: LeaseRecord;
   readonly uid: string;
   /** The metadata as read, so that fields written by others are preserved. */
-  readonly metadata: Readonly<Record<string, unknown>>;
+  readonly metadata: Json<V1ObjectMeta>;
 }
 
 export interface LeasePlace {
@@ -75,8 +77,8 @@ export class Lease {
   }
 }
 
-function leaseObject(metadata: Readonly<Record<string, unknown>>, record: LeaseRecord): object {
-  const { [podAnnotation]: _, ...others } = (metadata['annotations'] ?? {}) as Readonly<Record<string, unknown>>;
+function leaseObject(metadata: Json<V1ObjectMeta>, record: LeaseRecord): Json<V1Lease> {
+  const { [podAnnotation]: _, ...others } = metadata.annotations ?? {};
   const own = record.holder === '' || record.pod === '' ? {} : { [podAnnotation]: `${record.holder} ${record.pod}` };
   return {
     apiVersion: 'coordination.k8s.io/v1',
@@ -94,24 +96,19 @@ function leaseObject(metadata: Readonly<Record<string, unknown>>, record: LeaseR
 }
 
 function readLease(answer: unknown): StoredLease {
-  const object = readApiObject(answer);
-  const spec = (object['spec'] ?? {}) as Readonly<Record<string, unknown>>;
-  const text = (field: string): string => (typeof spec[field] === 'string' ? spec[field] : '');
-  const number = (field: string): number => (typeof spec[field] === 'number' ? spec[field] : 0);
-  const { uid, annotations } = object.metadata;
-  const [holder, pod = ''] = String(
-    (annotations as Readonly<Record<string, unknown>> | undefined)?.[podAnnotation],
-  ).split(' ');
+  const { metadata = {}, spec = {} }: Json<V1Lease> = readApiObject(answer);
+  const holder = spec.holderIdentity ?? '';
+  const [annotated, pod = ''] = (metadata.annotations?.[podAnnotation] ?? '').split(' ');
   return {
     record: {
-      holder: text('holderIdentity'),
-      pod: holder === text('holderIdentity') ? pod : '',
-      durationSeconds: number('leaseDurationSeconds'),
-      acquired: text('acquireTime'),
-      renewed: text('renewTime'),
-      transitions: number('leaseTransitions'),
+      holder,
+      pod: annotated === holder ? pod : '',
+      durationSeconds: spec.leaseDurationSeconds ?? 0,
+      acquired: spec.acquireTime ?? '',
+      renewed: spec.renewTime ?? '',
+      transitions: spec.leaseTransitions ?? 0,
     },
-    uid: typeof uid === 'string' ? uid : '',
-    metadata: object.metadata,
+    uid: metadata.uid ?? '',
+    metadata,
   };
 }

@@ -1,6 +1,8 @@
 // Checks whether a Pod, identified by name and uid, has terminated permanently.
 
+import type { V1Pod } from '@kubernetes/client-node';
 import { ApiError, type ApiClient } from '../client/client.ts';
+import type { Json } from '../json.ts';
 import { readApiObject } from '../watch/watch-lines.ts';
 
 export interface PodPlace {
@@ -17,9 +19,8 @@ export async function podHasEnded(
 ): Promise<boolean> {
   const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(name)}`;
   try {
-    const { metadata, status } = readApiObject(await client.request({ path, signal }));
-    const { phase } = (status ?? {}) as Readonly<Record<string, unknown>>;
-    return metadata['uid'] !== uid || phase === 'Succeeded' || phase === 'Failed';
+    const { metadata, status }: Json<V1Pod> = readApiObject(await client.request({ path, signal }));
+    return metadata?.uid !== uid || status?.phase === 'Succeeded' || status?.phase === 'Failed';
   } catch (error) {
     return error instanceof ApiError && error.status === 404;
   }

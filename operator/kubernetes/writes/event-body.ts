@@ -1,10 +1,12 @@
 // The content and name of an Event. The name is derived from the content, so the Event is created only once, even
 // across leader changes and restarts.
 
+import type { EventsV1Event } from '@kubernetes/client-node';
 import { ApiError } from '../client/client.ts';
 import type { ObjectKey } from '#operator/resources/object.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import type { Json } from '../json.ts';
 
 /** An Event's content, without its time. */
 export interface Told {
@@ -38,7 +40,7 @@ export function eventBody(key: string, told: Told, { now, instance }: { now: num
     reason: told.reason,
     action: told.action,
     note: told.note,
-  };
+  } satisfies Json<EventsV1Event>;
 }
 
 /** `said` distinguishes this Event from others and defaults to its note. Names have at most 253 characters. */

@@ -67,19 +67,19 @@ describe('a request over HTTP/2', () => {
 
   const malformed: [string, Fields][] = [
     ...['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade'].map(
-      (name): [string, Fields] => [`H2-connection-hdr ${name}`, [...get, [name, 'close']]],
+      (name): [string, Fields] => [`the header ${name}`, [...get, [name, 'close']]],
     ),
-    ['H2-lf-in-value LF', [...get, ['x', 'a\nb']]],
-    ['H2-lf-in-value CR', [...get, ['x', 'a\rb']]],
-    ['H2-lf-in-value NUL', [...get, ['x', 'a\0b']]],
-    ['H2-lf-in-value space before', [...get, ['x', ' a']]],
-    ['H2-lf-in-value tab after', [...get, ['x', 'a\t']]],
-    ['H2-colon-name', [...get, ['a:b', '1']]],
-    ['H2-colon-name upper case', [...get, ['X-A', '1']]],
-    ['H2-colon-name space', [...get, ['x a', '1']]],
+    ['LF in a value', [...get, ['x', 'a\nb']]],
+    ['CR in a value', [...get, ['x', 'a\rb']]],
+    ['NUL in a value', [...get, ['x', 'a\0b']]],
+    ['a space before a value', [...get, ['x', ' a']]],
+    ['a tab after a value', [...get, ['x', 'a\t']]],
+    ['a colon in a name', [...get, ['a:b', '1']]],
+    ['upper case in a name', [...get, ['X-A', '1']]],
+    ['a space in a name', [...get, ['x a', '1']]],
     ['a name of no length (CVE-2019-9516)', [...get, ['', '1']]],
     ['a name beyond ASCII', [...get, ['x\xe4', '1']]],
-    ['H2-path-bad empty', but(':path', '')],
+    ['an empty path', but(':path', '')],
     ['no :path', but(':path', null)],
     ['no :method', but(':method', null)],
     ['no :scheme', but(':scheme', null)],
@@ -106,19 +106,19 @@ describe('a request over HTTP/2', () => {
   });
 
   const refused: [string, number, Fields][] = [
-    ['H2-path-bad without slash', 400, but(':path', 'x')],
-    ['H2-path-bad with a space', 400, but(':path', '/a b')],
-    ['H2-path-bad with #', 400, but(':path', '/a#b')],
-    ['H2-path-bad absolute', 400, but(':path', 'http://a.test/')],
-    ['H2-authority-host', 400, [...get, ['host', 'b.test']]],
+    ['a path without a slash', 400, but(':path', 'x')],
+    ['a path with a space', 400, but(':path', '/a b')],
+    ['a path with #', 400, but(':path', '/a#b')],
+    ['an absolute URL as the path', 400, but(':path', 'http://a.test/')],
+    ['a Host that differs from :authority', 400, [...get, ['host', 'b.test']]],
     ['two hosts', 400, [...but(':authority', null), ['host', 'a.test'], ['host', 'a.test']]],
     ['no authority at all', 400, but(':authority', null)],
-    ['H2-authority-at', 400, but(':authority', 'u@a')],
+    ['a user in :authority', 400, but(':authority', 'u@a')],
     ['an authority with a path', 400, but(':authority', 'a/b')],
-    ['H2-method-space', 400, [[':method', 'GET / HTTP/1.1'], ...get.slice(1)]],
-    ['H2-scheme', 400, but(':scheme', 'http://x/?')],
+    ['a space in the method', 400, [[':method', 'GET / HTTP/1.1'], ...get.slice(1)]],
+    ['a URL as the scheme', 400, but(':scheme', 'http://x/?')],
     [
-      'H2-connect',
+      'CONNECT',
       501,
       [
         [':method', 'CONNECT'],
@@ -146,7 +146,7 @@ describe('a request over HTTP/2', () => {
     expect(harness.requests).toEqual(['GET / @b.test', 'GET / @a.test']);
   });
 
-  it('H2-cookie-crumbs (9113 8.2.3) become one field', async () => {
+  it('joins split cookies into one field (RFC 9113 8.2.3)', async () => {
     const client = harness.http2().hello();
     await client.headers(1, [...get, ['cookie', 'a=1'], ['x', '1'], ['cookie', 'b=2'], ['cookie', 'c=3']]).untilDone(1);
     expect(harness.requests).toEqual(['GET / @a.test cookie=a=1; b=2; c=3 x=1']);
@@ -161,7 +161,7 @@ describe('a request over HTTP/2', () => {
   });
 });
 
-describe('content-length against DATA (H2-cl-mismatch, 9113 8.1.1)', () => {
+describe('content-length against DATA (RFC 9113 8.1.1)', () => {
   it.each([
     ['too little', ['abc']],
     ['too much', ['abcde', 'fg']],
@@ -218,7 +218,7 @@ describe('trailers', () => {
   });
 
   it.each([
-    ['H2-trailers-pseudo', [[':path', '/']], flag.endStream],
+    ['a pseudo-header', [[':path', '/']], flag.endStream],
     ['trailers that do not end the stream', [['x', '1']], 0],
   ] as [string, Fields, number][])('%s: causes a stream error', async (_, fields, flags) => {
     const client = harness.http2().hello().headers(1, post, 0).data(1, 'x').headers(1, fields, flags);
@@ -246,7 +246,7 @@ describe('trailers', () => {
 });
 
 describe('a response', () => {
-  it('H2-1xx: is preceded by its interim responses', async () => {
+  it('is preceded by its interim responses', async () => {
     await start({
       handler(exchange) {
         exchange.inform(103, HeaderList.of(['Link', '</a>']));
@@ -329,7 +329,7 @@ describe('a response', () => {
   });
 });
 
-describe('resets (H2-reset-map, 9113 7)', () => {
+describe('resets (RFC 9113 7)', () => {
   it('reach the exchange when the client sends them, and later frames on the stream are ignored', async () => {
     const aborts: string[] = [];
     await start({
@@ -356,7 +356,7 @@ describe('resets (H2-reset-map, 9113 7)', () => {
 });
 
 describe('the end of a connection', () => {
-  it('H2-goaway-drain (9113 6.8): sends GOAWAY and lets requests in flight finish', async () => {
+  it('sends GOAWAY and lets requests in flight finish (RFC 9113 6.8)', async () => {
     await start({ handler: () => {} });
     const client = harness.http2().hello();
     for (let i = 0; i < 10; i++) client.headers(1 + 2 * i, get);

@@ -347,7 +347,7 @@ describe('an upstream that speaks HTTP/2', () => {
     ['DATA before a head', (peer) => peer.data(1, 'x'), 'UpstreamProtocol'],
     ['content-length without DATA', (peer) => peer.headers(1, [...ok, ['content-length', '5']]), 'UpstreamProtocol'],
     [
-      'PUSH_PROMISE (H2-push-off)',
+      'PUSH_PROMISE',
       (peer) => peer.frame(frameType.pushPromise, flag.endHeaders, 1, Buffer.of(0, 0, 0, 2)),
       'UpstreamProtocol',
     ],

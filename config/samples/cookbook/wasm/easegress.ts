@@ -37,7 +37,7 @@ export namespace request {
   export function addCookie(name: string, value: string): void { host_req_add_cookie(first.text(name + '=' + value)); }
 }
 
-/** That of an earlier filter, or an empty one with status 200. */
+/** The response of an earlier filter, or an empty response with status 200. */
 export namespace response {
   export function status(): i32 { return host_resp_get_status_code(); }
   export function setStatus(status: i32): void { host_resp_set_status_code(status); }
@@ -87,7 +87,7 @@ export function random(): f64 { return host_rand(); }
 
 const parameters = new Map<string, string>();
 
-/** From the filter's spec. They are there once wasm_init has run, so not for top-level code. */
+/** From the filter's spec. Parameters are available once wasm_init has run, so top-level code cannot use them. */
 export function parameter(name: string, otherwise: string = ''): string {
   return parameters.has(name) ? parameters.get(name) : otherwise;
 }
@@ -100,7 +100,10 @@ export function wasm_init(address: usize): void {
 export function wasm_alloc(size: i32): usize { return heap.alloc(size); }
 export function wasm_free(address: usize): void { heap.free(address); }
 
-/** Memory for an argument: its length, then its bytes. The gateway copies them, so it is used again for the next call. */
+/**
+ * Memory for an argument: its length, then its bytes. The gateway copies them, so the memory is reused for the next
+ * call.
+ */
 class Argument {
   private size: i32 = 256;
   private address: usize = heap.alloc(256);

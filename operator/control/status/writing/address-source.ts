@@ -2,10 +2,11 @@
 // with a ready proxy of the release. While the source has none, the last known addresses are kept, so that a cloud
 // briefly withdrawing an address does not remove it from ten thousand objects.
 
+import type { V1Pod } from '@kubernetes/client-node';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import type { Json } from '#operator/kubernetes/json.ts';
 import { ListWatch, type Change } from '#operator/kubernetes/watch/list-watch.ts';
 import type { ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
-import { mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { publishedAddresses, serviceAddresses, type PublishedAddress } from './addresses.ts';
@@ -121,10 +122,8 @@ class WatchedAddresses implements AddressSource {
 }
 
 /** The addresses of the Pod's node, if the Pod is ready. */
-function nodeAddresses({ status }: ApiObject): readonly PublishedAddress[] {
-  const { conditions, hostIPs, hostIP } = (status ?? {}) as Readonly<Record<string, unknown>>;
-  const ready = mappingsIn(conditions).some(({ type, status: value }) => type === 'Ready' && value === 'True');
-  if (!ready) return [];
-  const all = mappingsIn(hostIPs).map(({ ip }) => ip);
-  return publishedAddresses((all.length > 0 ? all : [hostIP]).filter((ip) => typeof ip === 'string'));
+function nodeAddresses({ status }: Json<V1Pod>): readonly PublishedAddress[] {
+  const { conditions = [], hostIPs = [], hostIP = '' } = status ?? {};
+  if (!conditions.some((each) => each.type === 'Ready' && each.status === 'True')) return [];
+  return publishedAddresses(hostIPs.length > 0 ? hostIPs.map(({ ip }) => ip) : [hostIP]);
 }

@@ -2,7 +2,8 @@
 // server rejects a status that mixes them up. Sorted and deduplicated, so that equal sets give equal lists.
 
 import { isIP } from 'node:net';
-import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
+import type { V1Service } from '@kubernetes/client-node';
+import type { Json } from '#operator/kubernetes/json.ts';
 
 export type PublishedAddress = { readonly ip: string } | { readonly hostname: string };
 
@@ -24,28 +25,12 @@ export function isAddress(text: string): boolean {
  * A Service's external addresses, chosen as other Ingress controllers do. LoadBalancer: its assigned and external
  * addresses. ExternalName: that name. Any other type: its external addresses, else its cluster IP.
  */
-export function serviceAddresses(service: Mapping): readonly PublishedAddress[] {
-  const spec = mappingOf(service['spec']);
-  const own = textsOf([spec['clusterIP']]).filter((text) => text !== 'None');
-  const external = textsOf(spec['externalIPs']);
-  switch (spec['type']) {
-    case 'LoadBalancer': {
-      const { ingress } = mappingOf(mappingOf(service['status'])['loadBalancer']);
-      const points = (Array.isArray(ingress) ? ingress : []).map(mappingOf);
-      const given = points.flatMap(({ ip, hostname }) =>
-        textsOf([ip]).concat(typeof ip === 'string' ? [] : textsOf([hostname])),
-      );
-      return publishedAddresses([...given, ...external]);
-    }
-    case 'NodePort':
-      return publishedAddresses(external.length > 0 ? external : own);
-    case 'ExternalName':
-      return publishedAddresses(textsOf([spec['externalName']]));
-    default:
-      return publishedAddresses(external.length > 0 ? external : own);
+export function serviceAddresses({ spec, status }: Json<V1Service>): readonly PublishedAddress[] {
+  const { type, clusterIP = 'None', externalIPs = [], externalName = '' } = spec ?? {};
+  if (type === 'ExternalName') return publishedAddresses([externalName]);
+  if (type === 'LoadBalancer') {
+    const given = (status?.loadBalancer?.ingress ?? []).map(({ ip, hostname }) => ip ?? hostname ?? '');
+    return publishedAddresses([...given, ...externalIPs]);
   }
-}
-
-function textsOf(value: unknown): string[] {
-  return Array.isArray(value) ? value.filter((each) => typeof each === 'string' && each !== '') : [];
+  return publishedAddresses(externalIPs.length > 0 || clusterIP === 'None' ? externalIPs : [clusterIP]);
 }

@@ -1,5 +1,7 @@
 // The Service of a Gateway: the manifest that we write, and the fields that we keep from an existing Service. Pure.
 
+import type { V1Service, V1ServiceSpec } from '@kubernetes/client-node';
+import type { Json } from '#operator/kubernetes/json.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import type { WantedService } from '../compile/facts.ts';
@@ -65,7 +67,7 @@ export function manifestOf(gateway: string, { release, wanted, fleet, ports }: P
     selector: fleet.selector,
     ports: ports.map((each) => ({ name: `port-${each.port}`, protocol: 'TCP', ...each })),
     ...exposure(fleet, wanted.addresses),
-  };
+  } satisfies Json<V1ServiceSpec>;
   const hash = shortDigest(canonicalJson({ labels, annotations, spec }));
   const serviceName = gatewayServiceName(namespace, name);
   return { metadata: { name: serviceName, labels, annotations: { ...annotations, [hashAnnotation]: hash } }, spec };
@@ -80,7 +82,7 @@ function exposure(fleet: FleetOptions, addresses: readonly string[]): object {
     ...(type === 'LoadBalancer'
       ? { loadBalancerClass, loadBalancerSourceRanges, loadBalancerIP: addresses[0] ?? '' }
       : { externalIPs: addresses }),
-  };
+  } satisfies Json<V1ServiceSpec>;
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value.length > 0));
 }
 
@@ -99,21 +101,9 @@ export function hasDrifted({ spec }: Manifest, present: PresentService): boolean
   );
 }
 
-/** The fields that we read, as the API server validates them. */
-interface ApiService {
-  readonly metadata: { uid?: string; deletionTimestamp?: string; labels?: Texts; annotations?: Texts };
-  readonly spec?: {
-    type?: string;
-    selector?: Texts;
-    ports?: { port: number; targetPort?: number | string }[];
-    externalIPs?: string[];
-    loadBalancerIP?: string;
-  };
-}
-
 /** `gateway` is empty if the Service does not belong to the Gateway that it names, as with a copy. */
 export function readService(object: ApiObject): PresentService {
-  const { metadata, spec = {} } = object as ApiService;
+  const { metadata = {}, spec = {} }: Json<V1Service> = object;
   const [namespace = '', name = ''] = (metadata.annotations?.[gatewayAnnotation] ?? '').split('/');
   return {
     gateway: gatewayServiceName(namespace, name) === object.metadata.name ? `Gateway/${namespace}/${name}` : '',

@@ -1,6 +1,14 @@
 // The Kubernetes objects that run a function with an image. Pure. Fields are copied one by one from a checked template, so
 // nothing else of a FunctionSpec can reach a Pod.
 
+import type {
+  V1Container,
+  V1PodSpec,
+  V1DeploymentSpec,
+  V1ServiceSpec,
+  V2HorizontalPodAutoscalerSpec,
+} from '@kubernetes/client-node';
+import type { Json } from '#operator/kubernetes/json.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { functionLabel } from '../resources/revision.ts';
@@ -42,7 +50,7 @@ export function deploymentOf(running: Running, replicas: number): Manifest {
   const env = Object.entries(provided)
     .filter(([variable]) => !template.env.some((each) => each.name === variable))
     .map(([variable, value]) => ({ name: variable, value }));
-  const container = {
+  const container: Json<V1Container> = {
     ...containerOf(template),
     env: [...env, ...template.env],
     ports: [{ name: 'http', containerPort: port }],
@@ -55,7 +63,7 @@ export function deploymentOf(running: Running, replicas: number): Manifest {
     livenessProbe: probeOf(probes.liveness, port),
     lifecycle: { preStop: { sleep: { seconds: drainSeconds } } },
   };
-  const pod = {
+  const pod: Json<V1PodSpec> = {
     ...podOf(template, container),
     automountServiceAccountToken: template.serviceAccountName !== '',
     terminationGracePeriodSeconds: drainSeconds + secondsOf(spec.timeout),
@@ -70,7 +78,7 @@ export function deploymentOf(running: Running, replicas: number): Manifest {
       progressDeadlineSeconds: 300,
       selector: { matchLabels: { [revisionLabel]: revision } },
       template: { metadata: { labels }, spec: pod },
-    },
+    } satisfies Json<V1DeploymentSpec>,
   };
 }
 
@@ -79,14 +87,14 @@ export function serviceOf(running: Running): Manifest {
   const { revision, template } = running;
   const appProtocol = template.protocol === 'h2c' ? 'kubernetes.io/h2c' : undefined;
   const ports = [{ name: 'http', port: 80, targetPort: template.port, appProtocol }];
-  const spec = { clusterIP: 'None', selector: { [revisionLabel]: revision }, ports };
+  const spec: Json<V1ServiceSpec> = { clusterIP: 'None', selector: { [revisionLabel]: revision }, ports };
   return { kind: 'Service', name: revision, labels: labelsOf(running), spec };
 }
 
 export function cpuAutoscalerOf(running: Running): Manifest {
   const { min, max, target, utilization, window } = running.spec.scale;
   const averageUtilization = Math.max(1, Math.round((target * utilization) / 100));
-  const spec = {
+  const spec: Json<V2HorizontalPodAutoscalerSpec> = {
     scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: running.revision },
     minReplicas: min,
     maxReplicas: max || defaultMaxReplicas,
@@ -103,11 +111,13 @@ export function knativeServiceOf(running: Running): Manifest {
     ...containerOf(template),
     env: template.env,
     ports: [{ name: protocol, containerPort: port }],
-    readinessProbe: probeOf(probes.readiness),
-    livenessProbe: probeOf(probes.liveness),
+    readinessProbe: probeOf(probes.readiness, undefined),
+    livenessProbe: probeOf(probes.liveness, undefined),
   };
   const pod = {
-    ...podOf(template, container),
+    ...podOf(template, containerOf(template)),
+    // Its probes have no port.
+    containers: [container],
     // Knative only accepts false.
     automountServiceAccountToken: serviceAccountName === '' ? false : undefined,
     containerConcurrency: spec.concurrency,
@@ -158,19 +168,23 @@ function labelsOf({ name, revision }: Running): Record<string, string> {
   return { [functionLabel]: name, [revisionLabel]: revision, 'app.kubernetes.io/managed-by': 'easegress' };
 }
 
-function containerOf(template: FunctionTemplate): Mapping {
-  const { image, imagePullPolicy, command, args, envFrom, resources, volumeMounts } = template;
+function containerOf(template: FunctionTemplate): Json<V1Container> {
+  const { image, imagePullPolicy, command, args, envFrom, volumeMounts } = template;
+  // The API server validates the parts that the template passes through.
+  const resources = template.resources as Json<V1Container['resources']>;
   const safe = { allowPrivilegeEscalation: false, seccompProfile: { type: 'RuntimeDefault' } };
   const securityContext = { ...safe, ...template.securityContext };
   return { name: 'function', image, imagePullPolicy, command, args, envFrom, resources, volumeMounts, securityContext };
 }
 
-function podOf({ imagePullSecrets, volumes, serviceAccountName }: FunctionTemplate, container: Mapping): Mapping {
+function podOf(template: FunctionTemplate, container: Json<V1Container>): Json<V1PodSpec> {
+  const { imagePullSecrets, serviceAccountName } = template;
+  const volumes = template.volumes as Json<V1PodSpec['volumes']>;
   const account = serviceAccountName === '' ? {} : { serviceAccountName };
   return { containers: [container], imagePullSecrets, volumes, enableServiceLinks: false, ...account };
 }
 
-function probeOf(probe: FunctionTemplate['probes']['readiness'], port?: number): Mapping | undefined {
+function probeOf<Port>(probe: FunctionTemplate['probes']['readiness'], port: Port) {
   if (probe === undefined) return undefined;
   const { path, ...times } = probe;
   return { httpGet: { path, port }, ...times };

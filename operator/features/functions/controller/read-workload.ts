@@ -1,6 +1,8 @@
 // What is kept of the Deployments, Services, autoscalers, Pods and Knative Services of functions: their owner, and a
 // short reason why they are not ready.
 
+import type { V1ObjectMeta, V1Deployment, V1DeploymentStatus, V1PodStatus } from '@kubernetes/client-node';
+import type { Json } from '#operator/kubernetes/json.ts';
 import { type Mapping, mappingOf, mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import type { ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
 import { functionLabel } from '../resources/revision.ts';
@@ -62,21 +64,20 @@ interface Health {
 
 export function readWorkload(kind: WorkloadKind, object: ApiObject): Workload {
   const { metadata } = object;
-  const labels = mappingOf(metadata['labels']);
-  const owner = mappingsIn(metadata['ownerReferences']).find((each) => each['kind'] === functionKind.kind);
+  const { labels = {}, annotations = {}, ownerReferences = [], ...rest }: Json<V1ObjectMeta> = metadata;
   return {
     kind,
     namespace: metadata.namespace ?? '',
     name: metadata.name,
-    uid: textOf(metadata['uid']),
+    uid: rest.uid ?? '',
     version: metadata.resourceVersion,
-    function: textOf(labels[functionLabel]),
-    revision: textOf(labels[revisionLabel]),
-    owner: textOf(owner?.['uid']),
-    hash: textOf(labels[hashLabel]),
-    annotations: Object.keys(mappingOf(metadata['annotations'])),
-    terminating: metadata['deletionTimestamp'] !== undefined,
-    scale: numberOf(mappingOf(object['spec'])['replicas']),
+    function: labels[functionLabel] ?? '',
+    revision: labels[revisionLabel] ?? '',
+    owner: ownerReferences.find((each) => each.kind === functionKind.kind)?.uid ?? '',
+    hash: labels[hashLabel] ?? '',
+    annotations: Object.keys(annotations),
+    terminating: rest.deletionTimestamp !== undefined,
+    scale: (object as Json<V1Deployment>).spec?.replicas ?? 0,
     replicas: 0,
     ready: 0,
     problem: null,
@@ -105,7 +106,7 @@ function mirroredOf(status: Mapping): Mapping {
 function healthOf(kind: WorkloadKind, status: Mapping, generation: unknown): Partial<Health> {
   if (kind === 'Pod') return { problem: podProblem(status) };
   if (kind === 'Deployment') {
-    const [replicas, ready] = [numberOf(status['replicas']), numberOf(status['readyReplicas'])];
+    const { replicas = 0, readyReplicas: ready = 0 }: Json<V1DeploymentStatus> = status;
     return { replicas, ready, problem: deploymentProblem(status) };
   }
   if (kind !== 'KnativeService' || status['observedGeneration'] !== generation) return {};
@@ -128,23 +129,20 @@ function deploymentProblem(status: Mapping): Problem | null {
 const pullReasons = new Set(['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName', 'ErrImageNeverPull']);
 
 /** The kubelet alternates between reasons while it retries. The messages here do not, so status is written once. */
-function podProblem(status: Mapping): Problem | null {
+function podProblem(status: Json<V1PodStatus>): Problem | null {
   const scheduled = conditionOf(status, 'PodScheduled');
   if (scheduled.reason === 'Unschedulable') return { reason: scheduled.reason, message: scheduled.message };
-  const container = mappingsIn(status['containerStatuses']).find((each) => each['name'] === 'function');
-  if (container === undefined || container['ready'] === true) return null;
-  const state = mappingOf(container['state']);
-  const waiting = mappingOf(state['waiting']);
-  const [reason, message] = [textOf(waiting['reason']), textOf(waiting['message'])];
+  const container = status.containerStatuses?.find((each) => each.name === 'function');
+  if (container === undefined || container.ready) return null;
+  const { image, state, lastState } = container;
+  const { reason = '', message = '' } = state?.waiting ?? {};
   if (pullReasons.has(reason)) {
-    const image = textOf(container['image']);
     return { reason: 'ImagePullFailed', message: `cannot pull ${image}; check \`image\` and \`imagePullSecrets\`` };
   }
   if (reason === 'CreateContainerConfigError') return { reason: 'ConfigMissing', message };
-  const ended = mappingOf(state['terminated'] ?? mappingOf(container['lastState'])['terminated']);
-  if (ended['exitCode'] === undefined)
-    return reason === 'CreateContainerError' ? { reason: 'CrashLoop', message } : null;
-  const how = `${numberOf(ended['exitCode'])} (${textOf(ended['reason'])})`;
+  const ended = state?.terminated ?? lastState?.terminated;
+  if (ended === undefined) return reason === 'CreateContainerError' ? { reason: 'CrashLoop', message } : null;
+  const how = `${ended.exitCode} (${ended.reason ?? ''})`;
   return { reason: 'CrashLoop', message: `the container exits with code ${how}; see its log` };
 }
 

@@ -1,6 +1,8 @@
 // The container and the volumes of an injected sidecar. It is a native sidecar: it starts before the application, which
 // waits for its startup probe, and it gets SIGTERM after the application has ended, so a Job can complete.
 
+import type { V1Container, V1EnvVar, V1ResourceRequirements, V1Volume } from '@kubernetes/client-node';
+import type { Json } from '#operator/kubernetes/json.ts';
 import { parseQuantity } from '#operator/resources/builtin/quantity.ts';
 import { sidecarTokenAudience } from '#proxy/common/contract/mesh-identity.ts';
 import { sidecarPorts } from '#proxy/common/contract/sidecar.ts';
@@ -21,7 +23,7 @@ export const sidecarVolumes = [
   },
   // It holds the private key, which must not reach the disk of the node.
   { name: state.name, emptyDir: { medium: 'Memory', sizeLimit: '64Mi' } },
-] as const;
+] as const satisfies Json<V1Volume[]>;
 
 export interface SidecarPlace {
   readonly namespace: string;
@@ -61,21 +63,21 @@ export function sidecarContainer(
       podField('POD_NAME', 'metadata.name'),
       ...(host === 'pod-ip' ? [podField('POD_IP', 'status.podIP')] : []),
       { name: caVariable, value: ca },
-      ...options.env,
+      ...(options.env as unknown as Json<V1EnvVar[]>),
     ],
     ports: (['incoming', 'outgoing', 'registry', 'admin'] as const).map((side) => ({
       name: `mesh-${side}`,
       containerPort: sidecarPorts[side],
       protocol: 'TCP',
     })),
-    resources: resourcesOf(injectionOptions, options),
+    resources: resourcesOf(injectionOptions, options) as Json<V1ResourceRequirements>,
     securityContext: options.securityContext,
     volumeMounts: [{ ...token, readOnly: true }, state],
     // A restart does not help a sidecar that waits for its operator or its ServiceMesh, so it gets an hour.
     startupProbe: { ...probe('/readyz'), periodSeconds: 1, failureThreshold: 3600 },
     readinessProbe: { ...probe('/readyz'), periodSeconds: 5, failureThreshold: 3 },
     livenessProbe: { ...probe('/healthz'), periodSeconds: 10, failureThreshold: 6 },
-  };
+  } satisfies Json<V1Container>;
 }
 
 function podField(name: string, fieldPath: string) {

@@ -1,0 +1,39 @@
+// The parts of a kubeconfig that @kubernetes/client-node handles for us. Loading it takes time and memory, so only
+// kubeconfig.ts imports this file, and only for a kubeconfig that needs it.
+
+import type { Agent, RequestOptions } from 'node:https';
+import { type Cluster, KubeConfig } from '@kubernetes/client-node';
+import { type Mapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
+import { ClusterError } from './cluster.ts';
+
+/** Returns a function for the current token of an `auth-provider`. */
+export function providerToken(provider: Mapping): () => Promise<string> {
+  const name = textOf(provider['name']);
+  // The library does not write the kubeconfig, so a refresh would use up the token that kubectl needs.
+  const { 'refresh-token': _, ...config } = mappingOf(provider['config']);
+  const kubeconfig = configOf({}, { name, config });
+  return async () => {
+    const options: RequestOptions = {};
+    // The error is dropped, because it may quote a credential from the output of the provider's command.
+    await kubeconfig.applyToHTTPSOptions(options).catch(() => undefined);
+    const token = textOf(mappingOf(options.headers)['Authorization']).slice('Bearer '.length);
+    if (token !== '' && token !== 'undefined') return token;
+    const remedy = 'run a kubectl command, which renews the token, or switch to the exec plugin of your provider';
+    throw new ClusterError(`the kubeconfig's auth-provider ${JSON.stringify(name)} has no valid token; ${remedy}`);
+  };
+}
+
+export async function socksAgent(proxy: string, tls: RequestOptions): Promise<Agent> {
+  const options = { ...tls };
+  // As in kubectl, the proxy resolves the name of the server.
+  await configOf({ proxyUrl: proxy.replace(/^socks5:/i, 'socks5h:') }).applyToHTTPSOptions(options);
+  // The library always sets an agent.
+  return options.agent as Agent;
+}
+
+function configOf(cluster: Partial<Cluster>, authProvider?: Mapping): KubeConfig {
+  const config = new KubeConfig();
+  const base = { name: 'cluster', server: 'https://unused', skipTLSVerify: false };
+  config.loadFromClusterAndUser({ ...base, ...cluster }, { name: 'user', authProvider });
+  return config;
+}
