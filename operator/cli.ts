@@ -233,10 +233,7 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   return 0;
 }
 
-/**
- * A flag without effect is rejected like an unknown flag. An environment variable is not, because it may be meant for
- * another command.
- */
+/** A flag without effect is rejected. An environment variable is not: it may be meant for another command. */
 async function remoteFlag(argv: readonly string[]): Promise<string | undefined> {
   const { flagOf } = await import('#proxy/common/process/flags.ts');
   const flags = remoteSettings.map(flagOf);
@@ -292,9 +289,7 @@ async function showHelp(argv: readonly string[]): Promise<number> {
   return 0;
 }
 
-/**
- * An error that the user can fix is printed as one line. Any other is an internal error and is printed with its stack.
- */
+/** An error that the user can fix is printed as one line, and an internal error with its stack. */
 async function faultOf(command: string, error: unknown): Promise<number> {
   const { SettingsError } = await import('#proxy/common/process/flags.ts');
   if (error instanceof SettingsError) return complain(`easegress ${command}: ${error.message}`, 2);

@@ -38,7 +38,6 @@ export interface Extension {
   readonly flags?: { readonly [group in FlagGroup]?: z.ZodRawShape };
   /** Finds flags of the operator that contradict each other. */
   readonly checkFlags?: (settings: Settings) => FlagFault | null;
-  /** Derives its options for reading and compiling from the flags. */
   readonly options?: (settings: Settings) => Partial<ReadOptions>;
   readonly compile?: CompileHooks;
   /** A status that only depends on objects and acks. Commands compute it too. */

@@ -4,11 +4,10 @@ import { logFaults } from '#proxy/common/process/faults.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { onShutdown, onReopen } from '#proxy/common/process/shutdown.ts';
 import { trimAfterStart } from '#proxy/common/process/trim.ts';
-import { type ProxyOptions, startProxyWith } from '#proxy/runtime/start-proxy.ts';
+import { type Proxy, type ProxyOptions, startProxyWith } from '#proxy/runtime/start-proxy.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
 import { keepHeapsSmall } from '#proxy/runtime/threads/engine-flags.ts';
 import { features } from './features/index.ts';
-import { type Proxy } from '#proxy/runtime/start-proxy.ts';
 
 export function startProxy(settings: ProxySettings, options: Partial<ProxyOptions> = {}): Promise<Proxy> {
   return startProxyWith(settings, { features, ...options });

@@ -4,8 +4,8 @@
 // bundled packages by their lockfile paths. `LICENSES.txt` contains their licenses, which must be distributed with the
 // code.
 //
-// The bundle is split into chunks, so that a process loads only the half that it runs, and loads fastify only when its
-// pages are requested. Whitespace is removed, because V8 keeps the source text in memory. Together these reduce an idle
+// The bundle is split into chunks, so that a process loads only the half that it runs, and loads fastify only for
+// the admin API or the webhook. Whitespace is removed, because V8 keeps the source text in memory. Together these reduce an idle
 // proxy with `--threads 0` from 96 to 78 MB. Names are not minified, so stack traces in logs stay readable.
 
 import { chmodSync, copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

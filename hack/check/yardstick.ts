@@ -24,16 +24,12 @@ const golden = tracked.filter((file) => file.startsWith('operator/compile/testda
 const kindAsText = new RegExp(`'(${filterKinds.join('|')})'`);
 /** This file contains the patterns that it searches for. */
 const others = all.filter(({ file }) => file !== 'hack/check/yardstick.ts');
-/** Adapters translate other dialects into filters, so they have to name kinds. */
-const adapters = [
-  'operator/dialects/ingress/nginx/annotations/',
-  'operator/dialects/ingress/compile/',
-  'operator/dialects/easegress/documents.ts',
-];
+/** Dialects, features and converters produce filters, so they have to name kinds. */
+const translators = ['operator/dialects/', 'operator/features/', 'operator/commands/'];
 /** These name the resilience policy `RateLimiter`, not the filter. */
 const policyFiles = ['operator/resources/pipeline/resilience.ts', 'operator/compile/upstreams/policies.ts'];
 const shared = product.filter(
-  ({ file }) => !['proxy/filters/', ...adapters, ...policyFiles].some((place) => file.startsWith(place)),
+  ({ file }) => !['proxy/filters/', ...translators, ...policyFiles].some((place) => file.startsWith(place)),
 );
 
 /** Questions that a test answers. This script only checks that the test exists. */
@@ -41,12 +37,12 @@ const shownByTests = [
   [
     '9 a rejection shows on the object',
     'test/integration/lifecycle/bad-objects.slow.test.ts',
-    'what the proxy refuses is told on the object',
+    'an edit that the proxy rejects is reported on the object',
   ],
   [
     '10 type and reason cannot be mixed',
     'operator/control/status/conditions.test.ts',
-    'a reason cannot stand where a type is meant',
+    'the types reject a reason in place of a condition type',
   ],
   [
     '11 a proxy runs without operator',
@@ -62,21 +58,21 @@ const shownByTests = [
   [
     '16 roles match what is used',
     'test/kubernetes/apiserver/rbac.slow.test.ts',
-    'is refused nothing with the rights that the chart gives it',
+    'is refused nothing with the permissions that the chart gives it',
   ],
   [
     '17 an unknown field is reported',
     'test/integration/lifecycle/bad-objects.slow.test.ts',
-    'an unknown field: a warning with its path and the nearest name',
+    'an unknown field gets a warning with its path',
   ],
-  ['26 its state can be inspected', 'operator/commands/commands.test.ts', 'prints the units of what can be compiled'],
+  ['26 its state can be inspected', 'operator/commands/commands.test.ts', 'prints the units that can be compiled'],
 ] as const;
 
 const perFilter = tracked.filter((file) => file.startsWith('proxy/filters/mock/')).length;
 row('1 files to add a filter', `${perFilter} in its folder + 2 lists + 1 sample = ${perFilter + 3} (at most 7)`);
 row('2 a kind named in shared code', list(places(shared, kindAsText)));
-const rooms = ['listeners', 'http1', 'http2', 'router', 'pipeline', 'upstream', 'runtime', 'filters'];
-for (const room of ['', 'operator/compile/', ...rooms.map((name) => `proxy/${name}/`)]) measureRoom(room);
+const folders = ['listeners', 'protocols', 'router', 'pipeline', 'upstream', 'runtime', 'filters'];
+for (const folder of ['', 'operator/compile/', ...folders.map((name) => `proxy/${name}/`)]) measureFolder(folder);
 row('function lines, median / p90 / max', functionLengths());
 row('4 comment share', `${percent(product.flatMap(({ lines }) => lines))} % (10 to 25)`);
 row('5 golden cases, lines', `${new Set(golden.map(({ file }) => path.dirname(file))).size}, ${count(golden)}`);
@@ -103,16 +99,16 @@ function shown(file: string, title: string): string {
   return there ? file : `MISSING: ${file}: ${title}`;
 }
 
-function measureRoom(room: string): void {
-  const sources = product.filter(({ file }) => file.startsWith(room));
+function measureFolder(folder: string): void {
+  const sources = product.filter(({ file }) => file.startsWith(folder));
   const lengths = sources.map(({ lines }) => lines.length).toSorted((a, b) => a - b);
   const at = (share: number): number => lengths[Math.min(lengths.length - 1, Math.floor(lengths.length * share))] ?? 0;
   const ratioOf = (of: readonly Source[]): string =>
-    (count(of.filter(({ file }) => file.startsWith(room))) / Math.max(1, count(sources))).toFixed(2);
-  const cases = golden.some(({ file }) => file.startsWith(room))
+    (count(of.filter(({ file }) => file.startsWith(folder))) / Math.max(1, count(sources))).toFixed(2);
+  const cases = golden.some(({ file }) => file.startsWith(folder))
     ? `, with golden cases ${ratioOf([...tests, ...golden])}`
     : '';
-  const name = room === '' ? 'all' : room;
+  const name = folder === '' ? 'all' : folder;
   row(
     '3 median / p90 / max',
     `${at(0.5)} / ${at(0.9)} / ${at(1)} of ${lengths.length} files, ${name} (at most 130 / 350 / 500)`,
@@ -166,7 +162,7 @@ function undocumented(): string[] {
 
 /** Rows of the two tables of fixtures. */
 function fixtures(): number {
-  const text = readFileSync(path.join(root, 'hack/check/guards/guards.test.ts'), 'utf8');
+  const text = readFileSync(path.join(root, 'hack/check/guards.test.ts'), 'utf8');
   return [...text.matchAll(/^ {2,4}\[\n? *'(?:proxy|operator|elsewhere)\//gm)].length;
 }
 

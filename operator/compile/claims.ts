@@ -17,7 +17,6 @@ import { hostAreaClaims, matchesOfServer } from './tenancy/areas.ts';
 
 export interface Claim {
   readonly kind: InputKind<Group<never> | null>;
-  /** Key of the group. */
   readonly key: string;
   /** Sort key in the group, unique per object. */
   readonly member: string;

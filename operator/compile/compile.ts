@@ -176,7 +176,6 @@ function applyClaim(graph: Graph, group: Group<unknown>, { kind, key, member, va
   graph.set(kind, key, group.size === 0 ? null : (group as Group<never>));
 }
 
-/** The parts of an object that compile uses. */
 type Content = Pick<RawObject, 'spec' | 'labels' | 'annotations' | 'createdAt' | 'imported' | 'refusedEdit'>;
 
 interface Known {

@@ -8,7 +8,6 @@ import type { Source } from './engine/emit.ts';
 import type { Hook, Reader } from './engine/graph.ts';
 import type { PortSettings, Place } from './engine/inputs.ts';
 
-/** The backend of a path. */
 export interface PathBackend {
   /** Null if the path answers 503. */
   readonly pipeline: string | null;

@@ -42,10 +42,7 @@ export function hasEndpoints(unit: AnyUnit): boolean {
   return unit.kind === 'endpoints' && unit.content.addresses.some(({ ready, terminating }) => ready || terminating);
 }
 
-/**
- * Null if the unit can be sent. Live units must fit into one message, others can be split. compile refuses rules and
- * pipelines that are too large, so they do not get here.
- */
+/** Null if the unit can be sent. Live units must fit into one message. Compile has refused others too large. */
 export function unsendable({ unit, bytes }: CompiledUnit): Diagnostic | null {
   const maxBytes = unitKinds[unit.kind].live ? maxUnitBytes : maxLargeUnitBytes;
   if (bytes <= maxBytes) return null;

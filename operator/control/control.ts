@@ -63,7 +63,6 @@ export interface ControlOptions {
   readonly extend: (core: ControlCore) => Promise<readonly ControlPart[]>;
   /** Absent = no status is written. */
   readonly writing?: StatusWriting;
-  /** Called with the host claims that a compile has changed. */
   readonly onHostClaims?: (claims: NonNullable<CompileDelta['hostClaims']>) => void;
   /** Aborts a start that is waiting for its source. */
   readonly signal?: AbortSignal;

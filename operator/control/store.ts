@@ -3,6 +3,7 @@
 // interprets the objects. Objects are frozen on entry, so a view needs no copy and no stage can change another's input.
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { deepFreeze } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
@@ -19,10 +20,7 @@ export interface Store {
   readonly synced: boolean;
   /** Applies a batch and returns whether anything changed. Listeners are called once, afterwards. */
   apply(events: readonly ObjectEvent[]): boolean;
-  /**
-   * Changes since the last call, one per object, ordered by key. An object that was created and deleted in between
-   * yields a delete.
-   */
+  /** One change per object since the last call, by key. An object created and deleted since yields a delete. */
   takeChanges(): readonly ObjectChange[];
   get(key: string): RawObject | undefined;
   /** Everything, or one kind, ordered by key. Frozen. */
@@ -130,7 +128,7 @@ class ObjectStore implements Store {
     const key = keyOf(object);
     const known = this.objects.get(key);
     // Store it even if nothing relevant changed, because messages need the latest location in the file.
-    this.objects.set(key, freeze(object));
+    this.objects.set(key, deepFreeze(object));
     if (this.terminating.has(object.namespace)) return false;
     if (known !== undefined && sameValue(meaning(known), meaning(object))) return false;
     this.changed.add(key);
@@ -158,7 +156,7 @@ class ObjectStore implements Store {
     const known = this.places.get(place) ?? [];
     if (sameValue(known, diagnostics)) return false;
     if (diagnostics.length === 0) this.places.delete(place);
-    else this.places.set(place, freeze([...diagnostics]));
+    else this.places.set(place, deepFreeze([...diagnostics]));
     return true;
   }
 }
@@ -167,12 +165,4 @@ class ObjectStore implements Store {
 function meaning(object: RawObject): readonly unknown[] {
   const { createdAt, generation, labels, annotations, spec, imported, refusedEdit = null } = object;
   return [createdAt, generation, imported, labels, annotations, spec, refusedEdit];
-}
-
-function freeze<T>(value: T): T {
-  if (typeof value === 'object' && value !== null && !Object.isFrozen(value)) {
-    Object.freeze(value);
-    for (const member of Object.values(value)) freeze(member);
-  }
-  return value;
 }

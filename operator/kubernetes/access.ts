@@ -140,7 +140,6 @@ const coreRules: readonly AccessRule[] = [
   },
 ];
 
-/** The permission to read a kind. */
 export function readerOf({ group, plural, scope, fetch, optional, feature }: ResourceKind): AccessRule {
   return {
     scope: scope === 'Cluster' ? 'cluster' : 'watched',

@@ -2,23 +2,17 @@
 // competing replicas succeeds. The caller decides what to write and when.
 
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
-import type { Clock } from '#proxy/common/process/clock.ts';
-import type { Log } from '#proxy/common/process/log.ts';
-import { ApiError, type ApiClient } from './client/client.ts';
+import { isBefore } from '#proxy/common/primitives/resource-versions.ts';
+import { ApiError } from './client/client.ts';
+import type { ApiDeps } from './client/deps.ts';
 import { ListWatch } from './watch/list-watch.ts';
-import { isBefore } from './watch/versions.ts';
 import type { ApiObject } from './watch/watch-lines.ts';
 
-export interface OwnObjectOptions {
-  readonly client: ApiClient;
+export interface OwnObjectOptions extends ApiDeps {
   readonly kind: 'Secret' | 'ConfigMap';
   readonly namespace: string;
   readonly name: string;
-  /** The type of a Secret. */
   readonly type?: string;
-  readonly clock: Clock;
-  readonly random: () => number;
-  readonly log: Log;
 }
 
 /** The complete content. Anything added by others is removed. */
@@ -118,10 +112,7 @@ export class OwnObject implements Disposable {
     return () => void this.listeners.delete(listener);
   }
 
-  /**
-   * Writes the content if the object is unchanged since it was last seen. Returns false on a conflict; the watch then
-   * delivers the other writer's version.
-   */
+  /** Returns false if the object has changed since it was seen. The watch then delivers the other version. */
   async write({ annotations, data: texts }: OwnContent): Promise<boolean> {
     const { client, kind, name } = this.options;
     const { current } = this;

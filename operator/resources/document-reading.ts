@@ -1,5 +1,3 @@
-// The result of reading one document of a file.
-
 import type { DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
 import type { FieldPath } from './validation/finding.ts';
 import type { RawObject } from './object.ts';

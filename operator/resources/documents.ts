@@ -40,7 +40,6 @@ export function kindOfDocument(document: Mapping, kinds: Kinds): ResourceKind | 
   return known !== undefined && isSelected(known, document) ? known : undefined;
 }
 
-/** The kinds that users write. */
 export function statedKinds(kinds: Kinds): string[] {
   return [...new Set(kinds.all.flatMap(({ kind, apiKind, label }) => (label === undefined ? [apiKind ?? kind] : [])))];
 }
@@ -64,10 +63,7 @@ function hasKind(value: unknown): boolean {
   return isMapping(value) && typeof value['kind'] === 'string';
 }
 
-/**
- * The items of a `List`, or of a typed list such as `IngressList`, whose entries may omit their kind. Null if the
- * document is not a list.
- */
+/** The items of a `List`, or of a typed list, whose entries may omit their kind. Null for other documents. */
 function itemsOf(kind: string, { apiVersion, items }: Mapping): readonly unknown[] | null {
   if (!kind.endsWith('List') || !(Array.isArray(items) || items === null)) return null;
   const entryKind = kind.slice(0, -'List'.length);

@@ -1,5 +1,3 @@
-// Which kinds are read from a cluster, and in which namespaces.
-
 import { configMapKind } from './builtin/config-map.ts';
 import type { ReadOptions, ResourceKind } from './kind.ts';
 

@@ -25,9 +25,7 @@ export interface ResourceKind {
   readonly scope?: 'Cluster';
   /** Whether RawObject.spec holds the fields below `spec`, or the whole object without metadata. */
   readonly body: 'spec' | 'whole';
-  /**
-   * Set if the operator also works without the kind or the permission to read it. Describes what is then unavailable.
-   */
+  /** Set if the operator also works without access to the kind. Says what is then unavailable. */
   readonly optional?: string;
   /** Only watch metadata. With `referenced`, objects that others refer to are fetched completely. */
   readonly fetch?: 'referenced' | 'metadata';
@@ -43,10 +41,7 @@ export interface ResourceKind {
   readonly status?: 'conditions' | 'classes' | 'custom';
   /** Fields of the status besides `conditions`. Such a kind lists all of its `columns` itself. */
   readonly statusSchema?: z.ZodObject;
-  /**
-   * Unlike the Filter CRD, this kind's CRD does not list the fields of filters. Compile and the webhook still check
-   * them.
-   */
+  /** The kind's CRD does not list the fields of filters. Compile and the webhook still check them. */
   readonly filterFields?: 'open';
   /** The feature of the chart that grants the permission to read it. Absent = always granted. */
   readonly feature?: string;
@@ -89,7 +84,6 @@ export interface SharedKind {
   isOurs(object: Pick<RawObject, 'spec' | 'annotations'>, find: FindObject, options: ReadOptions): boolean;
   /** The objects without which this one would not be compiled. */
   context(object: RawObject, find: FindObject): readonly RawObject[];
-  /** Adapts the text of a warning to the object. */
   warning(text: string, object: RawObject, options: ReadOptions): string;
 }
 
@@ -99,6 +93,16 @@ export type FindObject = (key: string) => RawObject | undefined;
 export interface KindExplanation {
   /** The hosts that an object states. Entries that are not strings are ignored. */
   readonly hosts?: (spec: Mapping) => readonly unknown[];
+  /** Its paths share a host with those of other objects. */
+  readonly sharesHosts?: true;
+  /** Other objects can send requests to it. */
+  readonly isBackend?: true;
+  /** Whether the field at `spec.<list>[index]`, or its path number `path`, cannot concern the selected route. */
+  readonly isOfOtherRoute?: (
+    spec: Mapping,
+    field: { readonly list: string; readonly index: number; readonly path: number | undefined },
+    route: { readonly host: string; isOtherPath(written: string): boolean },
+  ) => boolean;
   /** Why an object is left to another gateway. The result is null if it is ours, or if a finding gives the reason. */
   readonly whyNotOurs?: (all: readonly RawObject[], options: ReadOptions) => (object: RawObject) => string | null;
   /** The ports that clients use, by the port on the proxies, where the two differ. */
@@ -118,7 +122,6 @@ export interface ReadOptions {
   readonly configMaps?: boolean;
 }
 
-/** The table of kinds. */
 export interface Kinds {
   readonly all: readonly ResourceKind[];
   readonly documentReaders: readonly DocumentReader[];

@@ -35,7 +35,6 @@ export function referenceKey(kind: 'Secret' | 'ConfigMap', name: unknown, namesp
   return [`${kind}/${typeof namespace === 'string' && namespace !== '' ? namespace : usual}/${name}`];
 }
 
-/** The Secrets in `spec.certificateRefs`. */
 export function certificateReferences({ spec, namespace }: RawObject): string[] {
   return entries(spec['certificateRefs']).flatMap((ref) =>
     referenceKey('Secret', ref['name'], ref['namespace'], namespace),

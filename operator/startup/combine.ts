@@ -30,7 +30,6 @@ export function flagFieldsOf(list: readonly Extension[], ...groups: readonly Fla
   );
 }
 
-/** The running parts of the extensions. */
 export class RunningExtensions {
   private readonly list: readonly Extension[];
   private readonly context: Omit<StartContext, keyof ControlCore>;

@@ -1,5 +1,3 @@
-// The dependencies that the composition root passes to the parts of the operator.
-
 import type { Admin } from '#proxy/common/process/admin.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';

@@ -2,34 +2,24 @@
 // operator's CA and, in a cluster, the webhook configuration that must trust that CA. Called by the composition root.
 
 import { systemClock } from '#proxy/common/process/clock.ts';
-import type { Log } from '#proxy/common/process/log.ts';
-import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import { registerAdmissionMetrics } from '#operator/control/admission/admission-metrics.ts';
 import { keepCaBundle } from '#operator/control/admission/ca-bundle.ts';
 import { validateAdmission } from '#operator/control/admission/validate.ts';
 import { startWebhook, type Webhook, type WebhookOptions } from '#operator/control/admission/server.ts';
 import type { Compiler } from '#operator/compile/compile.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
-import type { ApiClient } from '#operator/kubernetes/client/client.ts';
-import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
 import type { Authority } from '#operator/fleet/identity/authority.ts';
 import type { RawObject } from '#operator/resources/object.ts';
+import type { OperatorDeps } from './deps.ts';
 import type { OperatorSettings } from './settings/settings.ts';
 import type { Store } from '#operator/control/store.ts';
 
-export interface AdmissionDeps {
+export interface AdmissionDeps extends Pick<OperatorDeps, 'client' | 'leadership' | 'metrics' | 'log' | 'run'> {
   readonly store: Store;
   readonly compiling: CompilerOptions;
   readonly compiled: Pick<Compiler, 'lostHosts' | 'preview'>;
   readonly authority: Authority;
   readonly webhook: Pick<WebhookOptions, 'inject'>;
-  /** Null when objects come from files. */
-  readonly client: ApiClient | null;
-  readonly leadership: Leadership;
-  readonly metrics: Metrics;
-  readonly log: Log;
-  /** Disposes of everything opened here. */
-  readonly run: AsyncDisposableStack;
 }
 
 /** Resolves once the webhook is listening, or with null if no address is configured. */
@@ -56,9 +46,8 @@ export async function openAdmission(settings: OperatorSettings, deps: AdmissionD
       log,
     }),
   );
-  const random = (): number => Math.random();
   const certificate = (): string => authority.certificate;
-  const kept = { name, certificate, proof, leadership, clock: systemClock, random, log };
+  const kept = { name, certificate, proof, leadership, clock: systemClock, random: Math.random, log };
   const configurations =
     deps.webhook.inject === undefined ? (['validating'] as const) : (['validating', 'mutating'] as const);
   const bundles =

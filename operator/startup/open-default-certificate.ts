@@ -2,23 +2,17 @@
 // and on each change, as an object whose name cannot occur in a cluster. Called by the composition root.
 
 import { selfMadeCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
-import type { Log } from '#proxy/common/process/log.ts';
 import { selfMadeSecret } from '#operator/compile/listeners/fleet.ts';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import { openDefaultCertificate } from '#operator/kubernetes/default-certificate.ts';
-import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import type { RawObject } from '#operator/resources/object.ts';
+import type { OperatorDeps } from './deps.ts';
 import type { OperatorSettings } from './settings/settings.ts';
 import type { ObjectEvent, ObjectSource } from '#operator/control/sources/object-event.ts';
 
-export interface DefaultCertificateDeps {
+export interface DefaultCertificateDeps extends Pick<OperatorDeps, 'leadership' | 'log' | 'run' | 'signal'> {
   readonly client: ApiClient;
-  readonly leadership: Leadership;
-  readonly log: Log;
-  /** Disposes of everything opened here. */
-  readonly run: AsyncDisposableStack;
-  readonly signal?: AbortSignal;
 }
 
 type Pair = { readonly certificate: string; readonly key: string };
@@ -32,10 +26,9 @@ export async function withDefaultCertificate(
   // Outside a cluster there is no namespace to keep it in.
   if (namespace === '')
     return joined(source, { pair: selfMadeCertificate(Date.now()), onChange: () => () => undefined });
-  const random = (): number => Math.random();
   const wallClock = (): number => deps.client.serverClock.now();
   const kept = deps.run.use(
-    await openDefaultCertificate({ ...deps, release, namespace, wallClock, clock: systemClock, random }),
+    await openDefaultCertificate({ ...deps, release, namespace, wallClock, clock: systemClock, random: Math.random }),
   );
   return joined(source, kept);
 }

@@ -4,11 +4,9 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { systemClock } from '#proxy/common/process/clock.ts';
-import type { Log } from '#proxy/common/process/log.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import { anyService } from '#proxy/common/contract/sidecar.ts';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
-import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
 import { openAuthority } from '#operator/fleet/identity/authority.ts';
 import { openClusterIdentity } from '#operator/fleet/identity/cluster-identity.ts';
 import { registerIdentityMetrics } from '#operator/fleet/identity/identity-metrics.ts';
@@ -16,17 +14,10 @@ import type { Identity } from '#operator/fleet/identity/identity.ts';
 import { tokenFileVerifier } from '#operator/fleet/identity/token-file.ts';
 import type { PushServer } from '#operator/fleet/publish/server.ts';
 import type { Sessions } from '#operator/fleet/publish/sessions/sessions.ts';
+import type { OperatorDeps } from './deps.ts';
 import type { OperatorSettings } from './settings/settings.ts';
 
-export interface IdentityDeps {
-  /** Null when objects come from files. */
-  readonly client: ApiClient | null;
-  readonly leadership: Leadership;
-  readonly log: Log;
-  /** Disposes of everything opened here. */
-  readonly run: AsyncDisposableStack;
-  readonly signal?: AbortSignal;
-}
+export type IdentityDeps = Pick<OperatorDeps, 'client' | 'leadership' | 'log' | 'run' | 'signal'>;
 
 export async function openIdentity(settings: OperatorSettings, deps: IdentityDeps): Promise<Identity> {
   const { podAddress, listen } = settings;
@@ -75,7 +66,7 @@ async function ofCluster(
       namespaced: settings.namespace.length > 0,
       leadership,
       clock: systemClock,
-      random: () => Math.random(),
+      random: Math.random,
       log,
       ...(signal === undefined ? {} : { signal }),
     }),

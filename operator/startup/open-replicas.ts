@@ -56,7 +56,7 @@ export function joinReplicas(settings: OperatorSettings, client: ApiClient | nul
         podHasEnded(client, { namespace, name, uid: readHolder(holder)?.uid ?? '' }, signal),
       clock: systemClock,
       wallClock: () => Date.now(),
-      random: () => Math.random(),
+      random: Math.random,
       log,
     }),
   );
@@ -73,10 +73,7 @@ interface PeersDeps extends Deps {
   readonly admin: Admin;
 }
 
-/**
- * Whether this replica leaves its proxies to the others. A single replica never does, because a stale replica is better
- * than none.
- */
+/** Whether this replica leaves its proxies to the others. A single one never does: stale is better than none. */
 export function openYielding(
   { elected }: Replica,
   stalled: () => boolean,
@@ -111,7 +108,7 @@ export function openPeers(settings: OperatorSettings, deps: PeersDeps): OpenPeer
     liveReplicas: () => readyAddresses(client, service),
     readyReplicas: () => readyReplicas(client, service),
     clock: systemClock,
-    random: () => Math.random(),
+    random: Math.random,
     log,
   };
   const peers = run.use(startPeers(options));

@@ -55,7 +55,7 @@ export async function openClient(
   const cluster = await openCluster(kubeconfig, env, () => Date.now(), context);
   log.info({ server: cluster.server, namespaces: namespace }, 'reading objects from the Kubernetes API');
   const client = run.use(createApiClient(cluster));
-  run.use(keepReach({ client, clock: systemClock, random: () => Math.random(), log }));
+  run.use(keepReach({ client, clock: systemClock, random: Math.random, log }));
   return client;
 }
 
@@ -66,7 +66,7 @@ export function clusterSource(compiling: CompilerOptions, client: ApiClient, log
     reading: compiling,
     secrets,
     clock: systemClock,
-    random: () => Math.random(),
+    random: Math.random,
     log,
   });
 }

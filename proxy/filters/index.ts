@@ -56,7 +56,6 @@ export const filterMetrics: ReadonlyMap<string, FilterMetrics> = new Map([['Func
 
 const loaded = new Map<string, FilterDefinition>();
 
-/** The kinds that this thread has loaded. */
 export const loadedFilters: ReadonlyMap<string, FilterDefinition> = loaded;
 
 /** Adds kinds to `loadedFilters`, and skips unknown ones. Returns the errors of those that could not be loaded. */

@@ -56,7 +56,6 @@ export class AddressSlots {
     return this.max > 0;
   }
 
-  /** Number of connections of the client. */
   count(address: string): number {
     return this.least(this.cellsOf(address));
   }

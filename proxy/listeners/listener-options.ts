@@ -1,5 +1,3 @@
-// What a listener needs from the thread that opens it.
-
 import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { ExchangeHandler, Peer } from '#proxy/protocols/exchange/exchange.ts';
@@ -36,9 +34,7 @@ export interface ListenerOptions {
   readonly trustedPeers?: CidrSet;
   /** Connections per client address on all ports. */
   readonly addressSlots?: AddressSlots;
-  /** Connections of all clients on all ports. */
   readonly clients?: ClientSlots;
-  /** Metrics of this thread (stats.ts). */
   readonly stats?: Int32Array;
   /** The thread was out of memory for clients and closed a connection with a slow request head. */
   readonly onHeadDropped?: () => void;

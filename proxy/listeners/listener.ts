@@ -42,15 +42,9 @@ export interface Listener {
   update(content: ListenerContent): void;
   /** Connections whose host now has other TLS settings close after their current requests. */
   hostsChanged(): void;
-  /**
-   * Called when the unit is removed. Responds with 404 and closes connections for `graceMs`, then stops accepting.
-   * Running requests continue.
-   */
+  /** For a removed unit: answers 404 and closes for `graceMs`, then stops accepting. Running requests go on. */
   retire(graceMs: number): Promise<void>;
-  /**
-   * Shuts down: accepts connections for `graceMs`, then closes each after its next response, and all of them at
-   * `deadlineMs`.
-   */
+  /** Accepts connections for `graceMs`, then closes each after its next response, and all at `deadlineMs`. */
   drain(graceMs: number, deadlineMs: number): Promise<Cut>;
   close(): Promise<void>;
 }
@@ -69,9 +63,7 @@ const unlimitedSlots = new AddressSlots(0);
 const anyClients = new ClientSlots(0);
 /** Write timeout while the thread is over its memory budget. */
 const hurriedWriteMs = 5_000;
-/**
- * Tunnels are asked to close when a quarter of the drain time is left, and at most this many milliseconds before its end.
- */
+/** Tunnels are asked to close when a quarter of the drain time is left, or this much if that is less. */
 const maxDisconnectMs = 5_000;
 /** Shorter than the timeout for request heads, which may be typed by hand. */
 export const maxHandshakeMs = 10_000;

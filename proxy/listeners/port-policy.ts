@@ -1,5 +1,3 @@
-// Converts the content of a listener unit to the policy and limits of its connections.
-
 import type { ListenerContent, PortLimits } from '#proxy/common/contract/units/units.ts';
 import { type ConnectionLimits, requestHeadLimits } from '#proxy/protocols/http/limits.ts';
 

@@ -41,10 +41,7 @@ export function sumOf(words: Int32Array, index: number): number {
   return sum;
 }
 
-/**
- * Concurrent requests of a port. Each thread counts its own request before it checks the sum, so that concurrent threads
- * cannot exceed the limit together.
- */
+/** Each thread counts its request before it checks the sum, so that threads cannot exceed the limit together. */
 export class RequestCount {
   private readonly words: Int32Array;
   private readonly own: Int32Array;

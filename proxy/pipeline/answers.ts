@@ -1,14 +1,9 @@
-// Responses that a filter generates in place of a server.
-
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { FilterScope, RequestContext } from './filter.ts';
 
-/**
- * Replaces the response of the active namespace. The listener sets the length. The response takes ownership of
- * `headers`.
- */
+/** Replaces the active namespace's response, which takes ownership of `headers`. The listener sets the length. */
 export function answerWith(
   ctx: RequestContext,
   status: number,

@@ -14,11 +14,8 @@ export interface Arrival {
 }
 
 export interface PipelineTraits {
-  /** The unit's hash. */
   readonly hash: string;
-  /** One of its filters has a cache. */
   readonly caches: boolean;
-  /** One of its filters identifies clients. */
   readonly identifies: boolean;
 }
 

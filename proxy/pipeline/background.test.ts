@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { pipelineText, scriptedFilter, TestDeps } from '#test/support/harness/pipeline-deps.ts';
+import { buildPipeline, pipelineText, scriptedFilter, TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import type { Background } from './background.ts';
 import type { FilterDefinition } from './filter.ts';
-import { buildPipeline, type PipelineInstance } from './pipeline.ts';
+import { type PipelineInstance } from './pipeline.ts';
 
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 

@@ -10,7 +10,6 @@ import { RareWarning, type Warn } from './rare-warning.ts';
 export interface Background<T> {
   /** Null until the first successful fetch. */
   readonly value: T | null;
-  /** The last fetch has failed. */
   readonly isFailing: boolean;
   /** Fetches again, unless that was done within the last 10 s. Resolves when the fetch ends, whatever its outcome. */
   renew(): Promise<void>;

@@ -43,11 +43,9 @@ export interface RunningFlow {
   readonly data: Readonly<Record<string, unknown>>;
   /** The node that the context waits for has ended. */
   resume(ctx: Context, result: string): void;
-  /** The filter of that node failed. */
   fail(ctx: Context, thrown: unknown): void;
 }
 
-/** The parts of the exchange that a context needs. */
 export type ContextOrigin = Pick<Exchange, 'peer' | 'startedAt' | 'inform'>;
 
 /** Limits on a request's log tags: their number, and the characters in each. */
@@ -80,9 +78,7 @@ export class Context implements RequestContext {
   /** Set by the request path. */
   waited = 0;
   cacheOffer: RequestContext['cacheOffer'] = null;
-  /**
-   * Nodes that follow the running flow: those after a branch, or in the pipeline that runs after the route's pipeline.
-   */
+  /** Nodes that follow the running flow: after a branch, or in the pipeline after the route's own. */
   laterReaders: readonly Reader[] = noReaders;
   /** Set by the request path. */
   trace: RequestTrace | null = null;
@@ -106,7 +102,6 @@ export class Context implements RequestContext {
   private hooks: ((response: PipelineResponse) => void)[] | null = null;
   /** Shared with all branches. */
   private doneHooks: (() => void)[] | null = null;
-  /** Bodies buffered by keepBody(). */
   private keptBodies: RepeatableBody[] | null = null;
   private dataFields: Record<string, unknown> | null = null;
   private closed = false;
@@ -153,9 +148,7 @@ export class Context implements RequestContext {
     return this.namedRequests?.get(this.namespace) ?? null;
   }
 
-  /**
-   * The client's request stays alive until the exchange ends. A request that a filter created has its body cancelled.
-   */
+  /** The client's request lives until the exchange ends. A filter's own request has its body cancelled. */
   setRequest(request: PipelineRequest): void {
     if (this.namespace === defaultNamespace) {
       this.defaultRequest = request;
@@ -319,10 +312,7 @@ export class Context implements RequestContext {
     if (this.dataFields !== null) this.dataFields['PIPELINE'] = flow.data;
   }
 
-  /**
-   * Called when the request cannot continue because the client disconnected or sent too much. Ends the running flow, if
-   * any.
-   */
+  /** Ends the running flow, if any, because the client has disconnected or sent too much. */
   abort(cause: ProxyError): void {
     if (this.aborted !== null || this.closed) return;
     this.aborted = cause;

@@ -7,7 +7,6 @@ import type { Warn } from './rare-warning.ts';
 export interface ThreadDeps {
   /** Zero-based. A thread that replaces a crashed thread takes over its index. */
   readonly index: number;
-  /** Number of data threads in this proxy. */
   readonly count: number;
   /** See FilterScope. */
   readonly now: () => number;

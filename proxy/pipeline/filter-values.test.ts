@@ -3,9 +3,8 @@ import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { pipelineText, TestDeps } from '#test/support/harness/pipeline-deps.ts';
+import { buildPipeline, pipelineText, TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { defineFilter, type FilterDefinition, type FilterScope } from './filter.ts';
-import { buildPipeline } from './pipeline.ts';
 
 const spec = z.strictObject({ word: sourced(text('A word.').meta({ secret: true })) });
 const schema = defineFilterSchema({
@@ -16,7 +15,6 @@ const schema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
 });
 
 const word = { valueFrom: { secretKeyRef: { name: 'keys', key: 'word' } } };

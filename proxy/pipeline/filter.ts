@@ -54,10 +54,7 @@ export interface UpstreamNote {
   readonly error: ProxyErrorCode | null;
 }
 
-/**
- * A one-time token for ending a node later. Once it is used or the client has left, its methods do nothing, so a filter
- * need not check whether the request is still waiting.
- */
+/** A token for ending a node later. Its methods do nothing once it is used or the client has left. */
 export interface Deferred {
   complete(result: string): void;
   /** As if handle() had thrown: the client gets 500. */
@@ -106,9 +103,7 @@ export interface RequestContext {
   readonly realIp: string;
   /** The ID in the access log and in upstream requests; `` if requests have no IDs. */
   readonly requestId: string;
-  /**
-   * Path and query as the client sent them, regardless of later changes to `request.target` by the route or filters.
-   */
+  /** Path and query as the client sent them, before the route or filters changed `request.target`. */
   readonly sentTarget: string;
   /** The authority as the client sent it, regardless of later changes to `request.authority`. */
   readonly sentAuthority: string;
@@ -129,7 +124,6 @@ export interface RequestContext {
   readonly trace: RequestTrace | null;
   /** Null while the client is connected. */
   readonly aborted: ProxyError | null;
-  /** Adds a tag to the access log line. */
   addTag(text: string): void;
   /** Records a finished upstream call. Not used for calls that the client aborted. */
   noteUpstream(note: UpstreamNote, span?: AttemptSpan): void;
@@ -137,10 +131,7 @@ export interface RequestContext {
   fail(error: ProxyError | null): void;
   /** What was last passed to fail(). */
   readonly failure: ProxyError | null;
-  /**
-   * Runs once, in reverse order of registration, before the head goes to the client. Also runs for responses that the
-   * gateway generates.
-   */
+  /** Runs once, in reverse order of registration, before any head goes to the client, even our own. */
   onResponse(fn: (response: PipelineResponse) => void): void;
   /** Runs once when the response or tunnel has ended, or the client has left. `fn` must not throw. */
   onDone(fn: () => void): void;
@@ -149,10 +140,7 @@ export interface RequestContext {
    * returns the same token and replaces the listener, if one is passed.
    */
   defer(listener?: AbortListener): Deferred;
-  /**
-   * Call it before sending `request` to an upstream. The body can then be sent more than once if it is small, until the
-   * pipeline has finished.
-   */
+  /** Call before sending `request`. A small body can then be sent again until the pipeline has finished. */
   keepBody(request: PipelineRequest): void;
   /** Forwards an upstream's interim response to the client. */
   inform(status: number, headers: HeaderList): void;
@@ -196,9 +184,7 @@ export interface FilterScope {
   readonly fileRoots: readonly string[] | null;
   /** True in a cluster, where pipelines may be written by people other than the owner of the process. */
   readonly isShared: boolean;
-  /**
-   * Sends each request to the server that its authority names, and opens tunnels for CONNECT. Only while `create` runs.
-   */
+  /** Sends each request to the server in its authority, and tunnels CONNECT. Only while `create` runs. */
   forwarder(settings: ForwarderSettings): Forwarder;
   /**
    * `what` is the URL of a server that the filter depends on. The returned function logs why it is unusable, at most
@@ -258,9 +244,7 @@ export interface FilterInstance extends HasStates {
   readonly connects?: true;
   /** It caches responses, and needs `ctx.arrival`. */
   readonly caches?: boolean;
-  /**
-   * It `answers` CORS preflights or `edits` their response. No other filter runs if the route does not match OPTIONS.
-   */
+  /** It `answers` CORS preflights or `edits` their response. No other filter runs if OPTIONS has no route. */
   readonly preflights?: 'answers' | 'edits';
   /** Milliseconds that it allows for the whole request, including `ctx.waited`; 0 = no limit. */
   readonly requestTimeout?: number;
@@ -268,10 +252,7 @@ export interface FilterInstance extends HasStates {
 
 export interface FilterDefinition<S extends z.ZodObject = z.ZodObject> {
   readonly schema: FilterSchema<S>;
-  /**
-   * Prepares everything that depends on the spec. A promise delays the whole change by up to 10 s, so it may wait for a
-   * computation but never for the network.
-   */
+  /** Prepares all that depends on the spec. A promise delays the change by up to 10 s: never await the network. */
   create(spec: z.infer<S>, scope: FilterScope): FilterInstance | Promise<FilterInstance>;
 }
 

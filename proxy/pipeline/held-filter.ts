@@ -15,7 +15,6 @@ export interface HeldFilterParts {
   /** Canonical text of the spec. */
   readonly spec: string;
   readonly upstreams: UpstreamsByPath;
-  /** The filter's background fetches. */
   readonly backgrounds: Backgrounds | null;
 }
 

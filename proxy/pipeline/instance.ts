@@ -29,9 +29,7 @@ export interface FlowNode {
   readonly filter: FilterInstance | null;
   /** Result → index of a later node, or `endOfFlow`; null when nothing is mapped. */
   readonly jumps: ReadonlyMap<string, number> | null;
-  /**
-   * Later nodes that may read the response to its request. Absent if the request is not changed for them at this node.
-   */
+  /** Later nodes that may read the response. Absent if this node does not change the request for them. */
   readonly readers?: readonly Reader[] | undefined;
   readonly schema?: Pick<FilterSchema, 'role' | 'decorates' | 'results'> | undefined;
 }
@@ -209,10 +207,7 @@ export class PipelineInstance implements RunningFlow {
     ctx.steps.push(step);
   }
 
-  /**
-   * Handles a filter that threw or rejected: the client gets 500 (or 400 or 414), the flow ends, and the connection
-   * stays open.
-   */
+  /** After a filter throws, the client gets 500 (or 400 or 414), the flow ends, and the connection stays. */
   fail(ctx: Context, thrown: unknown): void {
     const node = this.nodes[ctx.node] as FlowNode;
     // The first two errors are caused by the request's path.

@@ -1,13 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { BodyProbe } from '#test/support/harness/body-probe.ts';
 import {
-  type PipelineText,
-  type Script,
-  TestDeps,
+  buildPipeline,
   nodesOf,
+  type PipelineText,
   pipelineText,
+  type Script,
   scriptedFilter,
   testContext,
+  TestDeps,
   testRequest,
 } from '#test/support/harness/pipeline-deps.ts';
 import { BufferBody, readWhole } from '#proxy/protocols/exchange/body.ts';
@@ -16,7 +17,6 @@ import type { Body } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { FlowEnd } from './context.ts';
 import type { Deferred, PipelineRequest, RequestContext } from './filter.ts';
-import { buildPipeline } from './pipeline.ts';
 
 type Nodes = NonNullable<PipelineText['flow']>;
 type Branches = readonly (readonly (string | readonly [filter: string, jumpIf: Record<string, string>])[])[];

@@ -2,16 +2,17 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import {
+  buildPipeline,
   type Life,
   type PipelineText,
-  TestDeps,
   pipelineText,
   scriptedFilter,
   testContext,
+  TestDeps,
 } from '#test/support/harness/pipeline-deps.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import type { FilterDefinition, FilterScope } from './filter.ts';
-import { PipelineBuildError, type PipelineInstance, buildPipeline } from './pipeline.ts';
+import { PipelineBuildError, type PipelineInstance } from './pipeline.ts';
 
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;

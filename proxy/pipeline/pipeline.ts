@@ -3,6 +3,7 @@
 // A throw rejects this unit and does not affect running pipelines.
 
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
+import { deepFreeze } from '#proxy/common/primitives/mapping.ts';
 import { PipelineBuildError } from './build/build-error.ts';
 import { buildFilter, type PipelineDeps } from './build/build-filter.ts';
 import { buildNodes, checkFlow, checkOwnResults, flowOf, schemasOf } from './build/build-flow.ts';
@@ -13,16 +14,7 @@ export { PipelineBuildError } from './build/build-error.ts';
 export type { PipelineDeps } from './build/build-filter.ts';
 export type { PipelineInstance } from './instance.ts';
 
-/** Like `preparePipeline`, for filters that are created synchronously. */
-export function buildPipeline(unit: Unit<'pipeline'>, deps: PipelineDeps): PipelineInstance {
-  const built = preparePipeline(unit, deps);
-  if (built instanceof Promise) throw new Error(`${unit.name} has a filter that must be prepared asynchronously`);
-  return built;
-}
-
-/**
- * The caller owns the result and must release() it once. Returns a promise only if a filter is created asynchronously.
- */
+/** The caller must release() the result once. It is a promise only if a filter is created asynchronously. */
 export function preparePipeline(
   unit: Unit<'pipeline'>,
   deps: PipelineDeps,
@@ -82,13 +74,4 @@ function checkNames(content: PipelineContent): void {
     if (seen.has(name)) throw new PipelineBuildError(`filters[${index}].name`, `the name ${name} is used twice`);
     seen.add(name);
   }
-}
-
-/** Requests share the pipeline's data, so no filter may change it. */
-function deepFreeze<T>(value: T): T {
-  if (value !== null && typeof value === 'object') {
-    Object.freeze(value);
-    for (const member of Object.values(value)) deepFreeze(member);
-  }
-  return value;
 }

@@ -6,10 +6,7 @@ import type { TraceStep } from './trace.ts';
 export interface RequestTrace {
   /** False if no spans will be created, so nothing needs to be recorded for them. */
   readonly mayBeKept: boolean;
-  /**
-   * Adds the trace context to the headers of an upstream attempt. Returns the attempt's span ID, or '' if it needs no
-   * span.
-   */
+  /** Adds the trace context to an upstream attempt. Returns its span ID, or '' if it needs no span. */
   passOn(headers: HeaderList): string;
   attempted(attempt: Attempt): void;
 }

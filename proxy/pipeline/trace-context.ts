@@ -49,10 +49,7 @@ export function readTraceparent(
   };
 }
 
-/**
- * Returns 0 unless all characters are hexadecimal digits. This runs for every traced request, and a regular expression
- * is several times slower.
- */
+/** 0 unless all characters are hexadecimal digits. A regular expression would slow every traced request. */
 function numberIn(text: string, from: number, to: number): number {
   let all = anyNumber;
   let some = 0;

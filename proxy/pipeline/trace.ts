@@ -9,7 +9,6 @@ export interface TraceStep {
 }
 
 export interface PipelineTrace {
-  /** Title of the pipeline. */
   readonly pipeline: string;
   /** Name of its unit. */
   readonly unit: string;

@@ -23,7 +23,6 @@ import type { CompiledPath } from './rule.ts';
 
 /** The origin of a request. An exchange satisfies this interface. */
 export interface Client {
-  /** HTTP version. */
   readonly version: string;
   readonly peer: Pick<Peer, 'tls'>;
 }

@@ -9,7 +9,6 @@ export class OrderedList<V> {
   }
 }
 
-/** One value, or several in order. */
 export type Listed<V extends object> = V | OrderedList<V>;
 
 export type Compare<V> = (a: V, b: V) => number;

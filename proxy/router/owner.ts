@@ -41,7 +41,6 @@ export function compileOwner<T = unknown>(
 export class OwnerRouter<T = unknown> {
   readonly name: string;
   readonly precedence: OwnerContent['precedence'];
-  /** The unit names of its rules, in order. */
   readonly ruleNames: readonly string[];
   readonly content: OwnerPolicy;
   readonly rules: CompiledRule<T>[];

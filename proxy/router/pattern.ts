@@ -19,7 +19,6 @@ export type Segment =
 
 export interface PathPattern {
   readonly segments: readonly Segment[];
-  /** Capture names, in order. */
   readonly names: readonly string[];
   readonly isStatic: boolean;
 }

@@ -91,7 +91,6 @@ export function addToTrie<E extends Ordered>(root: TrieNode<E>, key: string, ent
   node.entries = withValue(node.entries, entry, byOrder);
 }
 
-/** Removes the entry with that order number from the key. */
 export function removeFromTrie<E extends Ordered>(root: TrieNode<E>, key: string, order: number): void {
   const path: TrieNode<E>[] = [root];
   let node = root;
@@ -111,7 +110,6 @@ export function byOrder(a: Ordered, b: Ordered): number {
   return a.order - b.order;
 }
 
-/** The entry with that order number in `list`. */
 export function entryOf<E extends Ordered>(list: Listed<E>, order: number): E | undefined {
   if (list instanceof OrderedList) return list.values.find((entry) => entry.order === order);
   return list.order === order ? list : undefined;

@@ -12,10 +12,7 @@ interface Routing<T> {
   answersPreflights(pipeline: T): boolean;
 }
 
-/**
- * Returns null if `ordinary`, the result of normal routing, applies. Otherwise only CORS filters may handle the
- * request.
- */
+/** Null if `ordinary`, the result of normal routing, applies. Otherwise only CORS filters may run. */
 export function preflightRoute<T>(
   head: RequestHead,
   ordinary: RouteMatch<T>,

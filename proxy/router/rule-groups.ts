@@ -59,7 +59,6 @@ export class RuleGroups<T> {
     for (const host of group.hosts) this.byHost?.remove(host, group);
   }
 
-  /** Whether any rule lists this host. */
   claims(host: CompiledHost): boolean {
     if (this.sole !== null) return this.sole.hosts.some(({ key }) => key === host.key);
     return this.byHost?.has(host) === true;

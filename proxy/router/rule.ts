@@ -14,7 +14,6 @@ import { PatternTree } from './pattern-tree.ts';
 import type { PipelineSlot } from './pipeline-slot.ts';
 
 export interface CompiledPath<T = unknown> {
-  /** Position in the rule. */
   readonly index: number;
   readonly exact: string;
   readonly prefix: string;
@@ -137,10 +136,7 @@ export function compileRule<T = unknown>(
   return rule;
 }
 
-/**
- * Placeholder for a rule that cannot be built and has no previous version. It fails closed: its valid hosts stay
- * claimed, and requests that no earlier rule matches get 503.
- */
+/** For a rule that cannot be built and has no previous version: its valid hosts stay claimed and answer 503. */
 export function closedRule<T = unknown>(name: string, content: RuleContent): CompiledRule<T> {
   const hosts: CompiledHost[] = content.hosts.length === 0 ? [anyHost] : [];
   for (const host of content.hosts) {

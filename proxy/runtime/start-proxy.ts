@@ -38,7 +38,7 @@ import { fileSource } from '#proxy/runtime/sources/file.ts';
 import { type Freshness, openFreshness } from '#proxy/runtime/sources/freshness.ts';
 import type { UnitSink, UnitSource } from '#proxy/runtime/sources/source.ts';
 import type { ProxySelf } from '#proxy/runtime/sources/stream-conversation.ts';
-import { StreamSource, streamSource } from '#proxy/runtime/sources/stream.ts';
+import { StreamSource } from '#proxy/runtime/sources/stream.ts';
 import { proxyTracingOf } from '#proxy/telemetry/tracing/settings.ts';
 import { registerSpanMetrics } from '#proxy/telemetry/tracing/span-metrics.ts';
 import type { MainPart, ProxyFeature } from './feature.ts';
@@ -148,9 +148,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   };
 }
 
-/**
- * Tracks how stale the served configuration may be. This is known from the start, whether or not an operator responds.
- */
+/** Tracks how stale the served configuration may be, even before an operator responds. */
 async function followOperator(
   source: StreamSource,
   { stateDir: dir }: ProxySettings,
@@ -172,7 +170,7 @@ function sourceOf(settings: ProxySettings, log: Log, added: readonly MainPart[])
   if (settings.operator.length === 0) throw new SettingsError('one of --operator and --units is needed');
   if (settings.tokenFile === '') throw new SettingsError('--operator needs --token-file');
   if (settings.ca === '' && settings.caFile === '') throw new SettingsError('--operator needs --ca-file or --ca');
-  return streamSource({
+  return new StreamSource({
     addresses: settings.operator,
     serverName: operatorName,
     readCa: async () => (settings.ca === '' ? readFile(settings.caFile, 'utf8') : settings.ca),

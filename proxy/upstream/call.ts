@@ -36,7 +36,6 @@ export interface CallOwner {
   readonly limitsStreams: boolean;
   /** Timeouts do not end with the response head. */
   readonly timesBody: boolean;
-  /** Its endpoints are sidecars of the mesh. */
   readonly callsSidecars: boolean;
   readonly selector: Selector | null;
   readonly failures: FailureTally | null;
@@ -47,7 +46,6 @@ export interface CallOwner {
   /** A target with an endpoint other than these; null if there is none. */
   another(request: UpstreamRequest, callbacks: UpstreamCallbacks, refused: ReadonlySet<string>): Target | null;
   readonly silent: SilentEndpoints;
-  /** A connection attempt to the endpoint timed out. */
   timedOut(endpoint: string, now: number): void;
   /** Called once per call, after it has released everything. */
   left(call: Call): void;
@@ -284,9 +282,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     });
   }
 
-  /**
-   * Either the response head timed out, which upload progress postpones, or a body progress check is due.
-   */
+  /** Either the response head has timed out, which upload progress postpones, or a body check is due. */
   expire(): void {
     if (this.headSeen) {
       this.look();
@@ -313,10 +309,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.callbacks.error(error);
   }
 
-  /**
-   * Polling is cheaper than resetting a deadline for every chunk. A stall is detected at most a quarter of the timeout
-   * late.
-   */
+  /** Polling is cheaper than a deadline per chunk. It detects a stall at most a quarter of the timeout late. */
   private look(): void {
     const { exchange, owner } = this;
     const { stalls } = owner;

@@ -8,7 +8,6 @@ import type { ClientLink, FailedAttempt, RelayedClient, UpstreamCall, UpstreamCa
 
 export abstract class CallbackRelay implements UpstreamCallbacks {
   protected readonly callbacks: UpstreamCallbacks;
-  /** The current inner call. */
   protected call: UpstreamCall | null = null;
 
   constructor(callbacks: UpstreamCallbacks) {

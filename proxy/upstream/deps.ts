@@ -28,9 +28,7 @@ export interface UpstreamDeps extends Clock {
   readonly onStalled?: () => void;
   /** How long to wait for a response from a withdrawn endpoint; 0 disables it. Default: 30 s. */
   readonly withdrawnMs?: number;
-  /** Index of the data thread. */
   readonly thread?: number;
-  /** This thread has ejected an endpoint. */
   readonly onEjected?: (upstream: string, ejection: Ejection) => void;
   /** Without it, failures are not counted by server. */
   readonly onFailures?: (failures: readonly ServerFailures[]) => void;

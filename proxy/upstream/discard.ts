@@ -8,10 +8,7 @@ import type { UpstreamCall, UpstreamRequest } from './upstream.ts';
 const maxDiscardedBytes = 64 * 1024;
 const unwanted = new ProxyError('UpstreamCancelled', 'the request is being retried');
 
-/**
- * If the request has a body, the connection is closed: the rest of the body may still be in transit, and the next
- * attempt needs it.
- */
+/** Closes the connection if the request has a body, whose rest may be in transit and is needed again. */
 export function discardAnswer(call: UpstreamCall, request: UpstreamRequest, body: Body | null): void {
   if (request.body !== null || (body !== null && body.length > maxDiscardedBytes)) {
     call.cancel(unwanted);

@@ -5,7 +5,7 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
-import { type Address, unbracketed } from '#proxy/common/primitives/net/address.ts';
+import { serverOf } from '#proxy/common/primitives/net/address.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { connect } from './connections/connect.ts';
 import { maxTimerMs } from './resilience/deadlines.ts';
@@ -44,7 +44,7 @@ export class ForwardingUpstream implements Forwarder {
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
     const call = new ForwardedCall(request.authority);
-    const { host, port } = placeOf(request.authority, request.method === 'CONNECT' ? 443 : 80);
+    const { host, port } = serverOf(request.authority, request.method === 'CONNECT' ? 443 : 80);
     const go = (addresses: readonly string[]): void => {
       if (call.cancelled) return;
       if (request.method === 'CONNECT') call.inner = this.connect(request, callbacks, { addresses, port });
@@ -181,10 +181,4 @@ class ForwardedCall implements UpstreamCall {
     this.cancelled = true;
     this.inner?.cancel(cause);
   }
-}
-
-/** The parser has validated the authority. IPv6 addresses are in brackets. */
-function placeOf(authority: string, usual: number): Address {
-  const [, host = '', port = ''] = /^(.*?)(?::(\d*))?$/.exec(authority) ?? [];
-  return { host: unbracketed(host).toLowerCase(), port: port === '' ? usual : Number(port) };
 }

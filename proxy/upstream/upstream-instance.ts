@@ -65,7 +65,6 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   /** An array, because most upstreams have few pools. Ten thousand Maps would be larger than their contents. */
   private pools: readonly KeyedPool[] = [];
   private secureContext: SecureContext | null = null;
-  /** The generation of the mesh's credentials that the pools use. */
   private meshGeneration = 0;
   /** Null until a name is resolved. */
   private resolved: Map<string, readonly string[]> | null = null;

@@ -28,7 +28,6 @@ export interface RelayedClient {
   readonly localPort: number;
 }
 
-/** A client's connection. */
 export interface ClientLink {
   /** Calls `fn` immediately if the connection is already closed. */
   onClosed(fn: () => void): void;
@@ -51,9 +50,7 @@ export interface UpstreamCallbacks {
   readonly client?: RelayedClient | undefined;
   /** The account charged for response data until it is read. */
   readonly account?: BodyAccount | null;
-  /**
-   * Pins the request to one of `readyServers`. Like `sent` and `released`, only for pools without policies or a cache.
-   */
+  /** Pins the request to one of `readyServers`. Like `sent` and `released`, not with policies or a cache. */
   readonly server?: string | undefined;
   /** When the time limit over all attempts ends, on the upstream's clock; 0 or absent = never. */
   readonly dueAt?: number;
@@ -65,9 +62,7 @@ export interface UpstreamCallbacks {
   inform(status: number, headers: HeaderList): void;
   /** The final head. `body` is null if the response has none; otherwise the receiver owns it. */
   head(head: ResponseHead, body: Body | null): void;
-  /**
-   * An attempt has failed and another follows. Later calls to inform(), head() and error() refer to the new attempt.
-   */
+  /** Another attempt follows a failed one. Later calls to inform(), head() and error() refer to it. */
   repeated?(attempt: FailedAttempt): void;
   /** Called instead of head(), as the last callback. A failure after head() is reported through the body. */
   error(cause: ProxyError): void;
@@ -76,15 +71,9 @@ export interface UpstreamCallbacks {
 export interface UpstreamCall {
   /** The call's destination as `host:port`; `` until one is chosen. For log and metrics. */
   readonly endpoint: string;
-  /**
-   * When the request body finished sending, on the upstream's clock. Infinite during the upload; null before it or
-   * without a body.
-   */
+  /** When the upload ended, on the upstream's clock. Infinite during it; null before it or without a body. */
   readonly uploadedAt?: number | null;
-  /**
-   * Cancels the call. The connection is closed unless the exchange had ended cleanly. Counts against the upstream only
-   * if the cause is an upstream timeout.
-   */
+  /** Closes the connection unless the exchange had ended. Only a timeout counts against the upstream. */
   cancel(cause: ProxyError): void;
 }
 

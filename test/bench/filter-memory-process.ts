@@ -3,11 +3,11 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { filters } from '#test/support/fixtures/all-filters.ts';
-import { buildPipeline, type PipelineInstance } from '#proxy/pipeline/pipeline.ts';
+import { type PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { HostTable } from '#proxy/router/hosts/host-table.ts';
 import { compileOwner } from '#proxy/router/owner.ts';
 import { compileRule } from '#proxy/router/rule.ts';
-import { pipelineText, TestDeps } from '#test/support/harness/pipeline-deps.ts';
+import { buildPipeline, pipelineText, TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { hosts, ownerContent, path, rule } from '#test/support/fixtures/routes.ts';
 import { answering } from './filters.ts';
 

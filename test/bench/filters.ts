@@ -12,9 +12,10 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { filters } from '#test/support/fixtures/all-filters.ts';
 import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
 import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
-import { buildPipeline, preparePipeline } from '#proxy/pipeline/pipeline.ts';
+import { preparePipeline } from '#proxy/pipeline/pipeline.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import {
+  buildPipeline,
   pipelineText,
   scriptedFilter,
   testContext,

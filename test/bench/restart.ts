@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { operatorName, type LiveChange, type UnitChange } from '#proxy/common/contract/messages.ts';
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import type { UnitSink } from '#proxy/runtime/sources/source.ts';
-import { streamSource } from '#proxy/runtime/sources/stream.ts';
+import { StreamSource } from '#proxy/runtime/sources/stream.ts';
 import { Fleet, until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startRelay } from './relay.ts';
@@ -33,7 +33,7 @@ export async function restartBytes(routes: number, sessions: number): Promise<Re
     const relay = stack.use(await startRelay(fleet.operatorPort));
     const tables = Array.from({ length: sessions }, () => tableSink());
     for (const [n, sink] of tables.entries()) {
-      const source = streamSource({
+      const source = new StreamSource({
         addresses: [`127.0.0.1:${relay.port}`],
         serverName: operatorName,
         readCa: () => readFile(path.join(dir, 'operator', 'ca.pem'), 'utf8'),

@@ -4,15 +4,16 @@
 import { readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { readDocument } from '#operator/resources/documents.ts';
+import { isMapping } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
 import { decodeText } from '#operator/resources/yaml/text.ts';
-import { maxFileBytes, readYaml } from '#operator/resources/yaml/yaml.ts';
+import { documentTexts, maxFileBytes, readYaml } from '#operator/resources/yaml/yaml.ts';
 import type { Store } from '#operator/control/store.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
-import { withDocument, withDocumentAdded } from './manifest-edits.ts';
 
 export interface FolderDeps {
   readonly kinds: Kinds;
@@ -36,7 +37,6 @@ export class ManifestFolder {
     this.deps = deps;
   }
 
-  /** `document` is the text that defines `object`. */
   async put(object: RawObject, document: string): Promise<void> {
     const key = keyOf(object);
     const known = this.deps.store.get(key);
@@ -174,4 +174,53 @@ function unwritable(file: string): (error: NodeJS.ErrnoException) => never {
     const remedy = code === 'ENOSPC' ? 'free some disk space' : 'make the folder of manifests writable for the gateway';
     throw new Refusal(code === 'ENOSPC' ? 507 : 409, `cannot change ${path.basename(file)} (${code}); ${remedy}`);
   };
+}
+
+// Edits the text of a manifest file: adds, replaces or removes one document. The other documents keep their text and
+// comments.
+function withDocumentAdded(text: string, document: string): string {
+  return text.trim() === '' ? ended(document) : `${ended(text)}---\n${ended(document)}`;
+}
+
+/** Replaces every document that defines the objects, or removes it if `document` is null. `file` is for messages. */
+function withDocument(
+  text: string,
+  { keys, file, kinds }: { keys: readonly string[]; file: string; kinds: Kinds },
+  document: string | null,
+): string {
+  const wanted = new Set(keys);
+  const parts = documentTexts(text).map((part) => ({ part, ...contentsOf(part, kinds) }));
+  const hits = new Set(parts.filter((one) => one.keys.some((key) => wanted.has(key))));
+  const found = new Set([...hits].flatMap((one) => one.keys));
+  if (keys.some((key) => !found.has(key))) {
+    throw new Refusal(409, `${file} has changed or cannot be parsed; correct it, or try again`);
+  }
+  if (found.size > wanted.size || [...hits].some(({ hasMore }) => hasMore)) {
+    throw new Refusal(
+      409,
+      `${file} defines the object in a list; edit that file, or separate its objects with \`---\``,
+    );
+  }
+  const [first] = hits;
+  const edited = parts.map((one, index) => {
+    if (!hits.has(one)) return one.part;
+    return document === null || one !== first ? '' : `${index === 0 ? '' : '---\n'}${ended(document)}`;
+  });
+  return text.includes('\r\n') ? edited.join('').replaceAll('\n', '\r\n') : edited.join('');
+}
+
+/** `hasMore`: the document is a list that may contain entries that are not read here, such as a Deployment. */
+function contentsOf(part: string, kinds: Kinds): { keys: string[]; hasMore: boolean } {
+  const values = readYaml(part).documents.map(({ value }) => value);
+  const read = values.map((value) => readDocument(value, '', kinds));
+  const isList =
+    values.length > 1 || values.some((value) => Array.isArray(value) || (isMapping(value) && 'items' in value));
+  return {
+    keys: read.flatMap(({ objects }) => objects.map(keyOf)),
+    hasMore: isList && read.some(({ findings }) => findings.length > 0),
+  };
+}
+
+function ended(text: string): string {
+  return text.endsWith('\n') ? text : `${text}\n`;
 }

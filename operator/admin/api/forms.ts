@@ -36,7 +36,6 @@ export function storedForm(object: RawObject, kinds: Kinds): Mapping {
   return { name, kind, ...withoutEmpty({ namespace: namespace === 'default' ? '' : namespace, labels }), ...spec };
 }
 
-/** Returns `sent` with each redacted value replaced by the corresponding secret from `known`. */
 export function withStoredSecrets(sent: RawObject, known: RawObject, kinds: Kinds): RawObject {
   const shown = redacted(known, kinds);
   return {
@@ -47,7 +46,6 @@ export function withStoredSecrets(sent: RawObject, known: RawObject, kinds: Kind
   };
 }
 
-/** The path of the first value that is still a secret's placeholder. */
 export function placeholderIn(value: unknown, path = ''): string | null {
   if (typeof value === 'string') return value.includes(redactedText) ? path : null;
   if (typeof value !== 'object' || value === null) return null;

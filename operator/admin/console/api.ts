@@ -23,9 +23,7 @@ export interface ConsoleReads {
   '/api/routes': { query: ListQuery; response: Listing<RouteRow> };
   '/api/objects': { query: ListQuery & { kind?: string; health?: Health }; response: ObjectListing };
   '/api/object': { query: ObjectRef; response: ObjectDetail };
-  /**
-   * `error`: the gateway or a server failed. `refusal`: the gateway refused the request, or the client disconnected.
-   */
+  /** `error`: the gateway or a server failed. `refusal`: the gateway refused, or the client left. */
   '/api/failures': { query: { kind?: 'error' | 'refusal' }; response: RequestList };
   /** Poll once a second and merge by `id`. Proxies stop sampling soon after the last poll. An invalid filter gets 400. */
   '/api/sample': { query: { filter?: string }; response: RequestList };
@@ -140,7 +138,6 @@ export interface Overview {
 
 /** A route or listener that deviates from its own history. docs/figures.md defines the kinds. */
 export interface ProblemRow {
-  /** The id of its node. */
   readonly id: string;
   readonly kind: 'failing' | 'slower' | 'refusing' | 'slow' | 'recovered';
   readonly label: string;
@@ -221,7 +218,6 @@ export interface HistoryPoint extends Rate {
 }
 
 export interface RouteRow {
-  /** The id of its node. */
   readonly id: string;
   /** Such as `:8080`. */
   readonly listener: string;

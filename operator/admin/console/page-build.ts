@@ -6,7 +6,6 @@ import path from 'node:path';
 import { build, type Metafile } from 'esbuild';
 
 export interface BuiltPage {
-  /** The text of each file, by its name. */
   readonly texts: Readonly<Record<string, string>>;
   readonly metafile: Metafile;
 }

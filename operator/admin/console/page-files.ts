@@ -4,7 +4,6 @@ import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 
 export interface PageFile {
-  /** The value of `Content-Type`. */
   readonly type: string;
   readonly text: string;
   readonly gzipped?: Buffer;

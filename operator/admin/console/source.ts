@@ -1,5 +1,3 @@
-// What the views of the console read.
-
 import type { LoadRouter } from '#operator/admin/explain/request.ts';
 import type { Control } from '#operator/control/control.ts';
 

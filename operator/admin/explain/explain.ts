@@ -4,6 +4,7 @@
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { AnyUnit, Origin } from '#proxy/common/contract/units/units.ts';
 import { ipVersion } from '#proxy/common/primitives/net/ip.ts';
+import { quoted } from '#proxy/common/primitives/text/wording.ts';
 import { claimingKinds, claimsByObject } from './host-claims.ts';
 import {
   askListeners,
@@ -124,8 +125,4 @@ function claimsOf(deps: WhyDeps, host: string): Why['claims'] {
 
 function bad(field: BadInput['field'], message: string): { bad: BadInput } {
   return { bad: { field, message, position: null } };
-}
-
-function quoted(text: string): string {
-  return JSON.stringify(text.slice(0, 80));
 }

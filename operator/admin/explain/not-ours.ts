@@ -1,10 +1,10 @@
 // Explains which objects are left to another gateway, and why, so that a misspelt class is easy to spot. Compile has no
 // findings for them, since they may be correct.
 
-import { getOrInsert } from '#proxy/common/primitives/get-or-insert.ts';
 import { classNameOf, hasClass, defaultClassName } from '#operator/resources/class-name.ts';
 import type { ReadOptions } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 
 /** Text to follow the object's name; null if the object is ours, or belongs to no gateway and has a finding. */
 export type WhyNotOurs = (object: RawObject) => string | null;

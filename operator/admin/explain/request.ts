@@ -103,10 +103,7 @@ export function waitsFor({ functions = [] }: ListenerAnswer, { name }: Explained
   return functions.some(({ upstreams }) => upstreams.includes(name));
 }
 
-/**
- * Parses a host with a path, or a full URL; null for anything else. The path stays as typed, since dots and escapes
- * affect routing.
- */
+/** Parses a URL, or a host with a path; else null. The path stays as typed, since escapes affect routing. */
 export function placeOf(text: string): Place | null {
   const read = /^(?:(https?):\/\/)?(\[[\da-fA-F:.]+\]|[^/:?#\s]+)(?::(\d{1,5}))?(\/[^#\s]*|\?[^#\s]*)?(?:#\S*)?$/i.exec(
     text,

@@ -19,7 +19,7 @@ interface Sources<Finding> {
 
 /** Causes come first. */
 export function routeFindings<Finding extends Diagnostic>(answer: ListenerAnswer, from: Sources<Finding>): Finding[] {
-  const { units, objectOf, findingsOf } = from;
+  const { kinds, units, objectOf, findingsOf } = from;
   const { owner, rule, before, pipeline, after, certificate } = answer;
   const originsOf = (names: readonly (string | null | undefined)[]): string[] =>
     names.flatMap((name) => units.get(name ?? '')?.unit.origins ?? []).map(keyOf);
@@ -31,24 +31,23 @@ export function routeFindings<Finding extends Diagnostic>(answer: ListenerAnswer
     const object = objectOf(key);
     if (route === null || object === undefined) return true;
     // Objects that share the host matter only for its certificate.
-    if (!own.has(key) && sharingKinds.has(object.kind) && !finding.path.startsWith('spec.tls')) return false;
-    return !isOfOtherRoute(object, finding.path, route);
+    const onlyShares = !own.has(key) && kinds.get(object.kind)?.explain?.sharesHosts === true;
+    if (onlyShares && !finding.path.startsWith('spec.tls')) return false;
+    return !isOfOtherRoute(object, finding.path, route, kinds);
   };
   const found = [...keys].flatMap((key) => findingsOf(key).filter((finding) => concerns(key, finding)));
   // The fault may be in an object that a finding names. The loop also visits what it adds.
   for (const { message } of found) {
     for (const [title, kind = ''] of message.matchAll(/\b([A-Z][A-Za-z]+) [\w.-]+\/[\w.-]+/g)) {
       const key = keyOfTitle(title);
-      if (keys.has(key) || (route !== null && kind !== 'FunctionSpec' && claimingKinds(from.kinds).includes(kind)))
-        continue;
+      const isRival = claimingKinds(kinds).includes(kind) && kinds.get(kind)?.explain?.isBackend !== true;
+      if (keys.has(key) || (route !== null && isRival)) continue;
       keys.add(key);
       found.push(...findingsOf(key));
     }
   }
   return found.toSorted((a, b) => causesFirst(a.object, b.object));
 }
-
-const sharingKinds: ReadonlySet<string> = new Set(['Ingress', 'HTTPRoute', 'GRPCRoute', 'FunctionSpec']);
 
 interface Route {
   readonly host: string;
@@ -69,38 +68,13 @@ function selectedRoute({ url, rule, path }: ListenerAnswer, units: Sources<never
   return { ...place, rule: rule.slice(rule.lastIndexOf('/') + 1), path: String(path), matched };
 }
 
-const ingressSpec = z.object({
-  tls: z.array(z.object({ hosts: z.array(z.string()).nullish() })).nullish(),
-  rules: z.array(
-    z.object({
-      host: z.string().nullish(),
-      http: z.object({ paths: z.array(z.object({ path: z.string().nullish() })) }).nullish(),
-    }),
-  ),
-});
-const httpRule = z.object({ matches: z.array(z.object({ path: z.object({ value: z.string() }) })).min(1) });
-const ingresses = new WeakMap<object, z.infer<typeof ingressSpec> | undefined>();
-
-function isOfOtherRoute({ kind, spec }: RawObject, field: string, route: Route): boolean {
-  const [, list, index, path] = /^spec\.(rules|tls)\[(\d+)\](?:(?:\.http)?\.paths\[(\d+)\])?/.exec(field) ?? [];
+function isOfOtherRoute({ kind, spec }: RawObject, field: string, route: Route, kinds: Kinds): boolean {
+  const [, list = '', index, path] = /^spec\.(rules|tls)\[(\d+)\](?:(?:\.http)?\.paths\[(\d+)\])?/.exec(field) ?? [];
   if (index === undefined) return false;
   if (kind === 'HTTPServer') return index !== route.rule || (path !== undefined && path !== route.path);
-  if (kind === 'HTTPRoute' && Array.isArray(spec['rules'])) {
-    const { data } = httpRule.safeParse(spec['rules'][Number(index)]);
-    return data?.matches.every((match) => isOtherPath(match.path.value, route)) ?? false;
-  }
-  if (kind !== 'Ingress') return false;
-  if (!ingresses.has(spec)) ingresses.set(spec, ingressSpec.safeParse(spec).data);
-  const { tls, rules = [] } = ingresses.get(spec) ?? {};
-  const isOtherHost = (host: string): boolean => host !== route.host && /^[a-z\d.-]+$/.test(host);
-  if (list === 'tls') {
-    const hosts = tls?.[Number(index)]?.hosts ?? [];
-    return hosts.length > 0 && hosts.every(isOtherHost);
-  }
-  const rule = rules[Number(index)];
-  // If no rule has the host, the request came through a wildcard or an alias.
-  if (isOtherHost(rule?.host ?? '') && rules.some(({ host }) => host === route.host)) return true;
-  return path !== undefined && isOtherPath(rule?.http?.paths[Number(path)]?.path ?? '', route);
+  const place = { list, index: Number(index), path: path === undefined ? undefined : Number(path) };
+  const selected = { host: route.host, isOtherPath: (written: string) => isOtherPath(written, route) };
+  return kinds.get(kind)?.explain?.isOfOtherRoute?.(spec, place, selected) ?? false;
 }
 
 function isOtherPath(written: string, { matched, target }: Route): boolean {

@@ -80,10 +80,7 @@ export interface Why {
 /** A redacted request. `id` is unique in the fleet, and stays the same from one answer to the next. */
 export interface ShownRequest extends SeenRequest {
   readonly proxy: string;
-  /**
-   * The HTTPServer, Ingress or function that the request belongs to. Empty if there is none, or it has since been
-   * deleted.
-   */
+  /** The request's HTTPServer, Ingress or function. Empty if there is none, or it has been deleted. */
   readonly objects: readonly Origin[];
   /** The objects that `steps`, `attempts` and `failure.detail` mention. */
   readonly pipelineObjects: readonly Origin[];
@@ -112,9 +109,7 @@ export interface SampleQuestion {
   readonly scope?: { readonly namespace: string; readonly kind?: string; readonly name?: string };
 }
 
-/**
- * Proxies start sampling at the first question and stop after ten seconds without one, so the first answer is empty.
- */
+/** Proxies sample from the first question until ten seconds after the last, so the first answer is empty. */
 export interface Sample {
   /** The latest matches, newest first. */
   readonly requests: readonly ShownRequest[];

@@ -84,7 +84,6 @@ export async function objectStatus(
 
 interface Parts {
   readonly units: Units;
-  /** The units of one object. */
   readonly own: readonly AnyUnit[];
   readonly stats: ReadonlyMap<string, TrafficStats>;
 }

@@ -48,10 +48,7 @@ export function pathPattern({ path, pathPrefix, pathRegexp }: PathContent): stri
   return path || (pathPrefix && `${pathPrefix}*`) || (pathRegexp && `~${pathRegexp}`) || '/*';
 }
 
-/**
- * `GET shop.test/cart* [X-Canary]`. The keys of conditions distinguish routes with the same path; their values may be
- * secret.
- */
+/** `GET shop.test/cart* [X-Canary]`. Shows only the keys of conditions, because their values may be secret. */
 function routeName(hosts: readonly HostMatch[], path: PathContent): string {
   const [host = '', ...others] = hosts.length === 0 ? [] : hostsOf(hosts);
   const keys = [...path.headers.map(({ key }) => key), ...path.queries.map(({ key }) => `?${key}`)];

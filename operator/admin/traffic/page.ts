@@ -101,7 +101,6 @@ const meshService = z.object({
 export type MeshService = z.infer<typeof meshService>;
 
 export const topPage = z.object({
-  /** Proxies that answered. */
   proxies: z.number(),
   /** Whether there is a port for proxies to serve. */
   hasListeners: z.boolean().default(true),

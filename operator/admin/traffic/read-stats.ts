@@ -19,7 +19,6 @@ import { statsOf, type TrafficStats } from './stats.ts';
 
 /** How much of the fleet a result covers. */
 export interface Coverage {
-  /** The number of proxies that responded. */
   readonly proxies: number;
   /** Proxies whose requests are missing from the stats. */
   readonly missing: readonly MissingAnswer[];
@@ -28,10 +27,7 @@ export interface Coverage {
 }
 
 export interface FleetStats extends Coverage {
-  /**
-   * Rows of each kind are in the order that the query specifies. Lists omit rows without a request in the last 15
-   * minutes.
-   */
+  /** In the query's order within each kind. Lists omit rows without a request in the last 15 minutes. */
   readonly rows: readonly TrafficStats[];
   /** More rows match than were returned. */
   readonly isCut: boolean;

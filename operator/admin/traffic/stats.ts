@@ -76,9 +76,7 @@ export function statsOf(row: TrafficRow): TrafficStats {
   };
 }
 
-/**
- * The combined stats of several rows, such as all listeners, under the name of the first. Null if there are no rows.
- */
+/** Adds up rows, such as all listeners, under the name of the first. Null if there are none. */
 export function sumStats(stats: readonly TrafficStats[]): TrafficStats | null {
   const sum = sumRows(stats.map(({ row }) => row));
   return sum === null ? null : statsOf(sum);

@@ -36,10 +36,7 @@ export function clientsLeave({ codes }: Pick<TrafficStats, 'codes'>): boolean {
   return frequentCodes(codes, 4)[0] === '499';
 }
 
-/**
- * The last minute would understate a problem that has just begun. The last step is more accurate, if it has enough
- * failures.
- */
+/** The last step, if it has enough failures. The last minute would understate a problem that has just begun. */
 export function failureWindow({ rates }: TrafficStats): 'now' | 'm1' {
   return rates.now.failures * stepSeconds >= minRequests ? 'now' : 'm1';
 }
@@ -145,10 +142,7 @@ function ongoing(history: readonly HistoryPoint[], isBad: (point: HistoryPoint) 
   return found !== null && sumOf(found.points, 'requests') >= minRequests ? found : null;
 }
 
-/**
- * The lowest decile of the steps with requests. This is still the normal value when an incident fills most of the
- * history.
- */
+/** The lowest decile of the steps with requests, which holds even if an incident fills most of the history. */
 function usual(history: readonly HistoryPoint[], valueOf: (point: HistoryPoint) => number): number {
   const values = history
     .filter(({ requests }) => requests > 0)

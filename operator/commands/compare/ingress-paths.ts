@@ -39,10 +39,7 @@ export class IngressPaths {
     this.byUpstream = Map.groupBy(ordered, ({ upstream }) => upstream);
   }
 
-  /**
-   * Requests each path and one below it, which reveals rewrites. Then requests `/` on each host, which may redirect
-   * even without such a path.
-   */
+  /** Requests each path and one below it, which reveals rewrites, then `/` on each host, which may redirect. */
   requests(): { host: string; target: string }[] {
     const ofPaths = this.all.flatMap(({ host, path, exact, matches }) => {
       const start = exact ? path : exampleOf(path);

@@ -4,7 +4,6 @@
 import { type LoggedRequest, maxLineLength, readRequestLine } from './request-lines.ts';
 
 interface Columns {
-  /** Matches one cell. */
   readonly cell: RegExp;
   readonly url: number;
   /** -1 if the table has no such column. */

@@ -3,25 +3,27 @@
 // is injected because the operator does not depend on the proxy. Without a port, every listener is queried.
 
 import { z } from 'zod';
+import { sliceOf } from '#operator/features/mesh/instances/instances.ts';
+import { instanceReport, sidecarEndpointsPrefix } from '#proxy/common/contract/sidecar.ts';
 import { ipVersion } from '#proxy/common/primitives/net/ip.ts';
-import { unitsOnPath, type ExplainedUpstream, type Explanation } from '#proxy/common/contract/reports/explanation.ts';
+import { type ExplainedUpstream, type Explanation, unitsOnPath } from '#proxy/common/contract/reports/explanation.ts';
 import type { StatesPage } from '#proxy/common/contract/reports/live-state.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import { keyOf } from '#operator/resources/object.ts';
+import { debugUrl } from '../call-port.ts';
 import { commandFields, readArguments, settingField } from '../input/arguments.ts';
-import { awaitingSidecars, withAnnounced } from './announced.ts';
 import { askSidecars } from '#operator/features/mesh/explain.ts';
 import {
   askListeners,
+  type Explain,
   headerOf,
   hostOf,
   isServed,
-  placeOf,
-  waitsFor,
-  type Explain,
   type ListenerAnswer,
+  placeOf,
   publicPortsOf,
+  waitsFor,
 } from '#operator/admin/explain/request.ts';
 import { callText } from '#operator/admin/explain/function-calls.ts';
 import { hostsOfListener, claimsByObject } from '#operator/admin/explain/host-claims.ts';
@@ -29,8 +31,8 @@ import { checkInput, type CheckResult } from '../input/check-input.ts';
 import type { PlacedFinding } from '../input/placed-finding.ts';
 import { findingLines, lines, printed, tellUnread } from '../print.ts';
 import { routeFindings } from '#operator/admin/explain/route-findings.ts';
-import { debugAddresses, readStates } from '../input/read-debug.ts';
-import { readInput, type Input } from '../input/read-input.ts';
+import { debugAddresses, readPage, readStates } from '../input/read-debug.ts';
+import { type Input, readInput } from '../input/read-input.ts';
 import { stateLines } from '#operator/admin/explain/state-lines.ts';
 import type { Terminal } from '../terminal.ts';
 import { kinds } from '#operator/startup/extensions.ts';
@@ -113,10 +115,7 @@ function onPath(explanation: Explanation, live: StatesPage | null): Pick<Answer,
   return { live: { ...live, states: live.states.filter(({ unit }) => units.includes(unit)) } };
 }
 
-/**
- * At least one listener serves the request, and all others respond with 404, as a catch-all server on another port may
- * do.
- */
+/** One listener serves the request, and all others do too or answer 404, as a catch-all on another port may. */
 function isWell(answers: readonly Answer[]): boolean {
   return answers.some(isServed) && answers.every((one) => isServed(one) || one.status === 404);
 }
@@ -213,4 +212,34 @@ function claimsOf(host: string, input: Input, { findings, units, statuses }: Che
     const told = findings.filter((found) => keyOf(found.object) === keyOf(object));
     return told.length > 0 ? findingLines(told) : [`${title}: produces no routes`];
   });
+}
+
+const instancesPage = z.array(
+  z.object({
+    service: z.object({ namespace: z.string(), name: z.string() }),
+    report: instanceReport,
+    status: z.string(),
+  }),
+);
+
+/** Adds the instances known to the operators at these debug addresses. An operator in a cluster has no such page. */
+async function withAnnounced(input: Input, addresses: readonly string[]): Promise<Input> {
+  const pages = await Promise.all(addresses.map((one) => readPage(debugUrl(one), 'instances', { absent: null })));
+  const slices = pages
+    .flatMap((page) => instancesPage.safeParse(page).data ?? [])
+    .map((row) => sliceOf(row, row.status === 'UP'));
+  if (slices.length === 0) return input;
+  const all = new Map([...input.objects, ...slices].map((object) => [keyOf(object), object]));
+  return { ...input, objects: [...all.values()], keys: [...all.keys()] };
+}
+
+/** Without an operator to query, an empty mesh pool does not indicate a fault. */
+function awaitingSidecars(answer: ListenerAnswer): ListenerAnswer {
+  const { pipeline } = answer;
+  if (pipeline === null) return answer;
+  const upstreams = pipeline.upstreams.map((pool): ExplainedUpstream => {
+    const isUnknown = pool.addresses.length === 0 && pool.endpoints?.startsWith(sidecarEndpointsPrefix) === true;
+    return isUnknown ? { ...pool, usable: true, announced: true } : pool;
+  });
+  return { ...answer, pipeline: { ...pipeline, upstreams } };
 }

@@ -47,12 +47,10 @@ type CommandSettings = z.infer<z.ZodObject<typeof commandFields>>;
 export interface CommandArguments<S = CommandSettings> {
   /** Files, folders, and `-` for standard input. */
   readonly files: readonly string[];
-  /** Positional arguments. */
   readonly words: readonly string[];
   /** Flags that may be given several times, by name. */
   readonly several: ReadonlyMap<string, readonly string[]>;
   readonly settings: S & Settings;
-  /** Whether objects are read from a cluster. */
   readonly cluster: boolean;
   /** Whether a flag explicitly selects a cluster. */
   readonly clusterNamed: boolean;
@@ -70,7 +68,6 @@ const short: Readonly<Record<string, string>> = { '-f': '--files', '-o': '--outp
 interface Grammar {
   /** Additional repeatable flags, such as `--header`. */
   readonly several?: readonly string[];
-  /** The maximum number of positional arguments. */
   readonly words?: number;
 }
 

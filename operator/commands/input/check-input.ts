@@ -2,7 +2,6 @@
 // involved, so the result says nothing about what is running.
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { addAll } from '#proxy/common/primitives/add-all.ts';
 import { createCompiler } from '#operator/compile/compile.ts';
 import { type CompiledUnit, unsendable } from '#operator/compile/result.ts';
 import { causesFirst } from '#operator/resources/validation/finding.ts';
@@ -11,6 +10,7 @@ import { locationOf } from '#operator/control/sources/field-lines.ts';
 import { statusesOf } from '#operator/startup/combine.ts';
 import { kinds, extensions } from '#operator/startup/extensions.ts';
 import { createStatusTable, type ObjectStatus } from '#operator/control/status/status.ts';
+import { addAll } from '#proxy/common/primitives/collections.ts';
 import type { PlacedFinding } from './placed-finding.ts';
 import { asChanges, type Input } from './read-input.ts';
 

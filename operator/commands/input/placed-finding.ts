@@ -1,5 +1,3 @@
-// A finding with the file location of its field.
-
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 
 export interface PlacedFinding extends Diagnostic {

@@ -8,7 +8,6 @@ import { tryJson } from '#proxy/common/primitives/mapping.ts';
 import { readAtMost } from '#proxy/common/process/outbound.ts';
 import { debugUrl } from '../call-port.ts';
 
-/** The value of `--debug`. */
 export const debugAddresses = z
   .string()
   .transform((text) => text.split(',').filter((address) => address !== ''))

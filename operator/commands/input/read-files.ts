@@ -3,7 +3,6 @@
 
 import { realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { addAll } from '#proxy/common/primitives/add-all.ts';
 import { FileTable, aboutFile } from '#operator/control/sources/file-table.ts';
 import {
   listFolder,
@@ -16,6 +15,7 @@ import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
 import { decodeText } from '#operator/resources/yaml/text.ts';
 import { maxFileBytes } from '#operator/resources/yaml/yaml.ts';
 import { kinds } from '#operator/startup/extensions.ts';
+import { addAll } from '#proxy/common/primitives/collections.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import type { Terminal } from '../terminal.ts';
 

@@ -25,7 +25,6 @@ import type { Terminal } from '../terminal.ts';
 export interface Input {
   /** Ordered by key. */
   readonly objects: readonly RawObject[];
-  /** The keys of `objects`. */
   readonly keys: readonly string[];
   /** Keys of the objects that the command reports on. */
   readonly checked: ReadonlySet<string>;
@@ -118,10 +117,7 @@ export async function openClientOrSay(
   }
 }
 
-/**
- * The message of such a finding starts with its location, for the operator's log. Here the location is a separate
- * field, as it is for objects.
- */
+/** Moves the location, which starts the message for the operator's log, into a field, as objects have it. */
 function placed(place: string, finding: Diagnostic): PlacedFinding {
   const line = finding.message.startsWith(place) ? /^(?::\d+)?(?=: )/.exec(finding.message.slice(place.length)) : null;
   if (line === null) return { ...finding, location: '' };

@@ -161,10 +161,7 @@ function namesOf(field: string, unknownOf: (names: readonly string[]) => readonl
   };
 }
 
-/**
- * As in ingress-nginx, only Ingresses with `enable-opentelemetry` are traced, or all of them if that option is set
- * globally.
- */
+/** As in ingress-nginx, an Ingress is traced if `enable-opentelemetry` is set on it or globally. */
 function readCollector(host: string, draft: Draft): KeyFacts {
   const option = (name: string, usual: string): string => draft.data[name]?.trim() || usual;
   const address = `${host}:${option('otlp-collector-port', '4317')}`;

@@ -28,10 +28,7 @@ type ConfigMap = z.infer<typeof configMap>;
 const nameLabel = 'app.kubernetes.io/name';
 const chartNames = ['ingress-nginx', 'rke2-ingress-nginx'];
 
-/**
- * `wanted`: `namespace/name`, or `` for the ConfigMap that looks like the controller's. `true` also accepts the only
- * ConfigMap in the files.
- */
+/** `wanted`: `namespace/name`, or `` to guess. `true` also accepts the only ConfigMap in the files. */
 export async function findControllerConfig(
   asked: CommandArguments,
   terminal: Terminal,

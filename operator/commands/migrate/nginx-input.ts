@@ -4,10 +4,7 @@ import type { CommandArguments } from '../input/arguments.ts';
 import { type Input, readInput } from '../input/read-input.ts';
 import type { Terminal } from '../terminal.ts';
 
-/**
- * `assumed`: additional flags. They and the class apply only if the cluster's operator does not already serve an nginx
- * class.
- */
+/** `assumed` are additional flags. They and the class apply only if the operator serves no nginx class yet. */
 export function readNginxInput(
   asked: CommandArguments,
   terminal: Terminal,

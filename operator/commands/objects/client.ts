@@ -24,7 +24,6 @@ export interface ObjectArguments extends z.infer<typeof objectSettings> {
   readonly allNamespaces: boolean;
 }
 
-/** An object in a response from /conditions. */
 export const objectRow = z.object({
   kind: z.string(),
   namespace: z.string(),
@@ -77,7 +76,6 @@ export function readObjectArguments(argv: readonly string[], { env }: Terminal):
   return { ...settings, words: split, files: several.get('--files') ?? [], all: argv.includes('--all'), allNamespaces };
 }
 
-/** The query that selects objects of a kind, or of all kinds. */
 export function selection({ namespace, allNamespaces }: ObjectArguments, kind: string): Record<string, string> {
   return { kind, ...(allNamespaces ? { 'all-namespaces': 'true' } : { namespace }) };
 }

@@ -74,7 +74,6 @@ export function listedDeletions(server: string, documents: readonly DataDocument
 
 interface Found<Value> {
   readonly values: readonly Value[];
-  /** The names on the command line. */
   readonly names: readonly string[];
   readonly table: readonly (readonly string[])[];
 }

@@ -5,8 +5,15 @@ import { writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import { aligned, lines, printed } from '../print.ts';
 import type { Terminal } from '../terminal.ts';
-import { callApi, findingLine, objectRow, readObjectArguments, selection } from './client.ts';
-import type { ObjectArguments, ObjectRow } from './client.ts';
+import {
+  callApi,
+  findingLine,
+  type ObjectArguments,
+  objectRow,
+  type ObjectRow,
+  readObjectArguments,
+  selection,
+} from './client.ts';
 import { dataResourceOf, readData } from './custom-data.ts';
 
 export async function getCommand(argv: readonly string[], terminal: Terminal): Promise<number> {

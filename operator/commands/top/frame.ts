@@ -7,7 +7,6 @@ import { detailLines, tableLines } from './table.ts';
 
 export interface FrameState {
   readonly page: TopPage;
-  /** The query that `page` answers. */
   readonly query: TopQuery;
   /** When the page was read, in milliseconds since 1970. */
   readonly time: number;

@@ -7,10 +7,7 @@ import { frameOf, type FrameState } from './frame.ts';
 import type { Line } from './report.ts';
 
 export interface Screen {
-  /**
-   * Takes over the terminal until the result is disposed of. Keys use Node's names, and a request to quit arrives as
-   * `q`.
-   */
+  /** Takes over the terminal until disposal. Keys use Node's names, and a request to quit arrives as `q`. */
   open(listener: { readonly key: (name: string) => void; readonly resized: () => void }): Disposable;
   size(): readonly [width: number, height: number];
   draw(lines: readonly Line[]): void;
@@ -19,7 +16,6 @@ export interface Screen {
 export interface InteractiveDeps {
   readonly screen: Screen;
   readonly source: { read(query: TopQuery): Promise<TopPage> };
-  /** The first query, and its result. */
   readonly query: TopQuery;
   readonly page: TopPage;
   readonly intervalMs: number;

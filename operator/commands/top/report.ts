@@ -13,7 +13,6 @@ export interface Line {
   readonly style?: 'red' | 'yellow' | 'green' | 'bold' | 'dim' | 'inverse';
 }
 
-/** The width of the labels in front of problems. */
 export const labelWidth = 11;
 const maxListed = 5;
 const styles = { failing: 'red', slower: 'yellow', refusing: 'yellow', slow: 'yellow', recovered: 'bold' } as const;

@@ -50,7 +50,6 @@ export function tableLines({ rows }: TopPage, query: TopQuery, { isWide, width }
   });
 }
 
-/** All stats of one row. */
 export function detailLines(row: TopRow): Line[] {
   const { name, object, rates, latency, totals } = row;
   const over = (key: 'requests' | 'errors' | 'failures'): string =>

@@ -75,10 +75,7 @@ interface Cell {
   reads: readonly Cell[];
   /** The subset of `reads` that it only holds. */
   holds: Cell | ReadonlySet<Cell> | null;
-  /**
-   * Cells that read or hold this cell. Most have one or two, and a Set for each of a million cells would dominate their
-   * memory use.
-   */
+  /** Cells that read or hold this one. Most have one or two, and a million Sets would dominate memory use. */
   readers: Cell | Cell[] | Set<Cell> | null;
   /** An output: kept even without readers. */
   wanted: boolean;
@@ -169,10 +166,7 @@ export class Graph {
     return changes;
   }
 
-  /**
-   * Evaluates `question` against the current inputs. Cells that nothing else needs are removed when the graph next
-   * settles.
-   */
+  /** Evaluates `question` on the current inputs. Cells that only it needs go when the graph next settles. */
   ask<T>(question: (read: Reader) => T): T {
     const get = (kind: CellKind<unknown> | InputKind<unknown>, key: string): unknown => {
       const cell = this.settled(kind, key);

@@ -21,7 +21,6 @@ export interface Parsed<K extends TypedKind = TypedKind> {
   readonly imported: boolean;
 }
 
-/** Port settings of a server. */
 export interface PortSettings {
   readonly address: string;
   readonly https: boolean;
@@ -110,7 +109,6 @@ export const defaultSecret: InputKind<string | null> = { name: 'default-secret',
 /** The compiler provides it. */
 export const knownKinds: Hook<Kinds> = { name: 'kinds' };
 
-/** The group and the kind as objects state them in references. */
 export function apiNamesOf(read: Reader, kind: string): { readonly group: string; readonly kind: string } {
   const known = read.provided(knownKinds)[0]?.get(kind);
   return { group: known?.group ?? '', kind: known?.apiKind ?? kind };

@@ -23,7 +23,6 @@ import {
 } from './port-settings.ts';
 import { certificateCell } from './secret-pairs.ts';
 
-/** Settings that a server expects of its port. */
 export function portClaimOf(spec: HttpServerSpec, { source, stated }: Pick<Parsed, 'source' | 'stated'>): PortClaim {
   return {
     settings: portSettingsOf(spec),
@@ -153,7 +152,6 @@ function notExposed(read: Reader, { port, https }: HttpServerSpec, { source }: P
   return diagnostic('PortNotExposed', source.origin, 'spec.port', message);
 }
 
-/** Settings that differ between a server and its port. */
 function differences(claim: PortClaim, settings: PortSettings): readonly (keyof PortSettings)[] {
   return claim.stated.filter(
     (name) => claim.settings[name] !== settings[name] && !isFormerDefault(name, claim, settings),
@@ -180,7 +178,6 @@ export function deciderOf(read: Reader, port: string): string {
   return read.get(deciderCell, port);
 }
 
-/** Current settings of a port, for hosts.ts. */
 export function settingsOf(read: Reader, port: string): PortSettings | null {
   return read.get(settingsCell, port);
 }

@@ -9,7 +9,6 @@ import { intermediateCiphers, intermediateCurves } from '#operator/resources/htt
 import { digest } from '../engine/emit.ts';
 import type { PortSettings } from '../engine/inputs.ts';
 
-/** Port settings among the fields of an HTTPServer or a fleet port. */
 type PortFields = Pick<
   HttpServerSpec,
   | 'address'
@@ -136,10 +135,7 @@ function shown(name: keyof PortSettings, settings: PortSettings): string {
 
 const maxParts = 2;
 
-/**
- * The full settings are too long to read, so this shows only some differences, starting with fields that both sides
- * set.
- */
+/** Shows only some differences, starting with fields that both sides set. The full settings are too long. */
 function shownParts(name: 'tls' | 'limits', a: PortSettings, b: PortSettings): string[] {
   if (a[name] === '' || b[name] === '') return [a, b].map((each) => (each[name] === '' ? 'none' : 'set'));
   const [theirs = {}, ours = {}] = [a, b].map((each) => JSON.parse(each[name]) as Record<string, unknown>);

@@ -9,10 +9,7 @@ export interface KnownFilter {
   readonly spec: Readonly<Record<string, unknown>>;
 }
 
-/**
- * Bit flags for what holds for every request at a node. Where two paths merge, only the bits that are set on both
- * remain.
- */
+/** Bit flags for what holds for every request at a node. Where paths merge, only common bits remain. */
 export const facts = {
   /** No filter has changed the method or the path. */
   samePath: 1,

@@ -5,8 +5,8 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
+import { addAll } from '#proxy/common/primitives/collections.ts';
 import { backendPoolFilter, filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
-import { addAll } from '#proxy/common/primitives/add-all.ts';
 import { isObjectName } from '#proxy/common/primitives/text/names.ts';
 import type { FilterEntry, PipelineSpec } from '#operator/resources/pipeline/pipeline.ts';
 import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
@@ -186,10 +186,7 @@ function poolSpecOf(fields: Readonly<Record<string, unknown>>): NonNullable<Filt
   return spec;
 }
 
-/**
- * The pipeline for the Ingress backend at `path`. It has one Proxy filter, whose pool has these fields and the endpoints of
- * the Service.
- */
+/** The pipeline for the Ingress backend at `path`: one Proxy filter, with these fields in its pool. */
 export function servicePipeline(
   read: Reader,
   { fields, service }: { readonly fields: Readonly<Record<string, unknown>>; readonly service?: ServiceReference },
@@ -228,7 +225,6 @@ interface PipelineInput {
   readonly services?: Readonly<Record<string, ServiceReference | undefined>>;
   /** Set for flows that users have written, which get warnings about filters without effect. */
   readonly stage?: Stage;
-  /** Path of the pipeline in its object. */
   readonly path: string;
 }
 
@@ -301,7 +297,6 @@ export function compilePipeline(read: Reader, input: PipelineInput): PipelineOut
 
 interface CompiledFilter {
   readonly content: PipelineContent['filters'][number];
-  /** The units of its pools. */
   readonly units: readonly CompiledUnit[];
   readonly diagnostics: readonly Diagnostic[];
   /** Something that it refers to is missing or not allowed, so the pipeline must not run. */
@@ -357,9 +352,7 @@ function pipelineSizeFinding(
   return sizeFinding(made, { object: source.origin, path: `${path}.filters[${index}]` }, stated);
 }
 
-/**
- * Errors that only leave a pool without endpoints. The pool then responds with 503, but the rest of the pipeline works.
- */
+/** Errors that only leave a pool without endpoints. It answers 503, but the rest of the pipeline works. */
 const emptiesPool: ReadonlySet<string> = new Set(['ServiceNotFound', 'ServicePortNotFound', 'CrossNamespaceReference']);
 
 function nameProblem(name: string): string {

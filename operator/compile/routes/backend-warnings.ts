@@ -5,8 +5,8 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { RequestSelector } from '#proxy/common/contract/filter-schema.ts';
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { getOrInsert } from '#proxy/common/primitives/get-or-insert.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { HttpServerSpec, PathSpec } from '#operator/resources/http-server/http-server.ts';
 import { facts, keepsPath, type KnownFilter, walkFlow } from '../pipelines/flow-walk.ts';
@@ -28,10 +28,7 @@ interface Traits {
   readonly limits: readonly { readonly title: string; readonly selectors: readonly Selector[] }[];
 }
 
-/**
- * Key: the object key of a Pipeline or GlobalFilter. One entry for each of its pipelines; none if it is missing or
- * refused.
- */
+/** By key of a Pipeline or GlobalFilter: an entry for each of its pipelines; none if it is missing or refused. */
 const traitsCell: CellKind<readonly Traits[]> = {
   name: 'pipeline-traits',
   level: levels.holders,

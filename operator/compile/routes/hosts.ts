@@ -12,7 +12,6 @@ import { hostClaims } from '../engine/inputs.ts';
 import { settingsOf } from '../listeners/listeners.ts';
 import { type LostHosts, mayHave } from '../tenancy/hosts.ts';
 
-/** Keys of the claim groups for the hosts of a server. */
 export function hostKeysOf(spec: HttpServerSpec): ReadonlySet<string> {
   const keys = new Set<string>();
   for (const rule of spec.rules) {
@@ -43,10 +42,7 @@ export function precedenceText({ rank, createdAt, key }: OwnerContent['precedenc
   return `${rank} ${createdAt} ${key}`;
 }
 
-/**
- * `namespace/name` of the HTTPServer with precedence for a host, `` if there is none. HTTPServers take precedence over
- * Ingresses.
- */
+/** `namespace/name` of the HTTPServer that wins a host, or ``. HTTPServers take precedence over Ingresses. */
 export const hostOwnerCell: CellKind<string> = {
   name: 'host-owner',
   level: levels.hosts,

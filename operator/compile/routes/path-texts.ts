@@ -3,9 +3,7 @@
 import { anchoredLiteral, quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
 import type { PathSpec } from '#operator/resources/http-server/http-server.ts';
 
-/**
- * `exact`: only `start`. `prefix`: every path that begins with `start`. `pattern`: some paths that begin with `start`.
- */
+/** `exact`: only `start`. `prefix`: every path that begins with `start`. `pattern`: some of those paths. */
 export interface PathText {
   readonly kind: 'exact' | 'prefix' | 'pattern';
   readonly start: string;

@@ -4,8 +4,8 @@
 //   host ─▶ groups of rules with the same hosts ─▶ exact text | each length of prefix | same pattern ─▶ routes, in order
 
 import type { HostMatch } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert } from '#proxy/common/primitives/get-or-insert.ts';
 import type { PathSpec, RuleSpec } from '#operator/resources/http-server/http-server.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { hostsOf } from './host-matches.ts';
 import { type PathText, textsOf } from './path-texts.ts';
 

@@ -1,7 +1,7 @@
 // Warns about the order of an HTTPServer's paths: those that earlier ones hide, and address lists whose refused clients
 // reach the same backend by another path. What is cached only depends on the server's own spec.
 
-import { getOrInsert } from '#proxy/common/primitives/get-or-insert.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Finding } from '#operator/resources/validation/finding.ts';
 import type { HttpServerSpec, PathSpec, RuleSpec } from '#operator/resources/http-server/http-server.ts';
@@ -12,7 +12,6 @@ type IpFilter = PathSpec['ipFilter'];
 
 interface Search {
   readonly isRadix: boolean;
-  /** For each host of the rule. */
   readonly hosts: readonly (readonly HostGroup[])[];
   /** The remaining budget of lookups and comparisons. The search stops when it is used up. */
   steps: number;
@@ -210,7 +209,6 @@ function isAllowList(filter: IpFilter): boolean {
   return filter !== undefined && (filter.blockByDefault || filter.allowIPs.length > 0);
 }
 
-/** Whether `filter` admits every client that `route` admits. */
 function isImplied(filter: IpFilter, { rule, path }: Route): boolean {
   return !restricts(filter) || sameValue(filter, rule.ipFilter) || sameValue(filter, path.ipFilter);
 }

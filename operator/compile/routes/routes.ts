@@ -178,10 +178,7 @@ interface OpenRule {
 const openRules = new WeakMap<RuleSpec, OpenRule>();
 const backendsByRule = new WeakMap<RuleSpec, ReadonlySet<string> | null>();
 
-/**
- * Content of a rule whose paths all have a valid pipeline. It only depends on the rule and the namespace, so it is created
- * once. Null for other rules.
- */
+/** Content of a rule whose paths all have a valid pipeline, else null. Created once per rule and namespace. */
 function openContent(read: Reader, server: Server, rule: RuleSpec, open: boolean): RuleContent | null {
   const backends = backendsOf(rule);
   if (!open || server.closed || backends === null) return null;

@@ -11,7 +11,6 @@ import { find } from '../engine/inputs.ts';
 import { pipelineCell } from '../pipelines/pipelines.ts';
 
 interface Way {
-  /** The servers of the main pools. */
   readonly servers: readonly string[];
   /** Specs of the filters that only change requests or responses. */
   readonly adaptors: readonly unknown[];

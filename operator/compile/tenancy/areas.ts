@@ -42,7 +42,6 @@ export function areaOf(match: HostMatch | null): string | null {
   return wildcardsAbove(`x${host}`).at(-1) ?? otherHosts;
 }
 
-/** The area as users write it. */
 export function areaText(area: string): string {
   return area.startsWith('.') ? `*${area}` : area;
 }

@@ -39,10 +39,7 @@ interface Holder {
   readonly member: string;
   /** pending: not recorded yet · reserved: recorded, but without a valid claim · assigned: by an administrator. */
   readonly state: 'held' | 'pending' | 'reserved' | 'assigned';
-  /**
-   * The next holder of a reserved name once it is released. The heir may already be served, so it must not wait for a
-   * second write.
-   */
+  /** The next holder of a reserved name. It may already be served, so it must not wait for a second write. */
   readonly heir?: Holder;
 }
 
@@ -225,10 +222,7 @@ export function pendingHolder(read: Reader, area: string): Holder | null {
   return null;
 }
 
-/**
- * If its namespace gets the requests anyway, waiting would send them to a wider rule and bypass this rule's
- * protections.
- */
+/** If its namespace gets the requests anyway, waiting would send them to a wider, unprotected rule. */
 function isCovered(read: Reader, { area, object }: Holder): boolean {
   for (const wider of [...wildcardsAbove(area).toReversed(), otherHosts]) {
     const holder = read.get(holderCell, wider);

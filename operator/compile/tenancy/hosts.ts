@@ -34,9 +34,7 @@ export function isUnopposed(read: Reader, { object, createdAt }: Claimant, match
   return area !== null && opponentOf(read, { object, order: seniority(object, createdAt) }, area) === null;
 }
 
-/**
- * Answering a challenge yields a certificate for the name, so only its holder may do so, not namespaces that share it.
- */
+/** A challenge yields a certificate, so only the name's holder may answer it, not those who share the name. */
 export function mayAnswerFor(read: Reader, namespace: string, name: string): boolean {
   const holder = namespaceOfName(read, name);
   return holder === null || holder === namespace;

@@ -22,7 +22,6 @@ export interface NamedService {
   readonly port: ServicePort;
   /** The port as written in the reference. */
   readonly calledPort: string;
-  /** Key of the endpoints unit. */
   readonly endpoints: string;
 }
 
@@ -35,7 +34,6 @@ export function hasErrors(diagnostics: readonly Diagnostic[], effect = ''): stri
   return `has errors${effect}: ${first.path === '' ? '' : `${first.path}: `}${first.message}`;
 }
 
-/** The Filter object that `filterRef` names. */
 export function filterNamed(read: Reader, name: string, place: Place): Resolved<Parsed<'Filter'>> {
   const { object, path } = place;
   const filter = find(read, 'Filter', object.namespace, name);
@@ -120,7 +118,6 @@ export function isRenamed({ name }: ServicePort, called: string): boolean {
   return name !== called && !isNumber(called);
 }
 
-/** Protocol of a port. */
 export function spokenOf({ appProtocol }: ServicePort): Pick<EndpointsContent, 'scheme' | 'protocol'> {
   return appProtocols[appProtocol] ?? { scheme: 'http' };
 }

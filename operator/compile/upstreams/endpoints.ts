@@ -17,7 +17,6 @@ type Address = EndpointsContent['addresses'][number];
 /** `outside`: its addresses must not be inside the cluster. */
 type Slice = EndpointSliceSpec & { readonly outside?: true };
 
-/** A port of a Service, and all ports of that Service. */
 interface WantedPort {
   readonly port: ServicePort;
   readonly ports: readonly ServicePort[];

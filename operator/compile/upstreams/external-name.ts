@@ -10,7 +10,6 @@ interface ExternalNameOptions {
   readonly externalNames: boolean;
   /** The watched namespaces; empty = all. */
   readonly namespaces: readonly string[];
-  /** Namespace of the Service. */
   readonly namespace: string;
 }
 
@@ -56,10 +55,7 @@ function schemeOf(port: ServiceSpec['ports'][number] | undefined, number: number
 
 const sliceInstead = `remove \`type\`, and create an EndpointSlice with the label \`${serviceNameLabel}\``;
 
-/**
- * Recognises IP addresses in all notations that resolvers accept (`127.1`, `0x7f000001`). They are not host names (RFC
- * 1123).
- */
+/** Recognises all notations that resolvers accept (`127.1`, `0x7f000001`). None is a host name (RFC 1123). */
 function isAddress(name: string): boolean {
   return /:|(^|\.)(\d+|0x[0-9a-f]*)$/.test(name);
 }

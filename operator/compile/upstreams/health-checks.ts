@@ -67,10 +67,7 @@ function probeOf(kind: ProbeContent['kind'], request: Request): ProbeContent {
   };
 }
 
-/**
- * Adds the leading slash and escapes what a request line cannot contain. For a full URL, only the path and query are
- * used.
- */
+/** Adds the leading slash and escapes what a request line cannot contain. A full URL loses its origin. */
 function targetOf(uri: string): string {
   if (uri === '') return '';
   const path = uri.trim().replace(/^(?:https?|wss?):\/\/[^/?]*/, '');

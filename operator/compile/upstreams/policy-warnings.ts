@@ -11,10 +11,7 @@ import { policyNamed } from './policies.ts';
 
 type Warning = readonly [code: DiagnosticCode, field: string, message: string];
 
-/**
- * `pools` has the pools of each filter, or null for a filter that could not be parsed. `place` is the pipeline's
- * location.
- */
+/** `pools` has the pools of each filter, or null for an invalid one. `place` is the pipeline's location. */
 export function policyWarnings(
   policies: readonly ResiliencePolicy[],
   pools: readonly (readonly PoolUse[] | null)[],

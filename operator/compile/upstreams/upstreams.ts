@@ -68,7 +68,6 @@ interface Connections {
   readonly serverMaxHeaderFields?: number;
 }
 
-/** A filter with pools. */
 export interface PooledFilter {
   readonly name: string;
   readonly schema: FilterSchema;

@@ -1,5 +1,3 @@
-// The operator's admission metrics.
-
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import type { CaBundle } from './ca-bundle.ts';
 import type { Webhook } from './server.ts';

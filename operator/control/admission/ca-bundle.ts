@@ -3,30 +3,23 @@
 // the object is left alone.
 
 import { backOffMs, onceBack } from '#operator/kubernetes/back-off.ts';
-import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
+import { ApiError } from '#operator/kubernetes/client/client.ts';
+import type { ApiDeps } from '#operator/kubernetes/client/deps.ts';
 import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
 import { ListWatch } from '#operator/kubernetes/watch/list-watch.ts';
 import { troubleOf } from '#operator/kubernetes/watch/trouble.ts';
 import type { ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
-import type { Clock } from '#proxy/common/process/clock.ts';
-import type { Log } from '#proxy/common/process/log.ts';
 import { injectionPath, webhookPath } from './server.ts';
-import { webhookPatch } from './webhook-patch.ts';
 
-export interface CaBundleOptions {
-  readonly client: ApiClient;
+export interface CaBundleOptions extends ApiDeps {
   /** Default: the validating configuration. */
   readonly configuration?: keyof typeof configurations;
-  /** Name of the webhook configuration. */
   readonly name: string;
   /** Returns the current certificate as PEM. */
   readonly certificate: () => string;
   /** The secret last segment of the path that the API server calls. */
   readonly proof: () => string;
   readonly leadership: Leadership;
-  readonly clock: Clock;
-  readonly random: () => number;
-  readonly log: Log;
 }
 
 export interface CaBundle extends Disposable {
@@ -141,4 +134,52 @@ class BundleKeeper implements CaBundle {
       else if (!this.ended) this.cancel = clock.timer(again, () => this.look());
     }
   }
+}
+
+// Builds the patch of a webhook configuration that sets `caBundle`, so that the API server trusts the webhook, and
+// the path, whose last segment is a secret. The chart sets neither. Pure; called by ca-bundle.ts.
+interface Operation {
+  readonly op: 'test' | 'add';
+  readonly path: string;
+  readonly value: string;
+}
+
+interface WebhookFacts {
+  /** The certificate to trust, as PEM. */
+  readonly certificate: string;
+  /** The path to call. Its last segment is known only to the API server. */
+  readonly path: string;
+}
+
+/** Returns null if the object is up to date or there is nothing to set. */
+function webhookPatch(object: ApiObject, { certificate, path }: WebhookFacts): Operation[] | null {
+  if (certificate === '') return null;
+  const bundle = Buffer.from(certificate).toString('base64');
+  const webhooks = Array.isArray(object['webhooks']) ? (object['webhooks'] as unknown[]) : [];
+  const changes = webhooks.flatMap((webhook, index): Operation[] => {
+    const { clientConfig } = webhook as { readonly clientConfig?: ClientConfig };
+    if (clientConfig === undefined) return [];
+    const at = `/webhooks/${index}/clientConfig`;
+    const bundled = clientConfig.caBundle === bundle;
+    const told: Operation[] = bundled ? [] : [{ op: 'add', path: `${at}/caBundle`, value: bundle }];
+    return [...told, ...whereTo(clientConfig, at, path)];
+  });
+  if (changes.length === 0) return null;
+  return [{ op: 'test', path: '/metadata/resourceVersion', value: object.metadata.resourceVersion }, ...changes];
+}
+
+interface ClientConfig {
+  readonly caBundle?: unknown;
+  readonly service?: { readonly path?: unknown };
+  readonly url?: unknown;
+}
+
+/** The webhook is addressed by a Service or, in installations without one, by a URL. */
+function whereTo({ service, url }: ClientConfig, at: string, path: string): Operation[] {
+  if (service !== undefined) {
+    return service.path === path ? [] : [{ op: 'add', path: `${at}/service/path`, value: path }];
+  }
+  if (typeof url !== 'string' || !URL.canParse(url)) return [];
+  const wanted = new URL(path, url).href;
+  return url === wanted ? [] : [{ op: 'add', path: `${at}/url`, value: wanted }];
 }

@@ -136,10 +136,7 @@ export async function startWebhook(options: WebhookOptions): Promise<Webhook> {
 const shares = {
   strangers: { burstMs: 1_000, share: 0.1, leastMs: 1 },
   namespace: { burstMs: 5_000, share: 0.25, leastMs: 1 },
-  /**
-   * The budget of all namespaces together, which no single one can exhaust. The rest of the core is reserved for work
-   * that proxies wait for.
-   */
+  /** The budget of all namespaces, which no single one can exhaust. The rest is for work that proxies await. */
   all: { burstMs: 6_000, share: 0.5, leastMs: 0 },
 } satisfies Record<string, TimeShare>;
 

@@ -15,21 +15,17 @@ import type { Compiler } from '#operator/compile/compile.ts';
 import { objects as objectInput } from '#operator/compile/engine/inputs.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import { isOurs } from '#operator/resources/class-name.ts';
-import { readDocument } from '#operator/resources/documents.ts';
+import { readDocument, texts } from '#operator/resources/documents.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import { isIgnoredField } from '#operator/resources/validation/inspect.ts';
-import type { ResourceKind, Kinds } from '#operator/resources/kind.ts';
+import type { FindObject, Kinds, ResourceKind } from '#operator/resources/kind.ts';
 import { newFindings } from '#operator/resources/validation/new-findings.ts';
-import type { RawObject } from '#operator/resources/object.ts';
-import { missingReferences } from './missing-references.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { type SortedFindings, sortFindings } from './own-findings.ts';
 import { admitted, type AdmissionRequest, type Cause, type Verdict } from './review.ts';
-import { sizeFault } from './size.ts';
 import { warningOf } from './warning-text.ts';
-import { texts } from '#operator/resources/documents.ts';
 
 export interface ValidationDeps {
-  /** Looks up an object by its key. */
   readonly find: (key: string) => RawObject | undefined;
   readonly compiler: CompilerOptions;
   /** The compiler that holds the stored objects. */
@@ -150,18 +146,12 @@ const notYet: ReadonlySet<DiagnosticCode> = new Set([
   'HostNotGranted',
 ]);
 
-/**
- * An unknown field is a warning on a stored object, so that a rollback breaks nothing. At admission it is denied,
- * because the author can still fix it.
- */
+/** Unknown fields are denied, because the author can fix them. Stored ones only warn, so that rollbacks work. */
 function denies({ severity, code }: Diagnostic): boolean {
   return (severity === 'error' && !notYet.has(code)) || isIgnoredField(code);
 }
 
-/**
- * Enough for about 150 Pipelines. An object that needs more only gets its own findings, its lost hosts and its missing
- * references.
- */
+/** Enough for about 150 Pipelines. Beyond it, only own findings, lost hosts and missing references are found. */
 const maxPreviewSteps = 500;
 
 function warningsOf(
@@ -184,4 +174,50 @@ function warningsOf(
 function causeOf({ code, object, path, message }: Diagnostic): Cause {
   const { kind, namespace, name } = object;
   return { field: path, message: visible(`${kind} ${namespace}/${name}: ${message}`), reason: code };
+}
+
+/** Limits on the names looked up and on those reported. */
+const maxNames = 10_000;
+const maxReported = 8;
+
+// Warns about references to objects that do not exist yet. They are legal, since objects may arrive in any order, but a
+// typo looks the same. Each name costs one lookup. Secrets are skipped, because unreferenced ones are not known.
+function missingReferences(object: RawObject, find: FindObject, kinds: Kinds): string[] {
+  const { namespace } = object;
+  const seen = new Set<string>();
+  const told: string[] = [];
+  for (const { kind, name, path, result } of kinds.get(object.kind)?.namedObjects?.(object.spec) ?? []) {
+    const key = keyOf({ kind, namespace, name });
+    if (seen.has(key)) continue;
+    seen.add(key);
+    if (seen.size > maxNames || told.length >= maxReported) break;
+    if (find(key) !== undefined) continue;
+    told.push(`${path}: ${kind} ${namespace}/${name.slice(0, 253)} does not exist yet; ${result} until it does`);
+  }
+  return told;
+}
+
+// Limits on the size of an object under validation. Its author controls the depth and the number of values, and parsing
+// cost grows with both. Anything over these limits is not one of our kinds or is too large for one object. The walk is
+// breadth-first and iterative, so no depth can overflow the stack.
+const objectBounds = { levels: 256, values: 100_000 };
+type ObjectBounds = typeof objectBounds;
+
+/** Describes the exceeded limit as the end of a sentence; null if the object is within the limits. */
+function sizeFault(object: unknown, { levels, values }: ObjectBounds = objectBounds): string | null {
+  let level: unknown[] = [object];
+  let seen = 1;
+  for (let depth = 0; level.length > 0; depth++) {
+    if (depth > levels) return `is nested more than ${levels} levels deep; remove the extra levels`;
+    const below: unknown[] = [];
+    for (const value of level) {
+      if (typeof value !== 'object' || value === null) continue;
+      const members: unknown[] = Array.isArray(value) ? value : Object.values(value);
+      seen += members.length;
+      if (seen > values) return `has more than ${values} values; split it into several objects`;
+      for (const member of members) if (typeof member === 'object') below.push(member);
+    }
+    level = below;
+  }
+  return null;
 }

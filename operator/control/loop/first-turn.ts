@@ -7,7 +7,6 @@ import type { Clock } from '#proxy/common/process/clock.ts';
 
 /** Work that compile can do before the update that it belongs to. */
 export interface Slices {
-  /** Reads the changes. */
   prepare(changes: readonly CompileChange[]): void;
   /** Runs about this many steps. Returns false when none are left. */
   advance(steps: number): boolean;
@@ -16,7 +15,6 @@ export interface Slices {
 export interface FirstTurnParts {
   readonly slices: Slices;
   readonly clock: Clock;
-  /** Whether the initial sync is complete. */
   readonly synced: () => boolean;
   /** Called once, when only the first turn of the loop remains. */
   readonly done: () => void;

@@ -7,14 +7,13 @@
 // definition applies immediately.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { addAll } from '#proxy/common/primitives/add-all.ts';
+import { addAll } from '#proxy/common/primitives/collections.ts';
 import { sharedValue } from '#proxy/common/primitives/same-value.ts';
 import type { DocumentFinding, DocumentReading } from '#operator/resources/document-reading.ts';
 import { readDocument } from '#operator/resources/documents.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { copyPosition, locationAt, locationOf, setPosition } from './field-lines.ts';
-import { takesAway, type Statement } from './half-written.ts';
 import type { FileProblem, FileText } from './manifest-folder.ts';
 import type { ObjectEvent } from './object-event.ts';
 import { readYaml, type YamlPart } from '#operator/resources/yaml/yaml.ts';
@@ -61,10 +60,7 @@ export class FileTable {
     return this.files.get(place)?.waits === true;
   }
 
-  /**
-   * Takes a file's current contents; `null` = the file was deleted. `settled`: the file is not being written, so
-   * missing objects count as deleted.
-   */
+  /** `null` = the file was deleted. `settled`: it is not being written, so missing objects count as deleted. */
   update(place: string, contents: FileText | FileProblem | null, settled = true): ObjectEvent[] {
     const before = this.files.get(place);
     const after = contents === null ? null : stateOf(place, contents, before, this.kinds);
@@ -314,4 +310,43 @@ function duplicate(object: RawObject, location: string, first: RawObject): Diagn
   const { kind, namespace, name } = object;
   const message = `${location}: the object also exists at ${locationOf(first, '')}, which is used; rename one of them`;
   return diagnostic('DuplicateObject', { kind, namespace, name }, '', message);
+}
+
+// Detects a file that may still be partly written. Programs write files in steps: they truncate a file and fill it
+// later, start with a comment, or append the output of a second command. In between, the file is readable but
+// incomplete.
+
+interface Statement {
+  readonly objects: ReadonlyMap<string, RawObject>;
+  /** Keys of objects that are missing from this version but were in an earlier one. */
+  readonly missing: ReadonlySet<string>;
+  /** The last object of the text, the only one that may be cut off. */
+  readonly last: string | null;
+  /** The text ends with a line break. */
+  readonly ended: boolean;
+  /** A shorter version was seen but is not accepted yet. */
+  readonly waits: boolean;
+}
+
+/** `after`: null = the file is gone. */
+function takesAway(before: Statement, after: Statement | null): boolean {
+  if (after === null) return before.objects.size > 0;
+  for (const key of before.objects.keys()) if (!after.objects.has(key)) return true;
+  for (const key of after.missing) if (before.waits || !before.missing.has(key)) return true;
+  if (before.ended && !after.ended) return true;
+  const [was, is] = [before, after].map(({ objects }) => objects.get(after.last ?? ''));
+  return was !== undefined && is !== undefined && (lacks(was.spec, is.spec) || lacks(was.labels, is.labels));
+}
+
+/** Whether `after` has less than `before` somewhere: a member, an entry, or the end of a value. */
+function lacks(before: unknown, after: unknown): boolean {
+  if (before === after || before === null) return false;
+  if (after === null) return true;
+  if (typeof before !== 'object' || typeof after !== 'object') {
+    const [was, is] = [before, after].map((value) => JSON.stringify(value).replaceAll('"', ''));
+    return is !== was && was?.startsWith(is ?? '') === true;
+  }
+  return Object.entries(before).some(
+    ([name, member]) => !Object.hasOwn(after, name) || lacks(member, (after as Record<string, unknown>)[name]),
+  );
 }

@@ -12,8 +12,8 @@
 import { lstatSync, watch, type FSWatcher } from 'node:fs';
 import { lstat, realpath } from 'node:fs/promises';
 import path from 'node:path';
-import { addAll } from '#proxy/common/primitives/add-all.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
+import { addAll } from '#proxy/common/primitives/collections.ts';
 import { aboutFile, FileTable, type EditValidator } from './file-table.ts';
 import {
   isManifest,

@@ -5,9 +5,8 @@
 // A forbidden or missing kind blocks the initial sync unless it is optional, and one log line names it and the remedy.
 // Afterwards, a read failure never causes an object to be reported as deleted.
 
-import type { Clock } from '#proxy/common/process/clock.ts';
-import type { Log } from '#proxy/common/process/log.ts';
-import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
+import type { ApiDeps } from '#operator/kubernetes/client/deps.ts';
+import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { collectionPath, objectPath, otherCollectionPaths } from '#operator/kubernetes/client/collection.ts';
 import {
   ListWatch,
@@ -26,15 +25,11 @@ import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/objec
 import { referencesOf } from '#operator/resources/references.ts';
 import type { ObjectEvent, ObjectSource } from './object-event.ts';
 
-export interface KubernetesOptions {
-  readonly client: ApiClient;
+export interface KubernetesOptions extends ApiDeps {
   /** Decides which kinds, namespaces and referenced objects are read. */
   readonly reading: ReadOptions;
   /** `namespace/name` of Secrets that are read whether or not an object names them. */
   readonly secrets?: readonly string[];
-  readonly clock: Clock;
-  readonly random: () => number;
-  readonly log: Log;
 }
 
 export interface KubernetesSource extends ObjectSource {
@@ -50,7 +45,6 @@ export interface KubernetesSource extends ObjectSource {
   versions(): ObjectVersions | null;
   /** By kind, over all namespaces. */
   counts(): ReadonlyMap<string, ListWatchCounts>;
-  /** The number of cached Secrets. */
   readonly secrets: number;
 }
 
@@ -231,10 +225,7 @@ class ClusterSource implements KubernetesSource {
     return new ListWatch({ ...shared, keep, tell: (changes) => this.objectsChanged(kind, changes) });
   }
 
-  /**
-   * A deleted namespace stays marked as terminating. Watches of other kinds may lag, and their objects must not briefly
-   * reappear.
-   */
+  /** A deleted namespace stays terminating, so that lagging watches cannot briefly bring its objects back. */
   private namespacesChanged(changes: readonly Change<KeptNamespace>[]): void {
     for (const change of changes) {
       const key = keyOfPath('Namespace', change.key);
@@ -338,10 +329,7 @@ class ClusterSource implements KubernetesSource {
     else this.askForForbidden();
   }
 
-  /**
-   * An API server that has just started forbids everything, so a kind counts as forbidden only once all required kinds
-   * have been listed.
-   */
+  /** A starting API server forbids everything, so this waits until all required kinds have been listed. */
   private askForForbidden(): void {
     const unlisted = [...this.unlisted];
     if (unlisted.some(({ kind }) => kind.optional === undefined)) return;

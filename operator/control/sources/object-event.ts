@@ -10,9 +10,7 @@ export type ObjectEvent =
   | { type: 'namespace'; name: string; terminating: boolean }
   /** The initial sync is complete. Sent exactly once. */
   | { type: 'synced' }
-  /**
-   * Findings about input that could not be read as an object. Replaces all earlier findings for that place (a file).
-   */
+  /** Findings about input that is not an object. They replace all earlier findings for that file. */
   | { type: 'diagnostics'; place: string; diagnostics: readonly Diagnostic[] };
 
 export interface ObjectSource extends AsyncDisposable {

@@ -1,5 +1,3 @@
-// The operator's metrics about the API server.
-
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import type { KubernetesSource } from './kubernetes.ts';

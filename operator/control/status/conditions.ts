@@ -190,7 +190,6 @@ export function holdsAny(session: SessionAcks, units: WantedUnits): boolean {
   return false;
 }
 
-/** Whether a session runs the current version of each of these units that it should have. */
 export function runsAll(session: SessionAcks, units: WantedUnits): boolean {
   for (const name of session.names?.() ?? units.keys()) {
     const inputs = units.get(name);
@@ -234,7 +233,6 @@ export function findingText({ path, message }: Diagnostic): string {
 /** Messages are truncated to stay readable, although the CRDs allow 32,768 characters. */
 const maxMessageLength = 4_096;
 
-/** A message as it is written to an object. */
 export function shortened(message: string): string {
   return truncated(message, maxMessageLength);
 }

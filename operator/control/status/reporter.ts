@@ -151,10 +151,7 @@ function objectLines(
   return lines;
 }
 
-/**
- * Findings about input that could not be read as an object. File keys have no kind prefix, so they cannot collide with
- * object keys.
- */
+/** Findings about input that is not an object. File keys have no kind prefix, so they cannot collide. */
 function fileLines(store: Store, told: Map<string, string>): string[] {
   const lines: string[] = [];
   const now = store.placeDiagnostics();

@@ -69,10 +69,7 @@ export interface StatusTable {
   readonly summaryOf: (status: ObjectStatus) => string | null;
   /** Whether anything but live units was compiled from the object. */
   hasUnits(key: string): boolean;
-  /**
-   * Whether proxies run the object's current units and have endpoints for each backend. Programmed does not guarantee
-   * that.
-   */
+  /** Whether proxies run the object's current units and, beyond Programmed, have endpoints for each backend. */
   reached(key: string): boolean;
   /**
    * Stricter than reached(): quarantined proxies count too, and so do Pods that have no session. `fleet` is the endpoints

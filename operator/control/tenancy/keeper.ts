@@ -83,7 +83,6 @@ export class HostKeeper implements Disposable {
     return this.slots.map(({ shard }) => shard);
   }
 
-  /** Host counts. */
   get counts(): Record<'held' | 'reserved' | 'unrecorded', number> {
     const counts = { held: 0, reserved: 0, unrecorded: 0 };
     for (const { shard, claims } of this.slots) {
@@ -112,9 +111,7 @@ export class HostKeeper implements Disposable {
     }
   }
 
-  /**
-   * Call after the initial compile, because until then a missing claim means nothing. Resolves after the first writes.
-   */
+  /** Call after the initial compile, before which a missing claim means nothing. Awaits the first writes. */
   start(): Promise<void> {
     this.state = 'idle';
     return this.pass();

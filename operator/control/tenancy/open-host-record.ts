@@ -38,7 +38,7 @@ export async function openHostRecord(
 ): Promise<HostRecord | null> {
   if (settings.tenancy !== 'strict') return null;
   const { client, admin, metrics, log, run } = deps;
-  const timing = { clock: systemClock, random: () => Math.random() };
+  const timing = { clock: systemClock, random: Math.random };
   const inCluster = client !== null && settings.podNamespace !== '';
   const storage = inCluster
     ? await watchShards(settings, { ...deps, ...timing, client })

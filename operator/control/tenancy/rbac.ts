@@ -1,5 +1,3 @@
-// The permission that the record of host holders needs.
-
 import type { AccessRule } from '#operator/kubernetes/access.ts';
 import { shardNames } from './shard.ts';
 

@@ -46,10 +46,7 @@ interface Plan {
   readonly round: number;
 }
 
-/**
- * The shard as the leader writes it. `shard` is null if none exists yet; the claims are then already being served, and
- * keep their order.
- */
+/** The shard that the leader writes. If `shard` is null, the claims are already served and keep their order. */
 export function planShard(shard: RecordShard | null, { claims, isReleased, round }: Plan): RecordShard {
   const kept = (shard?.hosts ?? []).filter((entry) => !isReleased(entry));
   const hosts = new Map(kept.map((entry) => [entry.area, entry]));

@@ -12,7 +12,6 @@ import type { PipelineSpec } from '#operator/resources/pipeline/pipeline.ts';
 export interface Difference {
   /** As in diagnostics. */
   readonly path: string;
-  /** What differs, and the remedy. */
   readonly message: string;
 }
 

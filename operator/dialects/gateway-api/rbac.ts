@@ -1,5 +1,3 @@
-// The permissions that the Gateway API needs.
-
 import { statusWriterOf, type AccessRule, readerOf } from '#operator/kubernetes/access.ts';
 import { configMapKind } from '#operator/resources/builtin/config-map.ts';
 import { gatewayKinds } from './kinds.ts';

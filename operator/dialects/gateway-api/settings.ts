@@ -1,5 +1,3 @@
-// The operator's flags for the Gateway API.
-
 import { z } from 'zod';
 import { offFlag } from '#proxy/common/process/flags.ts';
 import type { GatewayOptions } from './compile/options.ts';

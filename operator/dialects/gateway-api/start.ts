@@ -14,7 +14,7 @@ export function startGateways({ settings, compiling, leadership, log, run }: Sta
   const { gatewayServices: options, ingressController: controllerName, podNamespace: namespace, release } = settings;
   const names = { controllerName, adoptedController: adoptedController(compiling.gateways) };
   if (options === null) return { writer: (deps) => gatewayWriter(deps, names) };
-  const shared = { client, leadership, log, clock: systemClock, random: () => Math.random() };
+  const shared = { client, leadership, log, clock: systemClock, random: Math.random };
   const controllers = [controllerName, names.adoptedController];
   const services = run.use(new GatewayServices({ ...shared, options, namespace, release, controllers }));
   return {

@@ -1,5 +1,6 @@
 // How Ingresses and IngressClasses are read, reviewed and explained.
 
+import { z } from 'zod';
 import { memberOf } from '#proxy/common/primitives/mapping.ts';
 import { ingressOfFiles } from './compile/options.ts';
 import { parseObjectName } from './nginx/annotations/keys.ts';
@@ -10,7 +11,7 @@ import { ingressClassKind } from './resources/class.ts';
 import { ingressKind } from './resources/ingress.ts';
 import { hasNginxClass } from './nginx/annotations/class.ts';
 import { readIngress } from './resources/read-ingress.ts';
-import type { ResourceKind, ReadOptions, SharedKind } from '#operator/resources/kind.ts';
+import type { KindExplanation, ReadOptions, ResourceKind, SharedKind } from '#operator/resources/kind.ts';
 import { objectNamed, itemsOf, type NamedObject } from '#operator/resources/named-objects.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { entries, referenceKey } from '#operator/resources/references.ts';
@@ -35,6 +36,32 @@ const shared: SharedKind = {
   warning: (text, object, { ingress }) => (hasNginxClass(object, ingress?.nginx) ? aboutNginxClass(text) : text),
 };
 
+const ingressSpec = z.object({
+  tls: z.array(z.object({ hosts: z.array(z.string()).nullish() })).nullish(),
+  rules: z.array(
+    z.object({
+      host: z.string().nullish(),
+      http: z.object({ paths: z.array(z.object({ path: z.string().nullish() })) }).nullish(),
+    }),
+  ),
+});
+
+const ingresses = new WeakMap<object, z.infer<typeof ingressSpec> | undefined>();
+
+const isOfOtherRoute: KindExplanation['isOfOtherRoute'] = (spec, { list, index, path }, route) => {
+  if (!ingresses.has(spec)) ingresses.set(spec, ingressSpec.safeParse(spec).data);
+  const { tls, rules = [] } = ingresses.get(spec) ?? {};
+  const isOtherHost = (host: string): boolean => host !== route.host && /^[a-z\d.-]+$/.test(host);
+  if (list === 'tls') {
+    const hosts = tls?.[index]?.hosts ?? [];
+    return hosts.length > 0 && hosts.every(isOtherHost);
+  }
+  const rule = rules[index];
+  // If no rule has the host, the request came through a wildcard or an alias.
+  if (isOtherHost(rule?.host ?? '') && rules.some(({ host }) => host === route.host)) return true;
+  return path !== undefined && route.isOtherPath(rule?.http?.paths[path]?.path ?? '');
+};
+
 export const ingressKinds: readonly ResourceKind[] = [
   {
     ...ingressKind,
@@ -43,7 +70,12 @@ export const ingressKinds: readonly ResourceKind[] = [
     references,
     namedObjects: namedByIngress,
     shared,
-    explain: { hosts: (spec) => entries(spec['rules']).map(({ host }) => host), whyNotOurs: whyNotOurIngress },
+    explain: {
+      hosts: (spec) => entries(spec['rules']).map(({ host }) => host),
+      whyNotOurs: whyNotOurIngress,
+      sharesHosts: true,
+      isOfOtherRoute,
+    },
   },
   // It states no hosts, but decides whether an Ingress gets them.
   { ...ingressClassKind, usedAnnotations: (all) => all, explain: { hosts: () => [] } },

@@ -1,5 +1,3 @@
-// Settings of the operator for Knative Ingresses.
-
 /** Knative's convention: `<implementation>.ingress.networking.knative.dev`. */
 export function knativeClassFor(className: string): string {
   return `${className}.ingress.networking.knative.dev`;

@@ -3,6 +3,7 @@
 // and its requests do not fall through to a later path.
 
 import type { Finding, FieldPath } from '#operator/resources/validation/finding.ts';
+import { quoted } from '#proxy/common/primitives/text/wording.ts';
 import type { KnativeIngressSpec, KnativePathSpec } from './resource.ts';
 
 export interface KnativeRoutes {
@@ -69,7 +70,10 @@ function translate(spec: KnativeIngressSpec, namespace: string): KnativeRoutes {
   const { httpOption } = spec;
   const servesHttp = httpOption === '' || httpOption === 'Enabled';
   if (!servesHttp && httpOption !== 'Redirected') {
-    refuse(['spec', 'httpOption'], `${shown(httpOption)} is unknown, so HTTP is redirected; use Enabled or Redirected`);
+    refuse(
+      ['spec', 'httpOption'],
+      `${quoted(httpOption)} is unknown, so HTTP is redirected; use Enabled or Redirected`,
+    );
   }
   let room = knativeBounds.hosts;
   const rules = spec.rules.flatMap(({ hosts: stated, visibility, http }, index): KnativeRule[] => {
@@ -77,7 +81,7 @@ function translate(spec: KnativeIngressSpec, namespace: string): KnativeRoutes {
     const at = ['spec', 'rules', index];
     const isPublic = visibility === '' || visibility === 'ExternalIP';
     if (!isPublic && visibility !== 'ClusterLocal') {
-      const message = `${shown(visibility)} is unknown, so the rule is not public; use ExternalIP or ClusterLocal`;
+      const message = `${quoted(visibility)} is unknown, so the rule is not public; use ExternalIP or ClusterLocal`;
       refuse([...at, 'visibility'], message);
     }
     const hosts = hostsOf(stated.slice(0, room), [...at, 'hosts'], refuse);
@@ -111,7 +115,7 @@ function hostsOf(stated: readonly string[], at: FieldPath, refuse: Refuse): stri
   const hosts = stated.flatMap((written, index) => {
     const host = hostName(written);
     if (host.length <= 253 && /^(\*\.)?[-\w]+(\.[-\w]+)*$/.test(host)) return [host];
-    refuse([...at, index], `${shown(written)} is not a host name; use one such as shop.example.com, without a port`);
+    refuse([...at, index], `${quoted(written)} is not a host name; use one such as shop.example.com, without a port`);
     return [];
   });
   return [...new Set(hosts)];
@@ -141,13 +145,13 @@ function pathOf(
   const conditions = inLowerCase(Object.fromEntries(Object.entries(headers).map(([name, { exact }]) => [name, exact])));
   const faults: [path: FieldPath, message: string][] = [];
   if (prefix !== '' && !prefix.startsWith('/')) {
-    refuse([...at, 'path'], `${shown(prefix)} matches no request; start it with \`/\``);
+    refuse([...at, 'path'], `${quoted(prefix)} matches no request; start it with \`/\``);
   }
   const backends = splits.map((split, index): KnativeBackend => {
     const place = [...at, 'splits', index];
     const { serviceNamespace, serviceName: service, servicePort: port } = split;
     if (serviceNamespace !== '' && serviceNamespace !== namespace) {
-      const message = `${shown(serviceNamespace)} is another namespace, so the path answers 503; use ${namespace}`;
+      const message = `${quoted(serviceNamespace)} is another namespace, so the path answers 503; use ${namespace}`;
       faults.push([[...place, 'serviceNamespace'], message]);
     }
     // As in Knative, a single split needs no percent.
@@ -171,14 +175,7 @@ function inLowerCase(headers: Headers): Headers {
   return Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]));
 }
 
-function shown(value: string): string {
-  return JSON.stringify(value.slice(0, 80));
-}
-
-/**
- * The paths that a request takes if `outer` sends it through the private gateway to a host that has the `inner` paths.
- * `via` is the only backend of `outer`.
- */
+/** The paths of a request that `outer` sends through its only backend `via` to a private host with `inner`. */
 export function joinedPaths(outer: KnativePath, via: KnativeBackend, inner: readonly KnativePath[]): KnativePath[] {
   return inner.flatMap((path): KnativePath[] => {
     const prefix = path.prefix.length > outer.prefix.length ? path.prefix : outer.prefix;

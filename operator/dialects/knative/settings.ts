@@ -1,5 +1,3 @@
-// The operator's flags for the Ingresses of Knative Serving.
-
 import { z } from 'zod';
 import { offFlag } from '#proxy/common/process/flags.ts';
 import type { FlagFault, Settings } from '#operator/extension.ts';

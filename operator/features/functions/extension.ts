@@ -50,7 +50,11 @@ const kind: ResourceKind = {
       path: 'spec.route.pipelineRef.name',
       result: 'the route answers 503',
     }),
-  explain: { hosts: (spec) => entries([spec['route']]).flatMap(({ hosts }) => hosts) },
+  explain: {
+    hosts: (spec) => entries([spec['route']]).flatMap(({ hosts }) => hosts),
+    sharesHosts: true,
+    isBackend: true,
+  },
 };
 
 const revisionKind: ResourceKind = {

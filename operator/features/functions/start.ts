@@ -56,7 +56,7 @@ export function startFunctions(context: StartContext): Running {
       runtimes,
       uidOf,
       readyProxies: () => proxies?.count() ?? 0,
-      random: () => Math.random(),
+      random: Math.random,
     };
     functions = run.use(
       new Functions({
@@ -100,7 +100,6 @@ function gatewayOf(ingress: IngressOptions, host: string, offset = 0): Gateway {
   };
 }
 
-/** The flags that give a runner the connect policy of a proxy. */
 function policyFlags(settings: ConnectSettings): string[] {
   const { restrictUpstreams, allowUpstreams, refuseUpstreams = [], clusterNetworks = [] } = settings;
   const stated = Object.entries({ allowUpstreams, refuseUpstreams, clusterNetworks }).filter(

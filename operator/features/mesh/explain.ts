@@ -66,9 +66,7 @@ function statedService(objects: readonly RawObject[], { namespace, name }: MeshS
     .find((service) => service.name === name);
 }
 
-/**
- * The router's explanation ignores certificates, so the rule is reduced to the paths that are available to the caller.
- */
+/** Keeps the paths that are available to the caller, because the router's explanation ignores certificates. */
 function asSeenBy(units: Units, name: string, id: string): Units {
   const rule = units.get(name);
   if (rule?.kind !== 'rule') return units;

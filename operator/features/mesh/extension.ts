@@ -1,22 +1,76 @@
 // The service mesh: its services and routes, the certificates of sidecars, and their injection into Pods.
 
+import { z } from 'zod';
+import {
+  type Condition,
+  type ConditionInput,
+  conditionReasons,
+  conditionsOf,
+  holdsAny,
+} from '#operator/control/status/conditions.ts';
+import type { KindStatus } from '#operator/control/status/status.ts';
 import { serviceParents } from '#operator/dialects/gateway-api/compile/hooks.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
 import { pathBackends } from '#operator/compile/hooks.ts';
+import { jsonField } from '#operator/resources/json-flag.ts';
+import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
+import { offFlag } from '#proxy/common/process/flags.ts';
 import { meshServices, meshClaims } from './compile/claims.ts';
 import { meshBackend } from './compile/ingress.ts';
 import { meshRouteCell } from './compile/routes.ts';
 import { serviceMeshCell } from './compile/service-mesh.ts';
 import { sidecarCell } from './compile/sidecar.ts';
-import type { Extension } from '#operator/extension.ts';
+import type { Extension, FlagFault, Settings } from '#operator/extension.ts';
 import type { ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
+import { sidecarOptionsSchema } from './injection/options.ts';
 import { podKind } from './resources/pod.ts';
 import { readServiceMesh } from './resources/read-service-mesh.ts';
 import { readBounded } from '#operator/resources/validation/regexp-bounds.ts';
 import { serviceMeshKind, type ServiceMeshSpec } from './resources/service-mesh.ts';
-import { meshFields, meshOperatorFields, injectionFault } from './settings.ts';
-import { meshStatus } from './status.ts';
 import { meshRules } from './rbac.ts';
+
+/** The conditions of a ServiceMesh. Sidecars run it, so the gateway's proxies do not report on it. */
+const meshStatus: KindStatus = {
+  kinds: ['ServiceMesh'],
+  describe: (_key, input) => ({ conditions: meshConditions(input) }),
+};
+
+function meshConditions(input: ConditionInput): readonly Condition[] {
+  const { units, acks } = input;
+  if (units.size === 0 || acks.sessions.some((session) => holdsAny(session, units))) return conditionsOf(input);
+  const { noProxy, unused } = conditionReasons;
+  return conditionsOf(input).map((condition) =>
+    condition.reason === unused || condition.reason === noProxy
+      ? { ...condition, reason: noProxy, message: 'No sidecar of its services is connected.' }
+      : condition,
+  );
+}
+
+const meshFields = {
+  mesh: offFlag.describe('in a cluster: read ServiceMeshes and the labels of their Pods; a folder always has the mesh'),
+};
+
+const meshOperatorFields = {
+  meshSidecar: jsonField(sidecarOptionsSchema, '{"image":"easegress:1","operator":"operator.example:9443"}').describe(
+    'the sidecar that the webhook adds to Pods, as JSON; default: none is added',
+  ),
+  meshCertificateLifetime: z
+    .string()
+    .transform((text) => parseDuration(text) ?? 0)
+    .refine((ms) => ms >= 1000 && ms <= 90 * 86_400_000, 'a duration from 1s to 2160h, such as 24h')
+    .prefault('24h')
+    .describe('how long certificates of the mesh are valid; they are renewed after two thirds of it'),
+};
+
+declare module '#operator/extension.ts' {
+  interface Settings extends z.infer<z.ZodObject<typeof meshFields & typeof meshOperatorFields>> {}
+}
+
+function injectionFault(settings: Settings): FlagFault | null {
+  const { kubernetes, webhookListen, mesh, meshSidecar } = settings;
+  if (meshSidecar === null || (kubernetes && mesh && webhookListen !== null)) return null;
+  return { path: ['meshSidecar'], message: 'together with --kubernetes, --mesh and --webhook-listen only' };
+}
 
 declare module '#operator/resources/kind.ts' {
   interface ReadOptions {

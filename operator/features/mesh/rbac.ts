@@ -1,5 +1,3 @@
-// The permissions that the mesh needs.
-
 import { statusWriterOf, type AccessRule, readerOf } from '#operator/kubernetes/access.ts';
 import { podKind } from './resources/pod.ts';
 import { serviceMeshKind } from './resources/service-mesh.ts';

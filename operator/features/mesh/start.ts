@@ -1,7 +1,10 @@
 // Starts what sidecars need from the operator: access to the push port, certificates, and either their injection into Pods
 // or a place to announce themselves.
 
+import type { Store } from '#operator/control/store.ts';
+import type { RawObject } from '#operator/resources/object.ts';
 import { signingPath } from '#proxy/common/contract/mesh-identity.ts';
+import type { MeshServiceName } from '#proxy/common/contract/sidecar.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import type { Sample, Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import { inject } from './injection/inject.ts';
@@ -13,7 +16,8 @@ import { clusterMeshRoot, type MeshRoot } from './identity/mesh-root.ts';
 import { meshVerifier } from './identity/mesh-verifier.ts';
 import { signingHandler } from './identity/signing-handler.ts';
 import { openInstances } from './instances/open-instances.ts';
-import { meshAccounts } from './accounts.ts';
+import { readServiceMesh } from './resources/read-service-mesh.ts';
+import { accountsOf, serviceMeshKind } from './resources/service-mesh.ts';
 
 export function startMesh(context: StartContext): Running {
   const { settings, cluster, log } = context;
@@ -78,4 +82,33 @@ function injectionCounter(metrics: Metrics): (verdict: Verdict) => Verdict {
     else counts[(verdict.patch ?? []).length > 0 ? 'injected' : 'unchanged']++;
     return verdict;
   };
+}
+
+type Accounts = ReadonlyMap<string, readonly string[]>;
+
+/** The result is empty for a service that no valid ServiceMesh lists. If several do, the oldest one counts. */
+function meshAccounts(store: Store, className: string): (service: MeshServiceName) => readonly string[] {
+  const parsed = new WeakMap<RawObject, Accounts>();
+  let meshes = new Map<string, RawObject[]>();
+  let sequence = -1;
+  return ({ namespace, name }) => {
+    if (sequence !== store.sequence) {
+      sequence = store.sequence;
+      const all = store.list(serviceMeshKind.kind).toSorted((a, b) => a.createdAt.localeCompare(b.createdAt));
+      meshes = Map.groupBy(all, (mesh) => mesh.namespace);
+    }
+    for (const mesh of meshes.get(namespace) ?? []) {
+      const services = parsed.get(mesh) ?? servicesOf(mesh, className);
+      parsed.set(mesh, services);
+      const accounts = services.get(name);
+      if (accounts !== undefined) return accounts;
+    }
+    return [];
+  };
+}
+
+function servicesOf({ spec }: RawObject, className: string): Accounts {
+  const { value } = readServiceMesh(spec);
+  const services = value?.className === className ? value.services : [];
+  return new Map(services.map((service) => [service.name, accountsOf(service)]));
 }

@@ -1,20 +1,49 @@
 // MQTT brokers, and the HTTP interface that publishes messages and ends sessions.
 
+import { z } from 'zod';
+import { conditionsOf, type ConditionInput } from '#operator/control/status/conditions.ts';
+import type { StatusChange, Described, KindStatus } from '#operator/control/status/status.ts';
+import type { AckState } from '#operator/fleet/publish/acks.ts';
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { brokerUnitName } from '#proxy/common/contract/units/broker-unit.ts';
+import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
 import { pathBackends } from '#operator/compile/hooks.ts';
 import { precedenceText, precedenceOf } from '#operator/compile/routes/hosts.ts';
+import { offFlag } from '#proxy/common/process/flags.ts';
+import { optionalAddress } from '#proxy/common/process/optional-address.ts';
 import { mqttPortClaims } from './compile/mqtt-port.ts';
 import { mqttBackend, mqttProxyCell } from './compile/mqtt-proxy.ts';
-import type { Extension } from '#operator/extension.ts';
+import type { Extension, FlagFault, Settings } from '#operator/extension.ts';
 import { readerOf, statusWriterOf } from '#operator/kubernetes/access.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { mqttProxySchema, mqttProxyKind, type MqttProxySpec } from './resources/mqtt-proxy.ts';
 import { objectNamed, itemsOf, type NamedObject } from '#operator/resources/named-objects.ts';
 import { readMqttProxy } from './resources/read-mqtt-proxy.ts';
 import { configMapsIn, certificateReferences } from '#operator/resources/references.ts';
-import { mqttApiFields, mqttApiFault, mqttFields } from './settings.ts';
-import { BrokerIndex } from './status.ts';
+
+const mqttFields = {
+  mqtt: offFlag.describe("read the cluster's MQTTProxies; those in files are always read"),
+};
+
+const mqttApiFields = {
+  mqttApi: optionalAddress(9093, ':9093').describe(
+    'address of the HTTP interface that publishes MQTT messages and ends sessions, in a cluster; default: off',
+  ),
+};
+
+declare module '#operator/extension.ts' {
+  interface Settings extends z.infer<z.ZodObject<typeof mqttFields & typeof mqttApiFields>> {}
+}
+
+function mqttApiFault(settings: Settings): FlagFault | null {
+  if (settings.kubernetes || settings.mqttApi === null) return null;
+  return {
+    path: ['mqttApi'],
+    message: 'together with --kubernetes only; with --files, --api-addr has the same routes',
+  };
+}
 
 declare module '#operator/resources/kind.ts' {
   interface ReadOptions {
@@ -68,5 +97,43 @@ function* namedByBroker(spec: unknown): Generator<NamedObject> {
   for (const [i, rule] of itemsOf(spec, 'rules')) {
     const path = `spec.rules[${i}].pipeline`;
     yield* objectNamed(rule, 'pipeline', { kind: 'Pipeline', path, result: 'such packets are refused' });
+  }
+}
+
+const none: readonly Diagnostic[] = [];
+const message =
+  'several proxies run this broker without a common store, so clients of one proxy get no messages from the others; set `store.redis`, or run one proxy';
+
+// The status of an MQTTProxy beyond its findings and acks: whether its broker serves clients, and whether it runs on
+// several proxies without a store. Only status knows the number of proxies.
+class BrokerIndex implements KindStatus {
+  readonly kinds = ['MQTTProxy'];
+  /** By unit. */
+  private readonly states = new Map<string, 'suspended' | 'memory' | 'shared'>();
+
+  take({ delta }: StatusChange): Iterable<string> {
+    const { upserts = [], removes = [] } = delta ?? {};
+    for (const name of removes) this.states.delete(name);
+    for (const { unit } of upserts) {
+      if (unit.kind !== 'broker') continue;
+      const { service } = unit.content;
+      this.states.set(unit.name, service === null ? 'suspended' : service.redis === undefined ? 'memory' : 'shared');
+    }
+    return [];
+  }
+
+  /** The unit of a suspended broker only keeps the sessions, so the object is not programmed. */
+  describe(key: string, input: ConditionInput): Described | null {
+    const [, namespace = '', name = ''] = key.split('/');
+    if (this.states.get(brokerUnitName(namespace, name)) !== 'suspended') return null;
+    return { conditions: conditionsOf({ ...input, units: new Map() }) };
+  }
+
+  findings(object: Origin, { sessions }: AckState): readonly Diagnostic[] {
+    const unit = brokerUnitName(object.namespace, object.name);
+    if (this.states.get(unit) !== 'memory') return none;
+    // A proxy that switches to another operator briefly has two sessions.
+    const proxies = new Set(sessions.filter(({ holds }) => holds(unit)).map(({ pod, id }) => pod?.uid ?? id));
+    return proxies.size > 1 ? [diagnostic('MQTTStoreMissing', object, 'spec.store', message)] : none;
   }
 }

@@ -50,7 +50,6 @@ export const receiptSchema = z.object({
   /** False if the object has no cache. */
   caches: z.boolean(),
   purged: z.int(),
-  /** Proxies that have confirmed. */
   proxies: z.int(),
   /** One line for each of the first few proxies that have not confirmed. */
   failures: z.array(z.string()),

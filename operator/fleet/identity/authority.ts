@@ -59,7 +59,6 @@ export async function openAuthority(stateDir: string): Promise<Authority> {
   };
 }
 
-/** Derives a secret from the private key without revealing the key. */
 export function derivedFrom({ key }: KeyedCertificate, purpose: string): string {
   return Buffer.from(hkdfSync('sha256', key, '', `easegress ${purpose}`, 32)).toString('hex');
 }

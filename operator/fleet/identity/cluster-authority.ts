@@ -4,26 +4,20 @@
 // `easegress.megaease.com/rotate` (any value), or delete it.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import type { ApiDeps } from '#operator/kubernetes/client/deps.ts';
 import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
 import { OwnObject, type OwnContent } from '#operator/kubernetes/own-object.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
-import type { Clock } from '#proxy/common/process/clock.ts';
 import { operatorName } from '#proxy/common/contract/messages.ts';
 import { createAuthority, issueServer, type KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
-import type { Log } from '#proxy/common/process/log.ts';
 import { authorityLifeMs, authorityName, derivedFrom, serverLifeMs, validity, type Authority } from './authority.ts';
 import { bundleOf, turned, type KeyRing } from './key-ring.ts';
 import { linksAfter, linksBelongTo } from './links.ts';
 
-export interface ClusterAuthorityOptions {
-  readonly client: ApiClient;
+export interface ClusterAuthorityOptions extends ApiDeps {
   readonly namespace: string;
   readonly release: string;
   readonly leadership: Leadership;
-  readonly clock: Clock;
-  readonly random: () => number;
-  readonly log: Log;
   /** Aborts a start that is waiting for the API server. */
   readonly signal?: AbortSignal;
   readonly overlapMs?: number;

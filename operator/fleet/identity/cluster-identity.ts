@@ -1,26 +1,24 @@
 // Identity in a cluster: the CA is in a Secret, and the API server verifies ServiceAccount tokens. The composition root
 // creates it when the operator knows its own namespace.
 
-import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import type { ApiDeps } from '#operator/kubernetes/client/deps.ts';
 import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
+import { OwnObject } from '#operator/kubernetes/own-object.ts';
 import { runnerAudience, runnerService } from '#proxy/common/contract/units/function-unit.ts';
 import { sidecarTokenAudience } from '#proxy/common/contract/mesh-identity.ts';
-import type { Clock } from '#proxy/common/process/clock.ts';
 import type { TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts';
-import type { Log } from '#proxy/common/process/log.ts';
-import { openClusterAuthority, type ClusterAuthority } from './cluster-authority.ts';
+import type { Authority } from './authority.ts';
+import { type ClusterAuthority, type ClusterAuthorityOptions, openClusterAuthority } from './cluster-authority.ts';
 import { serviceAccountVerifier, type AllowedAccount, type ServiceAccountVerifier } from './service-account.ts';
 import { claimsOf } from './token-claims.ts';
 import { signedTokens } from './signed-token.ts';
 import { startTicketSource } from './ticket-secret.ts';
 import { tokenReview } from './token-review.ts';
-import { copyTrustBundle } from './trust-copies.ts';
 
 const pushAudience = 'easegress-push';
 const peerAudience = 'easegress-peer';
 
-export interface ClusterIdentityOptions {
-  readonly client: ApiClient;
+export interface ClusterIdentityOptions extends ApiDeps {
   readonly namespace: string;
   readonly release: string;
   /** Empty means `<release>-proxy` in this namespace. */
@@ -32,9 +30,6 @@ export interface ClusterIdentityOptions {
   /** TokenReviews are unavailable without cluster-wide permissions. */
   readonly namespaced: boolean;
   readonly leadership: Leadership;
-  readonly clock: Clock;
-  readonly random: () => number;
-  readonly log: Log;
   readonly signal?: AbortSignal;
 }
 
@@ -107,4 +102,46 @@ export function replicaAccount({
 }: Pick<ClusterIdentityOptions, 'namespace' | 'release' | 'ownToken'>): AllowedAccount {
   const name = claimsOf(ownToken.trim())?.serviceAccount ?? `${release}-operator`;
   return { namespace, name, audiences: [] };
+}
+
+/** The interval between attempts. It also keeps a tenant who edits the copy from causing a write on every edit. */
+const lookMs = 5_000;
+
+// A Pod can only mount a ConfigMap in its own namespace, so the leader copies the trust bundle `<release>-ca` to each
+// namespace that has a runner. Nothing waits for a copy: a namespace that refuses it only keeps its own runner from
+// starting.
+function copyTrustBundle(authority: Authority, options: ClusterAuthorityOptions): Disposable {
+  const { namespace, release, leadership, clock, log } = options;
+  const name = `${release}-ca`;
+  const stack = new DisposableStack();
+  const copy = stack.use(new OwnObject({ ...options, kind: 'ConfigMap', name }));
+  let waiting = false;
+  let complained = '';
+  let cancel = (): void => {};
+
+  const look = async (): Promise<void> => {
+    const bundle = authority.certificate;
+    if (waiting || stack.disposed || copy.current === undefined || copy.text('ca.crt') === bundle) return;
+    // As for the original, any replica may create it.
+    const mayWrite = copy.current === null || leadership.mayWrite();
+    waiting = true;
+    try {
+      if (mayWrite) await copy.write({ annotations: {}, data: { 'ca.crt': bundle } });
+      complained = '';
+    } catch (error) {
+      const message = `ConfigMap ${namespace}/${name} cannot be written; the runner of that namespace needs it`;
+      if (String(error) !== complained) log.error({ err: error }, message);
+      complained = String(error);
+    }
+    if (stack.disposed) return;
+    cancel = clock.timer(lookMs, () => {
+      waiting = false;
+      void look();
+    });
+  };
+
+  for (const source of [copy, authority]) stack.defer(source.onChange(() => void look()));
+  stack.defer(() => cancel());
+  void copy.open();
+  return stack;
 }

@@ -1,5 +1,3 @@
-// The operator's token verification metrics.
-
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import type { ServiceAccountVerifier } from './service-account.ts';
 

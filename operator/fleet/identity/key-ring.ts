@@ -43,10 +43,7 @@ export function bundleOf({ issuing, next, former }: KeyRing): string {
   return issuing.certificate + (next?.certificate ?? '') + former;
 }
 
-/**
- * Returns the ring as it should be now, or the same object if no step is due. `ring` is null if there is no usable
- * ring.
- */
+/** Returns the ring as it should be now; the same object if no step is due. A null `ring` is unusable. */
 export function turned(ring: KeyRing | null, facts: RingFacts): KeyRing {
   const { now, announced, asked, overlapMs, retainMs = overlapMs, create } = facts;
   if (ring === null || endOf(ring.issuing) <= now) return created(facts);

@@ -49,7 +49,6 @@ export interface ReviewCounts {
   shed: number;
   /** Reviews currently cached. */
   kept: number;
-  /** Refusals currently cached. */
   refusals: number;
 }
 

@@ -16,7 +16,6 @@ export interface TicketSourceOptions extends Omit<OwnObjectOptions, 'kind' | 'na
   readonly leadership: Leadership;
   /** Milliseconds since 1970. */
   readonly wallClock: () => number;
-  /** Called with each secret that is read. */
   readonly share: (secret: TicketSecret) => void;
 }
 

@@ -30,7 +30,6 @@ export function claimsOf(token: string): TokenClaims | null {
   return readClaims(payload);
 }
 
-/** Reads the claims from a parsed payload. */
 export function readClaims(payload: unknown): TokenClaims | null {
   const claims = mappingOf(payload);
   const own = mappingOf(claims['kubernetes.io']);

@@ -34,7 +34,6 @@ interface Part extends FleetState {
 }
 
 interface Sender {
-  /** The connection that last reported it. */
   connection: object;
   /** By place. */
   readonly parts: Map<string, Part>;
@@ -57,10 +56,7 @@ export class FleetParts {
     this.now = now;
   }
 
-  /**
-   * `connection` identifies the source, so that a sender that has reconnected is not dropped when its old connection
-   * ends.
-   */
+  /** `connection` keeps a sender that has reconnected from being dropped when its old connection ends. */
   take(from: { readonly name: string; readonly connection: object }, place: FleetPlace, state: FleetState): void {
     const topic: FleetTopic = fleetTopics[place.topic];
     const values = readValues(topic, state.values);
@@ -79,10 +75,7 @@ export class FleetParts {
     if (sender?.connection === connection) sender.leftAt = this.now();
   }
 
-  /**
-   * Merges either the fast topics or the rest, including those in `others`. Unreported topics are omitted, because
-   * silence does not mean zero.
-   */
+  /** Merges the fast topics or the rest, with `others`. Omits unreported topics, since silence is not zero. */
   merged(others?: FleetParts, fast = false): (MergedState & { readonly place: FleetPlace })[] {
     const all = [...this.current(fast), ...(others?.current(fast) ?? [])];
     const places = Map.groupBy(all, ({ place }) => keyOf(place));

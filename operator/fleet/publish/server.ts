@@ -3,8 +3,12 @@
 //
 //   TCP ─▶ TLS ─▶ POST + token ─▶ verifier ─▶ session          each step within 5 s, all of them counted and bounded
 
-import { createSecureServer, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
-import type { IncomingHttpHeaders } from 'node:http2';
+import {
+  createSecureServer,
+  type IncomingHttpHeaders,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { encodeMessage, FramingError } from '#proxy/common/contract/framing.ts';
 import { streamPath } from '#proxy/common/contract/messages.ts';
@@ -50,7 +54,6 @@ export type PushTimes = typeof pushTimes;
 export interface PushCounts {
   bytesOut: number;
   bytesIn: number;
-  /** Failed TLS handshakes. */
   handshake: number;
   wrongToken: number;
   /** For any other reason. */

@@ -25,7 +25,6 @@ export class Unproven {
     this.maxConnections = maxConnections;
   }
 
-  /** Records that a session of the proxy has ended. */
   ended(proxy: string, acknowledged: boolean, { from, now }: { readonly from: number; readonly now: number }): void {
     const known = this.recent(proxy, from);
     this.records.delete(proxy);

@@ -1,5 +1,3 @@
-// The leader's metrics for the state that proxies share.
-
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import type { FleetSharing } from './fleet-sharing.ts';
 

@@ -25,7 +25,6 @@ const trailingRounds = 10;
 /** Minimum milliseconds between two rounds triggered by urgent reports. */
 const urgentGapMs = 20;
 
-/** The connection to the other replicas. */
 export interface Replicas {
   readonly leading: boolean;
   /** Used by the leader. */
@@ -70,7 +69,6 @@ export class FleetSharing implements Disposable {
     return [...this.results.values()];
   }
 
-  /** The results of a topic, one for each fleet. */
   recent(topic: TopicName, maxAgeMs: number): readonly FleetState[] {
     const since = this.clock.now() - maxAgeMs;
     return [...this.results.values()].filter((result) => result.topic === topic && result.at >= since);
@@ -152,9 +150,7 @@ export class FleetSharing implements Disposable {
     }
   }
 
-  /**
-   * Withdraws this replica's part of a fleet once its last proxy has left; otherwise the leader would count it forever.
-   */
+  /** Withdraws this replica's part of a fleet without proxies, which the leader would otherwise keep. */
   private forward(replicas: Replicas, fast: boolean, takes: (topic: TopicName) => boolean): void {
     const states = new Map(this.sessions.reported.merged(undefined, fast).map((state) => [keyOf(state.place), state]));
     for (const [key, { place }] of states) this.forwarded.set(key, place);

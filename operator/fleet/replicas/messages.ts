@@ -43,9 +43,7 @@ const sessionShape = z.object({
   pod: z.object({ namespace: z.string(), name: z.string(), uid: z.string() }).optional(),
   audiences: z.array(z.string()).max(64),
   quarantined: z.boolean(),
-  /**
-   * Units that the proxy lacks, or has in a different version than the replica; null = nothing is known to be applied.
-   */
+  /** Units that the proxy lacks or has in another version; null = nothing is known to be applied. */
   behind: z.array(z.string()).nullable(),
   rejected: z.array(
     z.object({

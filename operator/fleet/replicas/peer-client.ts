@@ -22,7 +22,6 @@ import {
 import type { FleetReport } from './report.ts';
 
 export interface PeerClientOptions {
-  /** This process's identity. */
   readonly identity: string;
   readonly build: string;
   readonly report: FleetReport;
@@ -134,7 +133,6 @@ interface LinkTarget {
   readonly sent: (bytes: number) => void;
 }
 
-/** One connection. */
 class PeerLink {
   /** Resolves with the reason. */
   readonly over: Promise<string>;

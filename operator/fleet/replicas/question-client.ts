@@ -28,7 +28,6 @@ export interface QuestionClientOptions {
   readonly clock: Clock;
 }
 
-/** Milliseconds. */
 const answerMs = fleetAnswerMs + 1_000;
 const idleMs = 30_000;
 const listAgeMs = 5_000;
@@ -113,7 +112,6 @@ interface OpenQuestion {
   readonly finish: (error: string) => void;
 }
 
-/** One connection. */
 class QuestionLink {
   private readonly clock: Clock;
   private readonly target: LinkTarget;

@@ -38,7 +38,6 @@ interface RemoteSession {
 /** The state that a replica reported on one connection. */
 class Replica {
   identity = '';
-  /** The initial report is complete. */
   complete = false;
   connected = true;
   cancel: () => void = () => undefined;
@@ -227,7 +226,6 @@ function proxiesOf(sessions: ReadonlyMap<string, RemoteSession>): RemoteSession[
   return [...sessions.values()].filter(({ acks }) => acks.noProxy !== true);
 }
 
-/** Units on which two reports of a session differ. */
 function differing(a: RemoteSession, b: RemoteSession): Set<string> {
   const [before, after] = [a.report.behind ?? [], b.report.behind ?? []];
   const moved = [

@@ -21,7 +21,6 @@ export interface Yielding extends Disposable {
   readonly yields: boolean;
 }
 
-/** Milliseconds. */
 const lookMs = 2_000;
 /** Stops two stale replicas from passing the Lease back and forth, especially if a kind fails for days. */
 const resignMs = 300_000;

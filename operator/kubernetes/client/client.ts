@@ -1,8 +1,13 @@
 // An API server client over HTTP/1.1 with keep-alive. It handles authentication, errors and limits, and leaves paths to
 // its callers. It never retries, because only the caller knows whether that is safe.
 
-import { Agent as HttpAgent, request as httpRequest } from 'node:http';
-import type { AgentOptions, ClientRequest, IncomingMessage } from 'node:http';
+import {
+  Agent as HttpAgent,
+  type AgentOptions,
+  type ClientRequest,
+  type IncomingMessage,
+  request as httpRequest,
+} from 'node:http';
 import { Agent as HttpsAgent, type AgentOptions as HttpsOptions, request as httpsRequest } from 'node:https';
 import { tryJson, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
@@ -31,7 +36,6 @@ export interface ApiRequest {
   readonly token?: string;
 }
 
-/** An error response from the API server. */
 export class ApiError extends Error {
   readonly status: number;
   /** `Expired`, `NotFound`, `Forbidden` …; `` if the server gave no reason. */

@@ -1,5 +1,3 @@
-// Paths of a kind's objects on the API server.
-
 import type { ResourceKind } from '#operator/resources/kind.ts';
 
 /** The path of all objects of a kind, or of those in `namespace`. */
@@ -8,7 +6,6 @@ export function collectionPath({ group, version, plural }: ResourceKind, namespa
   return namespace === '' ? `${root}/${plural}` : `${root}/namespaces/${encodeURIComponent(namespace)}/${plural}`;
 }
 
-/** The same collection in the other versions of the kind. */
 export function otherCollectionPaths(kind: ResourceKind, namespace: string): string[] {
   return (kind.otherVersions ?? []).map((version) => collectionPath({ ...kind, version }, namespace));
 }

@@ -5,7 +5,6 @@ import type { Clock } from '#proxy/common/process/clock.ts';
 export interface Flight extends Disposable {
   /** When data last arrived, or the request started. */
   readonly heardAt: number;
-  /** Whether the request has established a connection. */
   readonly connected: boolean;
   /** Records that data arrived. */
   heard(): void;

@@ -13,7 +13,6 @@ export interface Reach {
   readonly error: unknown;
   /** The number of outages so far. */
   readonly outages: number;
-  /** A request was answered. */
   answered(): void;
   /** A request got a 5xx: the server is reachable, but a probe must show whether it works. */
   faltered(error: unknown): void;
@@ -23,7 +22,6 @@ export interface Reach {
   waited(error: unknown, since: number): void;
   /** The probes failed too. */
   lost(): void;
-  /** Calls `listener` when the state changes. */
   onChange(listener: () => void): () => void;
   /** Calls `listener` when an outage ends. Returns an unsubscribe function. */
   onBack(listener: () => void): () => void;

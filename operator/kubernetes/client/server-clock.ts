@@ -8,7 +8,6 @@ export interface ServerClock {
   readonly offsetMs: number;
   /** Records a response's Date header. */
   saw(date: string | undefined): void;
-  /** Calls `listener` when the offset changes. */
   onChange(listener: () => void): () => void;
 }
 

@@ -20,7 +20,6 @@ import { troubleOf, type Trouble } from '../watch/trouble.ts';
 export interface ElectionOptions {
   readonly client: Pick<ApiClient, 'request' | 'reach'>;
   readonly place: LeasePlace;
-  /** The unique identity of this process. */
   readonly identity: string;
   /** This process's Pod; `` = unknown. */
   readonly pod?: string;

@@ -2,8 +2,7 @@
 // writers succeeds. election.ts decides when to write.
 
 import type { V1Lease, V1ObjectMeta } from '@kubernetes/client-node';
-import type { ApiClient } from '../client/client.ts';
-import { ApiError } from '../client/client.ts';
+import { type ApiClient, ApiError } from '../client/client.ts';
 import type { Json } from '../json.ts';
 import { readApiObject } from '../watch/watch-lines.ts';
 
@@ -31,10 +30,7 @@ export interface LeasePlace {
   readonly name: string;
 }
 
-/**
- * `IDENTITY POD`. The identity is repeated, because a holder that does not know this annotation leaves its
- * predecessor's value in place.
- */
+/** `IDENTITY POD`. The identity is repeated, because an older holder leaves its predecessor's value in place. */
 const podAnnotation = 'easegress.megaease.com/holder';
 
 export class Lease {

@@ -5,9 +5,7 @@ import type { ApiClient } from '../client/client.ts';
 
 export interface ReadyReplica {
   readonly host: string;
-  /**
-   * Its push port, which differs between replicas while it is being changed; null if the Service does not specify it.
-   */
+  /** Its push port, which may differ between replicas; null if the Service does not specify it. */
   readonly port: number | null;
 }
 

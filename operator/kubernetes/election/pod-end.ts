@@ -1,5 +1,3 @@
-// Checks whether a Pod, identified by name and uid, has terminated permanently.
-
 import type { V1Pod } from '@kubernetes/client-node';
 import { ApiError, type ApiClient } from '../client/client.ts';
 import type { Json } from '../json.ts';

@@ -1,7 +1,7 @@
 // Lists all objects of a kind once, page by page, for commands that do not watch.
 
 import type { ResourceKind } from '#operator/resources/kind.ts';
-import { addAll } from '#proxy/common/primitives/add-all.ts';
+import { addAll } from '#proxy/common/primitives/collections.ts';
 import type { ApiClient } from '../client/client.ts';
 import { collectionPath, otherCollectionPaths } from '../client/collection.ts';
 import { firstServed } from './first-served.ts';

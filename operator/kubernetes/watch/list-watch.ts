@@ -9,15 +9,22 @@
 // version means that the store was restored from a backup, and every object is reported again. Failures are retried
 // forever with backoff, and known objects are kept.
 
+import { isBefore, latest } from '#proxy/common/primitives/resource-versions.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { backOffMs, pauseUntilBack } from '../back-off.ts';
 import { AnswerError, ApiError, type ApiClient } from '../client/client.ts';
 import { firstServed } from './first-served.ts';
 import { Silence, stallMs } from './silence.ts';
 import { isExpired, troubleOf, type Trouble } from './trouble.ts';
-import { isBefore, latest } from './versions.ts';
-import { MalformedError, readApiObject, readPage, WatchLines } from './watch-lines.ts';
-import type { ApiObject, Page, WatchLine } from './watch-lines.ts';
+import {
+  type ApiObject,
+  MalformedError,
+  type Page,
+  readApiObject,
+  readPage,
+  type WatchLine,
+  WatchLines,
+} from './watch-lines.ts';
 
 export interface ListWatchOptions<T> {
   readonly client: ApiClient;
@@ -31,10 +38,7 @@ export interface ListWatchOptions<T> {
   readonly name?: string;
   /** A label selector such as `a=b,c`. */
   readonly labels?: string;
-  /**
-   * Extracts the part of an object to keep; the rest is discarded immediately. Throws AnswerError if the value is not
-   * an object of this kind.
-   */
+  /** Extracts the part of an object to keep. Throws AnswerError if the value is not an object of this kind. */
   readonly keep: (object: ApiObject) => T;
   /** Receives the changes of one list or batch of events; for the first list, those of each page. Never empty. */
   readonly tell: (changes: readonly Change<T>[]) => void;
@@ -62,7 +66,6 @@ export interface ListWatchCounts {
   repeated: number;
   /** Relists caused by a 410. */
   expired: number;
-  /** Detected restores from a backup. */
   restored: number;
   malformed: number;
   disordered: number;
@@ -74,9 +77,7 @@ export interface ListWatchCounts {
 const pageSize = 500;
 /** Metadata may hold 256 KiB of annotations, such as the last-applied copy of a Secret. */
 const metadataPageSize = 50;
-/**
- * The minimum time after which the API server ends a watch. It is jittered, so that watches do not all end together.
- */
+/** The API server ends a watch after this time plus jitter, so that watches do not all end together. */
 const shortestWatchSeconds = 300;
 /** A watch that lasted this long counts as successful. */
 const steadyMs = 5_000;
@@ -194,10 +195,7 @@ export class ListWatch<T> implements Disposable {
     this.ended.abort();
   }
 
-  /**
-   * After an outage the API server may have an older store, restored from a backup. It accepts a watch from a future
-   * version and would send no events until it has caught up.
-   */
+  /** An API server restored from a backup accepts a watch from a future version, and then sends no events. */
   private async compareTime(signal: AbortSignal): Promise<void> {
     const page = await this.ask({ ...this.selector(), limit: '1' }, signal);
     this.doubtful = false;
@@ -242,7 +240,6 @@ export class ListWatch<T> implements Disposable {
     this.options.listed();
   }
 
-  /** Reports the changes found by a list at that version. */
   private tell(changes: readonly Change<T>[], version: string): void {
     for (const change of changes) {
       if (change.type === 'delete') this.known.delete(change.key);

@@ -62,7 +62,6 @@ export class ReferencedObjects<T> implements Disposable {
     return this.entries.keys();
   }
 
-  /** Replaces the references of `owner`. */
   refer(owner: string, keys: readonly string[]): void {
     const before = this.byOwner.get(owner) ?? [];
     if (keys.length === 0) this.byOwner.delete(owner);

@@ -29,7 +29,6 @@ export class WatchLines {
   private pending: Buffer[] = [];
   private length = 0;
 
-  /** Returns the lines that this chunk completes. */
   take(chunk: Buffer): WatchLine[] {
     const lines: WatchLine[] = [];
     let start = 0;

@@ -8,7 +8,6 @@
 import type { Clock } from '#proxy/common/process/clock.ts';
 
 interface Hold {
-  /** Consecutive failures. */
   readonly failures: number;
   readonly until: number;
   /** A transient failure rather than a refusal. The hold ends when the API server is reachable again. */

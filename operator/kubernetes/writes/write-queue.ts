@@ -23,7 +23,6 @@ export const nothing: Attempt = { kind: 'nothing' };
 
 export interface WriteQueueOptions {
   readonly mayWrite: () => boolean;
-  /** Returns what to write for the key now. */
   readonly attempt: (key: string) => Attempt;
   /** Reports a failed request that will be retried: the first of consecutive failures, and one per outage. */
   readonly failed: (key: string, error: unknown) => void;
@@ -94,7 +93,6 @@ export class WriteQueue implements Disposable {
     return this.running;
   }
 
-  /** Marks the key as changed. */
   mark(key: string): void {
     if (this.ended) return;
     const entry = this.entries.get(key);

@@ -50,7 +50,6 @@ const mqttFields: ReadonlySet<string> = new Set(['name', 'port', 'bindPort', 'mq
 const maxPorts = 64;
 const fleetSchema = z.strictObject({ ports: list(fleetPortSchema, maxPorts, 'Ports of the fleet.').min(1) });
 
-/** The default ports of a fleet. */
 const usualPorts = [
   { name: 'http', port: 80 },
   { name: 'https', port: 443, https: true },

@@ -95,7 +95,6 @@ function refusePath(refused: Refusals, paths: unknown[], rule: number, [index, f
   for (const name of unclear ? pathFields : [String(field)]) delete path[name];
 }
 
-/** Removes invalid hosts. */
 function settleHosts(refused: Refusals, rules: unknown[], index: number): void {
   const rule = mappingOf(rules[index]);
   const hosts = listOf(rule['hosts']).filter((host) => host !== wrong);

@@ -20,18 +20,34 @@ import {
 } from '#proxy/common/primitives/schema/fields.ts';
 import { accessLogSchema } from './access-log.ts';
 import { defaultClassName } from '../class-name.ts';
-import { ipFilterSchema } from './ip-filter.ts';
 import type { ResourceKind } from '../kind.ts';
 import { portLimitsSchema } from './port-limits.ts';
 import { celRules, together, withHttps, withTls } from '../validation/rule.ts';
 import { tlsSchema, type UsableCertificate } from './tls.ts';
 import { tracingSchema } from './tracing.ts';
 
+/** Access control by client address. HTTPServer, its rules and its paths have one each. */
+const ipFilterSchema = z
+  .strictObject({
+    blockByDefault: flag('Blocks addresses that are in neither list, or in both.')
+      .meta({ protects: true })
+      .default(false),
+    allowIPs: list(cidrField('An IP address or network.'), 10_000, 'If not empty, only these addresses are allowed.')
+      .meta({ protects: true })
+      .default([]),
+    blockIPs: list(cidrField('An IP address or network.'), 10_000, 'Addresses to block.')
+      .meta({ protects: true })
+      .default([]),
+  })
+  .meta({
+    description:
+      'Allowed client addresses. Others get 403; on a rule or path, only if no later one accepts the request.',
+    protects: true,
+  });
+
 const bytes = Number.MAX_SAFE_INTEGER;
 
-/**
- * Longer than the 60 s of AWS load balancers. If the gateway closed first, it would lose requests already in flight.
- */
+/** Longer than the 60 s of AWS load balancers. Closing first would lose requests already in flight. */
 export const defaultKeepAlive = '75s';
 
 const conditionSchema = z.strictObject({
@@ -288,7 +304,6 @@ export type HttpServerSpec = Omit<HttpServerFields, 'rules'> & {
   readonly refused: boolean;
   /** Valid certificates, the default one first. */
   readonly certificates: readonly UsableCertificate[];
-  /** Labels of invalid certificates. */
   readonly unusableCertificates: readonly string[];
   /** CA and revocation list for client certificates as PEM; `` if missing or unreadable. */
   readonly clientCa: string;

@@ -3,10 +3,7 @@
 
 import type { FieldPath, Finding } from '../validation/finding.ts';
 
-/**
- * Must not match valid URLs (`/Items(1)`, `/$metadata`, `/a+b`), so it only looks for characters that are not allowed there,
- * and for operators after an expression.
- */
+/** Must not match valid URLs (`/Items(1)`, `/$metadata`, `/a+b`): only invalid characters and operators count. */
 const inPaths = /[|^{}\\]|\[[^[\]]+\]|\.[*+]|\(\?|[)/]\?|\)[*+]|.\$$/;
 /** Brackets around the whole host are an IPv6 address. */
 const inHosts = /[|^${}\\()+?]|\[[^[\]:]+\]/;

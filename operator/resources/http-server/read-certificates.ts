@@ -13,13 +13,12 @@ import {
   type ReadCertificate,
 } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
-import type { FieldPath, Finding } from '../validation/finding.ts';
+import { type FieldPath, type Finding, invalidField } from '../validation/finding.ts';
 import type { HttpServerFields } from './http-server.ts';
 import type { TlsFields, UsableCertificate } from './tls.ts';
 
 export interface CertificateReading {
   readonly certificates: readonly UsableCertificate[];
-  /** Labels of invalid certificates. */
   readonly unusable: readonly string[];
   readonly clientCa: string;
   readonly clientCrl: string;
@@ -78,7 +77,7 @@ function withoutTls(fields: Fields, unreadable: ReadonlySet<string>): Certificat
   const field = Object.entries(stated).find(([, is]) => is)?.[0];
   const without = { certificates: [], unusable: [], clientCa: '', clientCrl: '', findings: [], refused: false };
   if (field === undefined || unreadable.has('https')) return without;
-  const finding = wrong(['spec', field], `\`${field}\` requires TLS; set \`https: true\``);
+  const finding = invalidField(['spec', field], `\`${field}\` requires TLS; set \`https: true\``);
   return { ...without, findings: [finding], refused: true };
 }
 
@@ -146,9 +145,7 @@ function usable({ label, certificate, key, certificateAt, keyAt }: Pair, finding
 const validatedPairs = new Map<string, ReadCertificate | KeyPairFault>();
 const maxValidatedPairs = 16_384;
 
-/**
- * Parses each pair once, even if several objects have it. The chain in `certificate` is in the order in which it is served.
- */
+/** Parses each pair once, even if several objects have it. The chain is in the order in which it is served. */
 export function validateKeyPair(
   certificate: string,
   key: string,
@@ -169,7 +166,6 @@ function remember(id: string, read: ReadCertificate | KeyPairFault): void {
   validatedPairs.set(id, read);
 }
 
-/** Reads the TLS policy of a port, including client certificates. */
 export function readClientPolicy(
   fields: Pick<Fields, 'caCertBase64' | 'tls'>,
   unreadable: ReadonlySet<string> = new Set(),
@@ -180,7 +176,6 @@ export function readClientPolicy(
   return { ...clients, findings };
 }
 
-/** Reads the settings for client certificates. */
 function clientsOf(
   { caCertBase64, tls }: Pick<Fields, 'caCertBase64' | 'tls'>,
   unreadable: ReadonlySet<string>,
@@ -200,16 +195,21 @@ function clientsOf(
   if (clientCa === '' && !unreadable.has('caCertBase64')) {
     if (asks === 'optional' || asks === 'required') {
       findings.push(
-        wrong(at, `\`clientAuth\` is ${asks}, but there is no CA to verify client certificates; set \`caCertBase64\``),
+        invalidField(
+          at,
+          `\`clientAuth\` is ${asks}, but there is no CA to verify client certificates; set \`caCertBase64\``,
+        ),
       );
     }
     if (clientCrl !== '') {
       findings.push(
-        wrong(['spec', 'tls', 'crlBase64'], '`crlBase64` requires the CA that issued it; set `caCertBase64`'),
+        invalidField(['spec', 'tls', 'crlBase64'], '`crlBase64` requires the CA that issued it; set `caCertBase64`'),
       );
     }
   } else if (asks === 'none' && clientCa !== '') {
-    findings.push(wrong(at, '`clientAuth` is none, but `caCertBase64` is set; expected `optional` or `required`'));
+    findings.push(
+      invalidField(at, '`clientAuth` is none, but `caCertBase64` is set; expected `optional` or `required`'),
+    );
   }
   return { clientCa: ca, clientCrl: crl };
 }
@@ -218,23 +218,21 @@ function policyFindings({ minVersion, maxVersion, ciphers, curves }: TlsFields):
   const found: Finding[] = [];
   const at = (field: string): FieldPath => ['spec', 'tls', field];
   if (minVersion > maxVersion) {
-    found.push(wrong(at('minVersion'), `\`minVersion\` is ${minVersion}; expected at most \`maxVersion\``));
+    found.push(invalidField(at('minVersion'), `\`minVersion\` is ${minVersion}; expected at most \`maxVersion\``));
   }
   for (const name of unknownCiphers(ciphers)) {
-    found.push(wrong(at('ciphers'), `\`ciphers\` has ${name}; expected one OpenSSL name per entry`));
+    found.push(invalidField(at('ciphers'), `\`ciphers\` has ${name}; expected one OpenSSL name per entry`));
   }
   const ofOldVersion = ciphers.some((name) => !name.startsWith('TLS_'));
   if (ciphers.length > 0 && maxVersion === 'TLSv1.2' && !ofOldVersion) {
-    found.push(wrong(at('ciphers'), '`ciphers` has none for TLSv1.2; add one, such as `ECDHE-RSA-AES128-GCM-SHA256`'));
+    found.push(
+      invalidField(at('ciphers'), '`ciphers` has none for TLSv1.2; add one, such as `ECDHE-RSA-AES128-GCM-SHA256`'),
+    );
   }
   for (const name of unknownCurves(curves)) {
-    found.push(wrong(at('curves'), `\`curves\` has ${name}; expected OpenSSL names, such as \`X25519\``));
+    found.push(invalidField(at('curves'), `\`curves\` has ${name}; expected OpenSSL names, such as \`X25519\``));
   }
   return found;
-}
-
-function wrong(path: FieldPath, message: string): Finding {
-  return { code: 'InvalidField', path, message };
 }
 
 function decode(base64: string): string {

@@ -15,7 +15,7 @@
 //
 // Other parts, and rules before an invalid one, are not affected.
 
-import { addAll } from '#proxy/common/primitives/add-all.ts';
+import { addAll } from '#proxy/common/primitives/collections.ts';
 import { accessLogFindings } from './access-log.ts';
 import { closedRules, rulesFault } from './closed-rules.ts';
 import { isError, type FieldPath, type Finding, type Reading } from '../validation/finding.ts';

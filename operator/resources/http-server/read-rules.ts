@@ -86,7 +86,6 @@ export function soundRule(rule: RuleFields, index: number): RuleSpec {
 
 const sound = new WeakMap<RuleFields, RuleSpec>();
 
-/** Prefixes the path of a finding. */
 export function below(finding: Finding, place: FieldPath): Finding {
   return { ...finding, path: [...place, ...finding.path] };
 }

@@ -64,7 +64,6 @@ export const tlsSchema = z
 
 export type TlsFields = z.infer<typeof tlsSchema>;
 
-/** A certificate and the key that belongs to it. */
 export interface UsableCertificate extends ReadCertificate {
   readonly label: string;
   /** PEM. */

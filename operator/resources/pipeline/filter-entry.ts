@@ -46,7 +46,7 @@ function insteadOf({ instead }: FilterSchema): string {
 }
 
 function readKnown(schema: FilterSchema, fields: Readonly<Record<string, unknown>>, at: FieldPath): FilterReading {
-  const { value, findings } = readFields(schema.spec, fields, { at, inactive: schema.inactive });
+  const { value, findings } = readFields(schema.spec, fields, { at });
   if (value === null) return { spec: null, findings };
   const checked = (schema.check?.(value) ?? []).map(([path, message, code]): Finding => ({
     code: code ?? 'InvalidField',

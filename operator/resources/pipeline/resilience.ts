@@ -84,7 +84,6 @@ export const policySchema = z
 
 export type ResiliencePolicy = z.infer<typeof policySchema>;
 
-/** The field of a pool that names a policy of each kind. */
 export const policyFields = {
   Retry: 'retryPolicy',
   CircuitBreaker: 'circuitBreakerPolicy',

@@ -124,3 +124,7 @@ export interface Reading<T> {
   readonly value: T | null;
   readonly findings: readonly Finding[];
 }
+
+export function invalidField(path: FieldPath, message: string): Finding {
+  return { code: 'InvalidField', path, message };
+}

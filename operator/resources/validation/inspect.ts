@@ -2,7 +2,7 @@
 // fields that are not supported yet, and removes unknown and empty fields. read-fields.ts checks the types.
 
 import type { z } from 'zod';
-import { getOrInsert } from '#proxy/common/primitives/get-or-insert.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { isMapping } from '#proxy/common/primitives/mapping.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { metaOf, shapeOf, walkFields, type FieldMeta } from '#proxy/common/primitives/schema/shape.ts';
@@ -219,10 +219,7 @@ export function isUnknownField(code: string): boolean {
   return isIgnoredField(code) || code === 'UnknownProtectingField';
 }
 
-/**
- * Whether the field is a misspelling, which can be harmful: with `pathPrefx`, a path has no condition and matches
- * everything.
- */
+/** A misspelling can be harmful: with `pathPrefx`, a path has no condition and matches everything. */
 export function isMisspelt({ code, message }: Pick<Finding, 'code' | 'message'>): boolean {
   return isIgnoredField(code) && message.endsWith('`?') && message.includes(' did you mean `');
 }

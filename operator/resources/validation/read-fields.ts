@@ -2,6 +2,7 @@
 // value and the expected format.
 
 import { z } from 'zod';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { memberOf } from '#proxy/common/primitives/mapping.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { isSourced, openFormat, sourcedFormat } from '#proxy/common/primitives/schema/sourced-text.ts';
@@ -14,8 +15,6 @@ export interface ReadOptions {
   readonly at: FieldPath;
   /** Schema of the whole object if `schema` is only a part, to find the right place of misplaced fields. */
   readonly root?: z.ZodType;
-  /** Unsupported fields. Defaults to those marked in the schema. */
-  readonly inactive?: readonly { readonly path: string; readonly protects: boolean }[];
 }
 
 export interface Read<T> {
@@ -30,7 +29,12 @@ const inactiveBySchema = new WeakMap<z.ZodType, ReadonlyMap<string, boolean>>();
 
 export function readFields<S extends z.ZodType>(schema: S, value: unknown, options: ReadOptions): Read<z.infer<S>> {
   const { at, root = schema } = options;
-  const inspected = inspect(schema, value, { at, root, inactive: inactiveOf(schema, options) });
+  const inactive = getOrInsert(
+    inactiveBySchema,
+    schema,
+    () => new Map(inactiveFields(schema).map(({ path, protects }) => [path, protects])),
+  );
+  const inspected = inspect(schema, value, { at, root, inactive });
   const parsed = schema.safeParse(inspected.value);
   if (parsed.success) return { value: parsed.data, cleaned: inspected.value, findings: inspected.findings };
   const issues = wholeIssues(schema, inspected.value, parsed.error.issues);
@@ -50,20 +54,6 @@ function wholeIssues(root: z.ZodType, value: unknown, issues: readonly Issue[]):
     told.add(id);
     return [{ code: 'invalid_union', errors: [], path, message: '' }];
   });
-}
-
-function inactiveOf(schema: z.ZodType, options: ReadOptions): ReadonlyMap<string, boolean> {
-  if (options.inactive !== undefined) return asMap(options.inactive);
-  let known = inactiveBySchema.get(schema);
-  if (known === undefined) {
-    known = asMap(inactiveFields(schema));
-    inactiveBySchema.set(schema, known);
-  }
-  return known;
-}
-
-function asMap(fields: readonly { readonly path: string; readonly protects: boolean }[]): ReadonlyMap<string, boolean> {
-  return new Map(fields.map(({ path, protects }) => [path, protects]));
 }
 
 type Issue = z.core.$ZodIssue;

@@ -23,9 +23,7 @@ export function decodeText(bytes: Buffer): { readonly text: string } | TextProbl
 
 const notText = 'the file is not text; save it as UTF-8, or remove it from the folder';
 
-/**
- * A file begins with a byte order mark or an ASCII character, so the adjacent zero bytes reveal the character width.
- */
+/** A file begins with a byte order mark or ASCII, so the adjacent zero bytes reveal the character width. */
 function encodingOf(bytes: Buffer): 'utf-8' | 'utf-16le' | 'utf-16be' | 'utf-32' {
   const [a, b, c, d] = bytes;
   if (a === 0xff && b === 0xfe) return c === 0 && d === 0 ? 'utf-32' : 'utf-16le';

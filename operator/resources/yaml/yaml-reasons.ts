@@ -26,9 +26,7 @@ const repeatedKey = 'the mapping already has the key of this line; remove one of
 const template =
   'the file contains a template; render it first, for example with `helm template`, or put the value in quotes';
 
-/**
- * Looks for a mistake in the line where the parser stopped, or for one in the previous line that breaks what follows.
- */
+/** Looks for a mistake in the line where the parser stopped, or in the line before it. */
 function slipNear(lines: readonly string[], at: number): Told | null {
   const here = slipOf(lines[at - 1] ?? '', lineSlips);
   if (here !== null) return { line: at, message: here };

@@ -1,5 +1,3 @@
-// The flag of Easegress's admin API, for `easegress operator` and `easegress run`.
-
 import { isLoopback } from '#operator/admin/console/access/local-guard.ts';
 import type { FlagFault } from '#operator/extension.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';

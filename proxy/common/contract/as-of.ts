@@ -5,6 +5,7 @@
 //   holds   the last change that is in what it sends
 
 import { z } from 'zod';
+import { isBefore } from '#proxy/common/primitives/resource-versions.ts';
 
 export const asOf = z.object({
   /** Versions from different clusters are not comparable. */
@@ -28,10 +29,4 @@ export function joined(has: AsOf | null, next: AsOf): AsOf {
     if (!isBefore(version, versions[kind] ?? '')) versions[kind] = version;
   }
   return { cluster: next.cluster, versions };
-}
-
-/** Compares decimal numbers, as etcd uses them. Other formats have no known order. */
-function isBefore(a: string, b: string): boolean {
-  if (!/^[1-9]\d*$/.test(a) || !/^[1-9]\d*$/.test(b)) return false;
-  return a.length === b.length ? a < b : a.length < b.length;
 }

@@ -11,24 +11,13 @@ export interface PoolUse {
   /** `main`, `candidate#0`: part of the upstream's title. */
   readonly role: string;
   readonly pool: Readonly<Record<string, unknown>>;
-  /**
-   * Certificates are verified without `mtls` even in Easegress's own form, because Easegress verifies them for this
-   * pool.
-   */
+  /** Certificates are verified without `mtls` even in Easegress's form, as Easegress does for this pool. */
   readonly verifies?: true;
   /** The field at `path` is a URL, from which the pool was made. It stays in the spec. */
   readonly fromUrl?: true;
-  /** Maximum number of redirects that the pool follows. */
   readonly redirects?: number;
   /** Fields that name a policy and were removed from `pool`, because a pool of this role has none. */
   readonly ignoredPolicies?: readonly string[];
-}
-
-/** A field that is not implemented. If it protects, the object is rejected rather than served without it. */
-export interface InactiveField {
-  /** Dotted, `[]` for any item: `pools[].healthCheck`. */
-  readonly path: string;
-  readonly protects: boolean;
 }
 
 /** The message follows the name of the source and must not quote the value. Without a code it is ValueInvalid. */
@@ -60,10 +49,7 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly spec: S;
   /** The only legal `jumpIf` keys besides ``. */
   readonly results: readonly string[];
-  /**
-   * Results that mean that the filter has answered the request as intended. They end a flow like all others, but a branch
-   * that ends with one has not failed.
-   */
+  /** Results for an intended response. They end a flow, but a branch that ends with one has not failed. */
   readonly answers?: readonly string[];
   /**
    * What it does in a flow, for warnings about filters without effect. A `guard` passes or refuses requests, an `adaptor`
@@ -90,7 +76,6 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   /** Whether the filter may be exposed to input from untrusted clients. */
   readonly untrusted: 'yes' | 'no';
   readonly since: string;
-  readonly inactive: readonly InactiveField[];
   /** It may authenticate clients or tell the server who they are. Caches treat all requests of its routes as personal. */
   readonly identifies?: true;
   /** It only works on MQTT packets. */
@@ -101,10 +86,7 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly expandsTo?: FilterSchema;
   /** The `backendPool` of a path and the backend of an Ingress become a filter of this kind. Exactly one kind sets it. */
   readonly servesBackendPools?: true;
-  /**
-   * The filter runs a user-supplied module. Only the module knows its results, so compile allows any in `jumpIf`, and
-   * proxies check them after loading it.
-   */
+  /** It runs a user's module. Compile allows any result in `jumpIf`, and proxies check them after loading. */
   readonly runsModule?: true;
   /** Its values are compiled modules. Its errors may name their imports and exports, so they are not redacted. */
   readonly hasBinaryValues?: true;
@@ -116,10 +98,7 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly events?: readonly string[];
   /** What it counts with `scope.meter()`, instead of `events`. */
   readonly metrics?: FilterMetrics;
-  /**
-   * Whether a filter with this spec has anything to count. If not, it gets no counters. The spec has not been
-   * validated.
-   */
+  /** False if a filter with this spec needs no counters. The spec has not been validated. */
   readonly counts?: (spec: Readonly<Record<string, unknown>>) => boolean;
   /** Findings that the field types cannot express. Without a code it is InvalidField. */
   readonly check?: (spec: z.infer<S>) => [path: string, message: string, code?: 'InvalidPool' | 'SuspiciousValue'][];
@@ -136,7 +115,6 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly unlikeEasegress?: (spec: z.infer<S>) => [path: string, message: string][];
 }
 
-/** Where the events of one filter are counted. */
 export function eventSeries(unit: string, filter: string, kind: string): string {
   return `events/${unit}/${filter}/${kind}`;
 }

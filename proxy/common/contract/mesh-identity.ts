@@ -16,15 +16,12 @@ export const gatewayId = `${trustDomain}/gateway`;
 /** Stands for a caller without a certificate. */
 export const anonymousCaller = '';
 
-/** The audience of the ServiceAccount token of a sidecar. */
 export const sidecarTokenAudience = 'easegress-mesh';
 
 const protecting = { since: 14, protects: true };
 
 export const meshFields = {
-  /**
-   * For an `http` listener: it accepts mutual TLS with the mesh's certificates. `permissive` also accepts cleartext.
-   */
+  /** An `http` listener accepts the mesh's mutual TLS. `permissive` also accepts cleartext. */
   listener: z.enum(['permissive', 'strict']).optional().meta(protecting),
   /** For a path: it matches only callers with one of these SPIFFE IDs. Other requests fall through to later paths. */
   callers: z.array(z.string()).optional().meta(protecting),

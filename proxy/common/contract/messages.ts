@@ -62,10 +62,7 @@ export const wireUnit = z.object({
   origins: z.array(z.object({ kind: z.string(), namespace: z.string(), name: z.string() })),
   /** Unknown until the proxy has checked it against the kind's schema. */
   content: z.unknown(),
-  /**
-   * Announces a large unit: `content` is null and must be requested. The field stays on the unit afterwards, to
-   * identify which contents are present.
-   */
+  /** Announces a unit whose `content` is null and must be requested. It stays, to identify the content. */
   large: largeContent.optional(),
 });
 /** A unit that has not been validated by the receiver yet. */
@@ -137,10 +134,7 @@ export const toProxy = z.discriminatedUnion('type', [
   z.object({ type: z.literal('piece'), digest: z.string(), from: z.number().int().nonnegative(), text: z.string() }),
   /** Closes the change: apply everything since `delta`, then ack. */
   z.object({ type: z.literal('commit'), version: z.string(), asOf: asOf.optional() }),
-  /**
-   * Allowed at any time, even inside a change. Live units are added before the change that first uses them and removed
-   * after the change that stops using them.
-   */
+  /** Allowed even inside a change. Live units come before the change that uses them, and go after the last. */
   z.object({
     type: z.literal('live'),
     seq: z.number().int(),
@@ -148,15 +142,12 @@ export const toProxy = z.discriminatedUnion('type', [
     removes: z.array(z.string()),
     asOf: asOf.optional(),
   }),
-  /**
-   * Sent after welcome and whenever the secret changes: 32 bytes in base64. Never stored, logged or shown on a page.
-   */
+  /** Sent after welcome and on each change: 32 bytes in base64. Never stored, logged or shown. */
   z.object({ type: z.literal('tickets'), epoch: z.number().int().nonnegative(), secret: z.base64().max(64) }),
   z.object({
     type: z.literal('fleet'),
     topic: z.string(),
     values: z.record(z.string(), z.unknown()),
-    /** The number of contributing proxies. */
     proxies: z.number().int(),
   }),
   /** `ms` is how long the operator waits for the answer. */

@@ -1,5 +1,3 @@
-// Exponential backoff.
-
 /** `firstMs`, doubled `doublings` times, but at most `maxMs`. */
 export function backOff(firstMs: number, maxMs: number, doublings: number): number {
   return Math.min(maxMs, firstMs * 2 ** Math.min(doublings, 40));

@@ -9,11 +9,13 @@ export interface Clock {
 
 export const systemClock: Clock = {
   now: () => performance.now(),
-  timer(ms, run) {
-    const timer = setTimeout(run, ms);
-    return () => clearTimeout(timer);
-  },
+  timer: runLater,
 };
+
+export function runLater(ms: number, run: () => void): () => void {
+  const timer = setTimeout(run, ms);
+  return () => clearTimeout(timer);
+}
 
 /** Waits for `ms` milliseconds or until one of `signals` aborts. An abort is not an error. */
 export function pause(clock: Clock, ms: number, ...signals: readonly AbortSignal[]): Promise<void> {
@@ -27,4 +29,9 @@ export function pause(clock: Clock, ms: number, ...signals: readonly AbortSignal
     const cancel = clock.timer(ms, go);
     for (const signal of signals) signal.addEventListener('abort', go, { once: true });
   });
+}
+
+export function threadCpuMs(): number {
+  const { user, system } = process.threadCpuUsage();
+  return (user + system) / 1000;
 }

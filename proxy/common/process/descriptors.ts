@@ -52,10 +52,7 @@ export function watchDescriptors({ log, use = ownUse, ...options }: DescriptorWa
   return { [Symbol.dispose]: () => clearInterval(timer) };
 }
 
-/**
- * Descriptors reserved for the process and for each data thread. Measured: 45 and 5, with one port and one admin
- * client.
- */
+/** Reserved for the process and for each data thread. Measured: 45 and 5, with one port and one admin client. */
 const ownDescriptors = 80;
 const perThread = 6;
 const fewestClients = 16;

@@ -3,7 +3,6 @@
 
 import type { Log } from './log.ts';
 
-/** `end` ends the process. */
 export function logFaults(log: Log, end: () => void): Disposable {
   const printers = process.listeners('warning');
   const warned = (warning: Error): void => log.warn({ err: warning }, 'warning from Node.js');

@@ -65,10 +65,7 @@ export function oneOf<const W extends readonly [string, ...string[]]>(...words: 
   return z.enum(words, `one of ${words.join(', ')}`);
 }
 
-/**
- * One line per flag, for `--help`. `without` names settings that the command does not use; `first` lists additional
- * flags.
- */
+/** One line per flag, for `--help`. `without` names unused settings; `first` lists additional flags. */
 export function describeFlags(
   schema: z.ZodObject,
   { without = [], first = [] }: { without?: readonly string[]; first?: readonly (readonly [string, string])[] } = {},

@@ -14,7 +14,6 @@ import { explained, statusError } from '../primitives/net/outbound-errors.ts';
 const maxBodyBytes = 1024 * 1024;
 const maxReadMs = 10_000;
 const maxRedirects = 5;
-/** Idle connections are kept for the next call. */
 const idleConnections = { keepAlive: true, maxSockets: 32, maxFreeSockets: 4, timeout: 30_000 };
 
 export interface OutboundCall {
@@ -54,10 +53,7 @@ export class Outbound {
     this.connections = connections;
   }
 
-  /**
-   * Returns a variant for a tenant's filter. It has its own connections, so that it cannot reuse a connection that only
-   * another tenant may open.
-   */
+  /** A variant for a tenant's filter, with its own connections, so that it cannot reuse another tenant's. */
   within(inside: readonly string[]): Outbound {
     return new Outbound(this.policy, new Set(inside));
   }
@@ -197,10 +193,7 @@ async function readBody(response: IncomingMessage, maxBytes: number): Promise<Bu
   return body;
 }
 
-/**
- * Calls do not request compression, but object stores and CDNs send files as they were stored, even without declaring
- * the coding.
- */
+/** Object stores and CDNs send files as they were stored, even unasked and without declaring the coding. */
 function decompressed(body: Buffer, stated = ''): Buffer {
   const coding = isGzip(body) ? 'gzip' : stated;
   const decode = contentDecoders.get(coding.toLowerCase());

@@ -5,10 +5,8 @@
 import type { Server, Socket } from 'node:net';
 
 export class UnverifiedConnections {
-  /** Evicted connections. */
   turnedOut = 0;
   private readonly maxConnections: number;
-  /** Open connections that are still unverified. */
   held = 0;
   /** By address of the peer, then by its port, oldest first. */
   private readonly sockets = new Map<string, Map<number, Socket>>();

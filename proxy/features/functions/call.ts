@@ -21,7 +21,6 @@ export type CallOutcome = RunnerFailure | 'Answered';
 
 /** The queue or worker that holds a call. */
 export interface CallHolder {
-  /** Called when the client disconnects or the call times out. */
   giveUp(call: Call, timedOut: boolean): void;
 }
 
@@ -110,7 +109,6 @@ export class Call {
     refuse(this.exchange, failure, detail);
   }
 
-  /** Marks the call as finished. */
   end(): void {
     clearTimeout(this.timer);
     this.holder = null;

@@ -14,16 +14,16 @@ import { logFaults } from '#proxy/common/process/faults.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
-import { createMetrics } from '#proxy/common/process/metrics/metrics.ts';
+import { createMetrics, type Metrics, type Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
 import type { ProxySelf } from '#proxy/runtime/sources/stream-conversation.ts';
 import type { UnitSource } from '#proxy/runtime/sources/source.ts';
-import { streamSource } from '#proxy/runtime/sources/stream.ts';
+import { StreamSource } from '#proxy/runtime/sources/stream.ts';
 import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts';
 import { Functions } from './functions.ts';
-import { registerRunnerMetrics } from './metrics.ts';
 import { parentLog, parentSource } from './parent-source.ts';
 import { workerModules } from './program.ts';
+import type { Revision } from './revision.ts';
 import type { RunnerSettings } from './settings.ts';
 import { Workers } from './workers.ts';
 
@@ -142,7 +142,7 @@ function operatorSource({ operator, tokenFile, ca, caFile }: RunnerSettings, sel
       '--operator, --token-file and --ca-file are required; `easegress run` starts its own runner',
     );
   }
-  return streamSource({
+  return new StreamSource({
     addresses: operator,
     serverName: operatorName,
     readCa: async () => (ca === '' ? readFile(caFile, 'utf8') : ca),
@@ -150,4 +150,42 @@ function operatorSource({ operator, tokenFile, ca, caFile }: RunnerSettings, sel
     self,
     log,
   });
+}
+
+/** The metrics of a runner. Calls as clients see them, with their durations, are counted by the proxies. */
+function registerRunnerMetrics(metrics: Metrics, { serving }: Functions): void {
+  const each = (read: (revision: Revision) => number) => (): Sample[] =>
+    [...serving.values()].map((revision) => [labelsOf(revision), read(revision)]);
+  const by = (label: string, read: (revision: Revision) => ReadonlyMap<string, number>) => (): Sample[] =>
+    [...serving.values()].flatMap((revision) =>
+      [...read(revision)].map(([value, count]): Sample => [{ ...labelsOf(revision), [label]: value }, count]),
+    );
+  metrics.gauge(
+    { name: 'easegress_runner_workers', help: 'Workers of a revision.' },
+    each(({ workers }) => workers.size),
+  );
+  metrics.gauge(
+    { name: 'easegress_runner_waiting_calls', help: 'Calls that wait for a worker.' },
+    each(({ queue }) => queue.size),
+  );
+  metrics.counter(
+    { name: 'easegress_runner_calls_total', help: 'Calls by outcome: Answered, or why the runner answered instead.' },
+    by('outcome', ({ outcomes }) => outcomes),
+  );
+  metrics.counter(
+    { name: 'easegress_runner_workers_started_total', help: 'Workers that were started.' },
+    each(({ starts }) => starts),
+  );
+  metrics.counter(
+    { name: 'easegress_runner_workers_ended_total', help: 'Workers that have ended, by reason.' },
+    by('reason', ({ endings }) => endings),
+  );
+  metrics.counter(
+    { name: 'easegress_runner_log_lines_dropped_total', help: 'Lines of a function that exceeded its rate.' },
+    each(({ log }) => log.dropped),
+  );
+}
+
+function labelsOf({ content: { namespace, name, revision } }: Revision): Readonly<Record<string, string>> {
+  return { function: `${namespace}/${name}`, revision };
 }

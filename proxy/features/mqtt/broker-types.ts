@@ -8,9 +8,7 @@ import type { StoreOptions } from './store/store.ts';
 export interface Broker extends AsyncDisposable {
   /** Serves one connection. The broker owns the stream from here on, handles its errors and destroys it. */
   accept(stream: Duplex, peer: Peer): void;
-  /**
-   * Applies new settings and hooks without closing any connection. Values announced to a client in CONNACK stay valid.
-   */
+  /** Applies new settings and hooks without closing connections. Values announced in CONNACK stay valid. */
   configure(settings: BrokerSettings, hooks: PacketHooks): void;
   /** For the store's `onWill`. Passes a will through the `publish` hook to the subscribers. */
   readonly publishWill: StoreOptions['onWill'];
@@ -157,10 +155,7 @@ export type CloseReason =
   | 'internalError'
   | 'shutdown';
 
-/**
- * A packet that the broker refused or a connection that it closed, with the reason. The strings come from the client,
- * and may be long.
- */
+/** A packet that the broker refused or a connection that it closed. The client's strings may be long. */
 export interface Incident {
   /** `close` is a connection that the broker ended. The others are refused packets. */
   readonly kind: 'connect' | 'publish' | 'subscribe' | 'close';
@@ -175,7 +170,6 @@ export interface Incident {
 
 /** Plain counters that metrics and status read on demand. The store counts sessions, queues and its own drops. */
 export interface BrokerCounters {
-  /** Clients that are connected now. */
   connections: number;
   /** Clients admitted so far. */
   connects: number;

@@ -1,8 +1,13 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { BodyProbe } from '#test/support/harness/body-probe.ts';
 import { device, hooksOf, message } from '#test/support/harness/packet-bench.ts';
-import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
-import { pipelineText, type Script, scriptedFilter, TestDeps } from '#test/support/harness/pipeline-deps.ts';
+import {
+  buildPipeline,
+  pipelineText,
+  type Script,
+  scriptedFilter,
+  TestDeps,
+} from '#test/support/harness/pipeline-deps.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
 import { packetHooks } from './packet-pipelines.ts';

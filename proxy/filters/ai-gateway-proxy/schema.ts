@@ -1,5 +1,3 @@
-// Fields of AIGatewayProxy (planned).
-
 import { z } from 'zod';
 import { list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { plannedFilter } from '#proxy/toolkit/fields/planned-filter.ts';

@@ -1,5 +1,3 @@
-// Fields of the BandwidthLimiter filter.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { integer } from '#proxy/common/primitives/schema/fields.ts';
@@ -18,5 +16,4 @@ export const bandwidthLimiterSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
 });

@@ -1,5 +1,3 @@
-// Fields of the BodyReplacer filter.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { flag, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
@@ -31,5 +29,4 @@ export const bodyReplacerSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
 });

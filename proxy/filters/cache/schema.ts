@@ -1,5 +1,3 @@
-// Fields of the Cache filter, which gives a cache to the pools that the request reaches later.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { cacheEvents, cacheWarnings, memoryCacheSchema } from '#proxy/toolkit/cache/schema.ts';
@@ -15,7 +13,6 @@ export const cacheSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   events: cacheEvents,
   check: ({ memoryCache }) => cacheWarnings(memoryCache).map(([path, message]) => [path, message, 'SuspiciousValue']),
 });

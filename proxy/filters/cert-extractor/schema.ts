@@ -1,5 +1,3 @@
-// Fields of the CertExtractor filter, which copies a part of the client certificate into a header.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { integer } from '#proxy/common/primitives/schema/fields.ts';
@@ -37,5 +35,4 @@ export const certExtractorSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
 });

@@ -1,5 +1,3 @@
-// Fields of ConnectControl, which bans MQTT clients and topics.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { list, regexpField, text } from '#proxy/common/primitives/schema/fields.ts';
@@ -20,7 +18,6 @@ export const connectControlSchema = defineFilterSchema({
   status: 'beta',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   forPackets: true,
   events: ['banned'],
   check: ({ bannedTopics }) =>

@@ -51,7 +51,6 @@ export class CorsPolicy {
     return this.allowsOrigin(origin.toLowerCase()) && this.allowsMethod(method);
   }
 
-  /** `names` is the value of Access-Control-Request-Headers. */
   allowsHeaders(names: string): boolean {
     if (this.anyHeader || names === '') return true;
     return names.split(',').every((name) => {
@@ -68,10 +67,7 @@ export class CorsPolicy {
     if (this.maxAge !== '') headers.append('Access-Control-Max-Age', this.maxAge);
   }
 
-  /**
-   * Like grant(), but lists everything that is allowed. Wildcards echo the request, because `*` is literal with
-   * credentials.
-   */
+  /** Like grant(), but lists all that is allowed. Wildcards echo the request: with credentials `*` is literal. */
   declare(headers: HeaderList, origin: string, method: string, names: string): void {
     if (!this.allowsOrigin(origin.toLowerCase())) return;
     this.grant(

@@ -59,7 +59,6 @@ export const corsAdaptorSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   check: (cors) => [...mistakesOf(cors)].map(([path, message]) => [path, message, 'SuspiciousValue']),
 });
 

@@ -7,10 +7,9 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { type FilterInstance, type FilterScope, defineFilter } from '#proxy/pipeline/filter.ts';
 import { fileText } from '#proxy/toolkit/fields/file-text.ts';
 import { readDefinition, readFilter, readSpec } from './definition.ts';
-import { importedPlaceOf, lineOf, loadModule } from './load-module.ts';
+import { importedPlaceOf, isOfModule, lineOf, loadModule } from './load-module.ts';
 import { OwnContext } from './own-context.ts';
 import type { Filter } from './public-types.ts';
-import { reportRejections } from './stray-promises.ts';
 import { type CustomSpec, customSchema, moduleName, moduleSource } from './schema.ts';
 
 export const custom = defineFilter({
@@ -142,4 +141,34 @@ function placed(error: unknown, module: string, file: string): Error {
   const message = messageOf(error).replaceAll(file, module);
   const parts = [line === '' ? module : `${module}:${line}`, importedPlaceOf(error, file), message];
   return new Error(parts.filter((part) => part !== '').join(': '), { cause: error });
+}
+
+// Handles promises that a module does not await, as in `void fetch(url)`. Their rejection would end the whole data
+// thread, so it is only logged. Other rejections remain fatal, because they are bugs in the gateway.
+interface ModuleInUse {
+  readonly file: string;
+  readonly report: (error: unknown) => void;
+}
+
+const inUse = new Set<ModuleInUse>();
+let watching = false;
+
+/** The returned function stops the reporting. */
+function reportRejections(module: ModuleInUse): () => void {
+  if (!watching) process.on('unhandledRejection', take);
+  watching = true;
+  inUse.add(module);
+  return () => void inUse.delete(module);
+}
+
+function take(reason: unknown): void {
+  const known = [...inUse].filter(({ file }) => lineOf(reason, file) !== '');
+  // Errors from Node's own functions often lack the caller's stack frame. The caller was one of the modules.
+  const blamed = known.length === 0 && hasNoFile(reason) ? [...inUse] : known;
+  if (blamed.length === 0 && !isOfModule(reason)) throw reason;
+  for (const { report } of blamed) report(reason);
+}
+
+function hasNoFile(reason: unknown): boolean {
+  return !(reason instanceof Error) || !/^\s+at .*(?:file:\/\/|\(\/|at \/|\\)/m.test(reason.stack ?? '');
 }

@@ -15,9 +15,7 @@ const version = '?easegress=';
 
 /** Module sources by URL, until they are loaded. */
 const texts = new Map<string, string>();
-/**
- * Failed attempts by URL. Node caches a failure, which may have been caused by a package that has since been installed.
- */
+/** Failed attempts by URL. Node caches a failure, even if a missing package has since been installed. */
 const failures = new Map<string, number>();
 let hooked = false;
 
@@ -27,7 +25,6 @@ export interface ModuleFile {
   readonly text: string;
 }
 
-/** Returns the module's default export. */
 export async function loadModule({ file, text }: ModuleFile): Promise<unknown> {
   if (!hooked) addHooks();
   hooked = true;
@@ -105,7 +102,6 @@ export function importedPlaceOf(error: unknown, file: string): string {
   return source === file ? '' : `${path.relative(path.dirname(file), source)}:${line}`;
 }
 
-/** Whether the error was thrown in any custom module. */
 export function isOfModule(error: unknown): boolean {
   return error instanceof Error && (error.stack ?? '').includes(version);
 }

@@ -46,7 +46,6 @@ export const customSchema = defineFilterSchema({
   identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   check: ({ module }) =>
     /\.m?[jt]s$/.test(moduleName(module))
       ? []

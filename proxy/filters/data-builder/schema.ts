@@ -1,5 +1,3 @@
-// Fields of DataBuilder.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { requiredText } from '#proxy/common/primitives/schema/fields.ts';
@@ -20,7 +18,6 @@ export const dataBuilderSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   namespacesRead,
   check: checkRequiredTemplate,
 });

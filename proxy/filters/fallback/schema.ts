@@ -1,5 +1,3 @@
-// Fields of the Fallback filter, which replaces a response.
-
 import { z } from 'zod';
 import { statusCode, text } from '#proxy/common/primitives/schema/fields.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
@@ -21,5 +19,4 @@ export const fallbackSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
 });

@@ -57,7 +57,6 @@ export class FileMemory {
     this.now = now;
   }
 
-  /** Whether a file of this size may be cached. */
   takes(size: number): boolean {
     return size <= this.limits.fileSize && size + overhead <= this.limits.size;
   }
@@ -83,7 +82,6 @@ export class FileMemory {
     return file?.version === version ? file : null;
   }
 
-  /** Records that `path` has just resolved to this file. */
   keep(path: string, key: string, file: KeptFile): void {
     const now = this.now();
     file.usedAt = now;

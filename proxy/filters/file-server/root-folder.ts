@@ -14,10 +14,7 @@ export interface OpenFile {
   readonly size: number;
   /** Milliseconds since 1970; null if the file only has a placeholder timestamp. */
   readonly modified: number | null;
-  /**
-   * Changes whenever the file is written or replaced, even if its time and size stay the same. It differs between
-   * machines.
-   */
+  /** Changes on every write or replacement, even with the same time and size. Differs between machines. */
   readonly version: string;
 }
 
@@ -92,10 +89,7 @@ export async function openFile(root: string, below: string): Promise<OpenFile | 
   }
 }
 
-/**
- * Linux reports the real path of the open file. On other systems, a link that is replaced concurrently could give a
- * wrong result.
- */
+/** Linux reports the open file's real path. Elsewhere, a link replaced meanwhile could give a wrong result. */
 async function placeOf(handle: FileHandle, opened: string): Promise<string> {
   return process.platform === 'linux' ? readlink(`/proc/self/fd/${handle.fd}`) : realpath(opened);
 }

@@ -13,7 +13,6 @@ export interface FileCoding {
   readonly extension: string;
 }
 
-/** Codings by their name in `precompressed`. */
 export const codings: Readonly<Record<string, FileCoding>> = {
   br: { name: 'br', extension: '.br' },
   gzip: { name: 'gzip', extension: '.gz' },
@@ -56,7 +55,6 @@ export const fileServerSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   unlikeEasegress: ({ dotfiles }) =>
     dotfiles
       ? []

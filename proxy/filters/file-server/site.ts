@@ -130,10 +130,7 @@ export class Site {
     return lastly;
   }
 
-  /**
-   * The codings in `precompressed` that the client accepts, best first. Tools that send no Accept-Encoding rarely
-   * decompress.
-   */
+  /** The acceptable codings in `precompressed`, best first. Tools without Accept-Encoding rarely decompress. */
   acceptedCodings(headers: HeaderList): FileCoding[] {
     const { precompressed } = this;
     if (precompressed.length === 0) return [];
@@ -245,10 +242,7 @@ const unreadable: Readonly<Record<'outside' | 'denied', Refusal>> = {
   denied: { ...hidden, reason: 'the proxy may not read the file, or it is not a regular file' },
 };
 
-/**
- * The router compares paths literally, so `//private/a` and `/./private/a` do not match its rule for `/private`.
- * Serving the file for such paths would bypass the rule.
- */
+/** `//private/a` and `/./private/a` do not match a rule for `/private`, so serving them would bypass it. */
 function isPlain(path: string): boolean {
   return !path.includes('\0') && !path.includes('//') && !/(?:^|\/)\.\.?(?:\/|$)/.test(path);
 }

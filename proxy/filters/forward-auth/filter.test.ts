@@ -4,10 +4,16 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
-import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
 import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { Variables } from '#proxy/toolkit/variables/variables.ts';
-import { nodesOf, pipelineText, testContext, TestDeps, testRequest } from '#test/support/harness/pipeline-deps.ts';
+import {
+  buildPipeline,
+  nodesOf,
+  pipelineText,
+  testContext,
+  TestDeps,
+  testRequest,
+} from '#test/support/harness/pipeline-deps.ts';
 import { forwardAuth } from './filter.ts';
 
 type Texts = Record<string, string>;

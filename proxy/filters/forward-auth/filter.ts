@@ -1,6 +1,7 @@
 // ForwardAuth: checks each request with an authentication server. Only a 2xx response admits it. The request body is
 // not read meanwhile.
 
+import { PathError, settledPath } from '#proxy/common/primitives/paths/path-readings.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
@@ -12,7 +13,7 @@ import {
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
 import { hasParentSegment } from '#proxy/common/primitives/paths/path-rewrite.ts';
-import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { discardAnswer } from '#proxy/upstream/discard.ts';
 import type { Upstream, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { Getter } from '#proxy/toolkit/variables/built-in.ts';
@@ -20,7 +21,6 @@ import { unescapeBytes } from '#proxy/toolkit/variables/bytes.ts';
 import { compileText } from '#proxy/toolkit/variables/text.ts';
 import { type Variables, variablesOf } from '#proxy/toolkit/variables/variables.ts';
 import { compileAuthRequest, depthOf } from './auth-request.ts';
-import { clientView } from './client-view.ts';
 import { Outcomes } from './outcomes.ts';
 import { forwardAuthSchema, type ForwardAuthSpec, splitAuthUrl } from './schema.ts';
 import { VerdictCache } from './verdict-cache.ts';
@@ -124,4 +124,36 @@ class ForwardAuth implements FilterInstance {
     reject(ctx, error);
     return 'failed';
   }
+}
+
+// The variables of a request, with the URL that the client requested. Authentication servers build their redirects from
+// it.
+
+/** Patterns that make a path ambiguous. */
+const ambiguities = [/\/(?:\.|%2e){1,2}(?:\/|$)/i, /\/\//, /\\/, /;/, /%2f|%5c/i];
+
+/** Dot segments and backslashes. When a server normalises them, the segments after them change position. */
+const shifts = /(?:\/|%2f)(?:\.|%2e){1,2}(?=$|[/\\;]|%2f|%5c)|\\|%5c/gi;
+
+/**
+ * Undoes rewrites, but not normalisation: a server must not admit `/open/../admin` when the backend gets `/admin`. Throws
+ * PathError if no URL describes what the backend gets.
+ */
+function clientView(variables: Variables): Variables {
+  const { sentTarget, sentAuthority, settledTarget } = variables.ctx;
+  if (sentTarget === variables.target && sentAuthority === variables.authority) return variables;
+  const routed = rawPathOf(settledTarget ?? sentTarget);
+  const current = rawPathOf(variables.target);
+  const path = settledPath(routed, (_, form) =>
+    ambiguities.every((ambiguity) => !ambiguity.test(form) || ambiguity.test(current)),
+  );
+  // If a rewrite drops the `.` of `/t/./admin`, the server reads `/t/admin`, and the backend gets `/admin`.
+  const count = shiftsIn(routed);
+  if (path !== current && count > 0 && (path !== routed || shiftsIn(current) < count))
+    throw new PathError('behind the rewrite, the authentication server would not see the path that the backend gets');
+  return variables.withUrl(sentAuthority, path === null ? variables.target : path + rawQueryOf(sentTarget));
+}
+
+function shiftsIn(path: string): number {
+  return path.match(shifts)?.length ?? 0;
 }

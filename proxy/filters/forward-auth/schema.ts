@@ -63,7 +63,6 @@ export const forwardAuthSchema = defineFilterSchema({
   identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   events: ['denied', 'failed', 'cached'],
   spec,
   pools({ url, timeout }) {

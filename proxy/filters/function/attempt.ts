@@ -16,7 +16,6 @@ const coldStartName = coldStartHeader.toLowerCase();
 /** Nothing was sent, and a new or restarted instance would help. */
 const notListening: ReadonlySet<ProxyErrorCode> = new Set(['ConnectFailed', 'ConnectTimeout', 'NoEndpoint']);
 
-/** The call that an attempt belongs to. */
 export interface AttemptOwner {
   readonly gate: Gate;
   readonly revision: Revision;

@@ -48,9 +48,7 @@ export class Bell {
 
 /** The requests that are waiting in this thread. */
 export interface Line {
-  /**
-   * Starts all requests that can start. `mayGo` takes the time at which a request started to wait for a shared slot.
-   */
+  /** Starts all requests that can start. `mayGo` takes the time since which one waits for a shared slot. */
   advance(mayGo: (since: number) => boolean): void;
   /** When the oldest request started to wait for a shared slot; null if none is waiting. */
   oldest(): number | null;

@@ -10,9 +10,7 @@ import type { ExpandedFunction } from './schema.ts';
 
 export interface GateOwner {
   readonly state: FunctionState;
-  /**
-   * The gates of all filters that call the function, which have the same settings. Empty if the function was removed.
-   */
+  /** The gates of all filters that call the function, all with the same settings. Empty once it is removed. */
   readonly liveGates: Set<Gate>;
 }
 
@@ -75,10 +73,7 @@ export class Gate {
     this.meter.add(cellOf(counted), amount);
   }
 
-  /**
-   * Rejections come in bursts, and creating an error costs more than its response. `detail` must be one of a few fixed
-   * strings.
-   */
+  /** Cached, because creating an error costs more than its response. `detail` must be one of a few strings. */
   error(code: 'NoEndpoint' | 'PoolFull', detail: string): ProxyError {
     const error = this.errors?.get(detail) ?? new ProxyError(code, detail);
     (this.errors ??= new Map()).set(detail, error);

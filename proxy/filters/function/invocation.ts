@@ -9,18 +9,19 @@
 // A request for a warm function follows the top line and has no timer of its own: the pool enforces the timeout.
 
 import { backOff } from '#proxy/common/primitives/back-off.ts';
+import { BodyRelay } from '#proxy/protocols/exchange/body-relay.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import type { Body, RepeatableBody, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { Body, BodySink, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { canResend } from '#proxy/upstream/resilience/retry.ts';
 import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { Attempt, type AttemptOwner } from './attempt.ts';
 import { failures, runnerFailure, type Failure } from './failures.ts';
 import type { Gate } from './gate.ts';
 import type { Permit, Revision, Waiter } from './revision.ts';
 import { tagHeader } from './schema.ts';
-import { TimedBody } from './timed-body.ts';
 
 const tagName = tagHeader.toLowerCase();
 
@@ -266,6 +267,18 @@ function isLong(body: Body | null): boolean {
   return body !== null && (body.length < 0 || body.length > 64 * 1024);
 }
 
-function canResend(body: Body | RepeatableBody | null): boolean {
-  return body === null || ('copy' in body && body.repeatable);
+/** A response body that is aborted when its call times out. */
+class TimedBody extends BodyRelay {
+  private cause: ProxyError | null = null;
+
+  override start(sink: BodySink): void {
+    if (this.cause === null) super.start(sink);
+    else sink.error(this.cause);
+  }
+
+  cutOff(cause: ProxyError): void {
+    if (this.over) return;
+    this.cause = cause;
+    this.breakOff(cause);
+  }
 }

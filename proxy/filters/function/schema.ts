@@ -63,7 +63,6 @@ const common = {
   status: 'beta',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
 } as const;
 
 export const expandedFunctionSchema = defineFilterSchema({

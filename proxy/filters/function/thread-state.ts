@@ -1,5 +1,3 @@
-// State that all functions of a data thread share.
-
 import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 import { DemandReports } from './demand.ts';
 import { InstanceSlots } from './slots.ts';

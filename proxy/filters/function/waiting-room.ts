@@ -9,7 +9,6 @@ import { FairQueue, type Line } from './fair-queue.ts';
 export class WaitingRoom implements Line {
   readonly fairQueue: FairQueue;
   readonly slots: Slots;
-  /** The revisions that have waiters. */
   private readonly revisions = new Set<Revision>();
 
   constructor(title: string, thread: ThreadState) {

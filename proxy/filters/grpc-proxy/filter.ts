@@ -1,5 +1,6 @@
 // GRPCProxy: sends a gRPC call to a server of the first matching pool, and ends the call when it times out.
 
+import { serverOf } from '#proxy/common/primitives/net/address.ts';
 import { BodyRelay } from '#proxy/protocols/exchange/body-relay.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
@@ -15,7 +16,7 @@ import {
 import type { Forwarder } from '#proxy/upstream/upstream.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
-import { compileAllowed, serverOf } from '#proxy/toolkit/pools/allowed-servers.ts';
+import { compileAllowed } from '#proxy/toolkit/pools/allowed-servers.ts';
 import { type CompiledPool, failCall, failuresOf, PoolCall, Pools } from '#proxy/toolkit/pools/pool-call.ts';
 import { compileRequestMatcher } from '#proxy/toolkit/pools/request-matcher.ts';
 import { asMatcher, forwards, grpcProxySchema } from './schema.ts';

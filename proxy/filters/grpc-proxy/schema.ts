@@ -4,7 +4,6 @@ import { z } from 'zod';
 import { defineFilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
-import { inactiveFields } from '#proxy/common/primitives/schema/shape.ts';
 import { compileAllowed } from '#proxy/toolkit/pools/allowed-servers.ts';
 import { grpcHealthCheckSchema } from '#proxy/toolkit/pools/health-check-schema.ts';
 import { balancingPolicies } from '#proxy/toolkit/pools/load-balance-schema.ts';
@@ -134,7 +133,6 @@ export const grpcProxySchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: inactiveFields(spec),
   pools: ({ pools, connectTimeout }) => {
     let candidates = 0;
     return pools.flatMap((pool, index): PoolUse[] => {
@@ -180,7 +178,6 @@ function checkForward({ loadBalance }: GrpcPool, path: string): PoolFinding[] {
   ];
 }
 
-/** Converts the pool to the equivalent pool of a Proxy filter. */
 function asPool({ servers, filter, loadBalance, ...pool }: GrpcPool): Pool {
   const { policy, headerHashKey, hashKey, slowStart } = loadBalance;
   return poolSchema.parse({

@@ -42,7 +42,6 @@ export const headerLookupSchema = defineFilterSchema({
   identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   check: ({ data = '', etcdPrefix = '' }) => {
     if (data !== '' && etcdPrefix !== '') {
       return [['data', '`data` and `etcdPrefix` exclude each other; keep the one that has the entries']];

@@ -1,5 +1,3 @@
-// Fields of the HeaderToJSON filter, which copies request headers into the JSON body.
-
 import { z } from 'zod';
 import { list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
@@ -25,5 +23,4 @@ export const headerToJsonSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
 });

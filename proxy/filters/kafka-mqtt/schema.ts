@@ -38,7 +38,6 @@ export const kafkaMqttSchema = defineFilterSchema({
   status: 'beta',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   forPackets: true,
   events: ['sent', 'lost', 'full', 'invalid'],
   check: ({ tls, topic }) => checkKafka(tls, topic?.default),

@@ -1,5 +1,3 @@
-// Fields of the Kafka filter, which sends request bodies to Kafka.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { flag } from '#proxy/common/primitives/schema/fields.ts';
@@ -33,7 +31,6 @@ export const kafkaSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   events: ['sent', 'lost', 'full'],
   check({ topic, tls }) {
     const { default: fixed = '', dynamic } = topic;

@@ -1,5 +1,3 @@
-// Fields of the MeshAdaptor filter, which gives requests the colour of a canary.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { list } from '#proxy/common/primitives/schema/fields.ts';
@@ -27,7 +25,6 @@ export const meshAdaptorSchema = defineFilterSchema({
   status: 'beta',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   check: ({ serviceCanaries }) =>
     serviceCanaries.flatMap(({ filter }, index) =>
       checkMatcher(filter).map(([at, message]): [string, string] => [`serviceCanaries[${index}].${at}`, message]),

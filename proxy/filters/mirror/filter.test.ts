@@ -1,7 +1,12 @@
 import { expect, it } from 'vitest';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
-import { pipelineText, testContext, TestDeps, testRequest } from '#test/support/harness/pipeline-deps.ts';
+import {
+  buildPipeline,
+  pipelineText,
+  testContext,
+  TestDeps,
+  testRequest,
+} from '#test/support/harness/pipeline-deps.ts';
 import { mirror } from './filter.ts';
 
 it.each([

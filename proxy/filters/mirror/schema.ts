@@ -1,9 +1,6 @@
-// Fields of the Mirror filter, which sends copies of requests to a pool.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { list } from '#proxy/common/primitives/schema/fields.ts';
-import { inactiveFields } from '#proxy/common/primitives/schema/shape.ts';
 import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
 import { poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
@@ -35,7 +32,6 @@ export const mirrorSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: inactiveFields(spec),
   events: ['mirrored', 'mirror_failed', 'mirror_dropped'],
   pools: ({ pools }) => pools.map((pool) => ({ path: 'pools[0]', role: 'mirror', pool, verifies: true })),
   check: ({ pools, mtls }) => [...pools.flatMap((pool) => checkPool(pool, 'pools[0]')), ...checkMtls(mtls)],

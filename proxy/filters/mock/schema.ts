@@ -45,7 +45,6 @@ export const mockSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
 });
 
 export type MockSpec = z.infer<typeof spec>;

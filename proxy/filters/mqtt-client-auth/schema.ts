@@ -1,5 +1,3 @@
-// Fields of MQTTClientAuth, which checks the passwords of MQTT clients.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
@@ -27,7 +25,6 @@ export const mqttClientAuthSchema = defineFilterSchema({
   status: 'beta',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   forPackets: true,
   identifies: true,
   events: ['admitted', 'refused'],

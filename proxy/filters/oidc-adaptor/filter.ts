@@ -205,10 +205,7 @@ function randomText(): string {
   return randomBytes(32).toString('base64url');
 }
 
-/**
- * Scripts and images cannot follow a redirect to a login page. Old browsers and other programs do not indicate what
- * they are loading.
- */
+/** Scripts and images cannot follow a redirect to a login page. Old browsers do not say what they load. */
 function isNavigation({ headers }: PipelineRequest): boolean {
   return (headers.get('sec-fetch-mode') ?? 'navigate') === 'navigate';
 }

@@ -27,10 +27,7 @@ const cognito = /cognito-idp\.|\.amazoncognito\.com\//;
 export interface Provider {
   /** Null until discovery has succeeded. */
   loginPage(login: Omit<Login, 'until' | 'target'>, challenge: string, redirectURI: string): string | null;
-  /**
-   * Exchanges the authorization response in the query for tokens. Rejects with LoginRefused, or with another error if
-   * the provider does not respond.
-   */
+  /** Exchanges the code in the query for tokens. Rejects with LoginRefused, unless the provider is silent. */
   session(query: string, login: Login, redirectURI: string): Promise<Session>;
   /** Rejects like `session`. */
   refresh(session: Session): Promise<Session>;

@@ -67,7 +67,6 @@ export const oidcAdaptorSchema = defineFilterSchema({
   identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   events: ['refreshed', 'refresh_failed', 'userinfo_failed', 'too_long'],
   check: (stated) => {
     if (stated.discovery !== undefined) return [];

@@ -78,10 +78,7 @@ export class SessionCookies {
     return packed === null ? null : unpackSession(packed);
   }
 
-  /**
-   * Returns the `Set-Cookie` values, or null if the session is too long. Older proxies cannot read a packed session, so
-   * that form is tried last.
-   */
+  /** The `Set-Cookie` values, or null if too long. Packing is tried last, as older proxies cannot read it. */
   keep(session: Session): string[] | null {
     const json = JSON.stringify(session);
     if (json.length > maxSessionLength) return null;
@@ -146,10 +143,7 @@ export class SessionCookies {
   }
 }
 
-/**
- * A random `state`, whose first character selects the login cookie. Consecutive turns use different cookies, so that the
- * tabs of a browser do not overwrite each other's.
- */
+/** The first character selects the login cookie in turn, so that a browser's tabs do not overwrite each other's. */
 export function newState(turn: number): string {
   return String.fromCodePoint(0x61 + ((turn >>> 0) % loginSlots)) + randomBytes(32).toString('base64url').slice(1);
 }

@@ -17,7 +17,6 @@ export function idClaimsOf(idToken: string): Mapping {
   return jsonObjectIn(payloadOf(idToken).toString());
 }
 
-/** The claims of a session that came from UserInfo. */
 export function addedClaimsOf({ idToken, userInfo }: Session): Mapping {
   return without(jsonObjectIn(Buffer.from(userInfo, 'base64').toString()), idClaimsOf(idToken));
 }

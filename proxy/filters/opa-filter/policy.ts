@@ -8,10 +8,7 @@ import { printValue, Unsupported, type Value } from './values.ts';
 
 const entrypoint = 'http/allow';
 
-/**
- * Returns the value of `data.http.allow` for the input, or undefined if the policy does not define it. Throws if the
- * evaluation fails.
- */
+/** Evaluates `data.http.allow`, which is undefined if the policy does not define it. Throws if that fails. */
 export type Policy = (input: object) => unknown;
 
 /** Rejects with a BundleError when the bundle is not a usable policy. */

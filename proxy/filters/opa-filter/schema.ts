@@ -1,5 +1,3 @@
-// Fields of the OPAFilter, which evaluates a policy written in Rego.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { flag, requiredText, statusCode, text } from '#proxy/common/primitives/schema/fields.ts';
@@ -30,6 +28,5 @@ export const opaFilterSchema = defineFilterSchema({
   identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   regoField: 'policy',
 });

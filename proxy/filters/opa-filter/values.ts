@@ -7,10 +7,7 @@ import { compareTexts, JsonNumber } from '#proxy/toolkit/template/values.ts';
 /** Sets and objects that parseValue() returns are in Rego's order. */
 export type Value = null | boolean | JsonNumber | string | Value[] | Map<Value, Value> | Set<Value>;
 
-/**
- * The function cannot guarantee the same result as OPA. The evaluation fails, because returning undefined would skip a
- * rule.
- */
+/** The result might differ from OPA's. The evaluation fails, because returning undefined would skip a rule. */
 export class Unsupported extends Error {}
 
 const token = /[\s,:]*("[^"\\]*(?:\\.[^"\\]*)*"|set\(\)|[[\]{}]|[\w.+-]+)\s*/y;
@@ -74,7 +71,6 @@ export function isInteger({ text }: JsonNumber): boolean {
   return /^-?\d{1,1000}$/.test(text);
 }
 
-/** The value as a Rego literal. */
 export function printValue(value: Value, quote: (text: string) => string): string {
   if (typeof value === 'string') return quote(value);
   if (value === null || typeof value === 'boolean') return String(value);

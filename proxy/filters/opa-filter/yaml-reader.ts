@@ -19,9 +19,7 @@ const unusualSyntax: readonly (readonly [RegExp, string])[] = [
   [/^(?:%|\.\.\.| +(?:---|\.\.\.)(?!\S))/m, 'a directive or a misplaced document marker'],
 ];
 
-/**
- * Errors that Go also reports. Go accepts much other invalid input, and stops reading after the first complete node.
- */
+/** Errors that Go also reports. It accepts much other invalid input, and stops after the first node. */
 const sureErrors = /^(?:unexpected end of the stream|bad indentation|missed comma|can not read a block mapping)/;
 const castsDoubt = /[|>!&*?\t]|\S#|[:-][,[\]{}]|^---/m;
 

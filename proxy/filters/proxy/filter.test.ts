@@ -4,15 +4,15 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
-import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import type { Upstream, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { createUpstream } from '#proxy/upstream/upstream-instance.ts';
 import {
+  buildPipeline,
   nodesOf,
   pipelineText,
-  scriptedFilter,
   type Script,
+  scriptedFilter,
   testContext,
   TestDeps,
   testRequest,

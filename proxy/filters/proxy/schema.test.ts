@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { inactiveFields } from '#proxy/common/primitives/schema/shape.ts';
 import { proxySchema } from './schema.ts';
 
 const server = { url: 'http://127.0.0.1:9001' };
@@ -47,7 +48,7 @@ describe('the fields of Proxy', () => {
   });
 
   it('all have an effect', () => {
-    expect(proxySchema.inactive).toEqual([]);
+    expect(inactiveFields(proxySchema.spec)).toEqual([]);
   });
 });
 

@@ -3,7 +3,6 @@
 import { z } from 'zod';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { integer, list } from '#proxy/common/primitives/schema/fields.ts';
-import { inactiveFields } from '#proxy/common/primitives/schema/shape.ts';
 import { defineFilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import { compressionEvents, proxyCompressionSchema } from '#proxy/toolkit/compression/compression-schema.ts';
 import { cacheEvents, hasCache } from '#proxy/toolkit/cache/schema.ts';
@@ -62,7 +61,6 @@ export const proxySchema = defineFilterSchema({
   untrusted: 'yes',
   servesBackendPools: true,
   since: '0.1.0',
-  inactive: inactiveFields(spec),
   events: [...compressionEvents, 'mirrored', 'mirror_failed', 'mirror_dropped', ...cacheEvents],
   counts: (filter) =>
     [filter, filter['pools']].flat().some(compresses) ||

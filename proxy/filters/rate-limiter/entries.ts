@@ -1,15 +1,17 @@
 // Builds the entries of `urls`, each with its limit. A limit is named after its entry and policy, so all threads and proxies
 // find the same counters, and an update that changes neither keeps them.
 
+import { clientNetwork } from '#proxy/common/primitives/net/ip.ts';
+import { cookieOf } from '#proxy/protocols/exchange/cookies.ts';
+import { claimsOfVerified, claimValues } from '#proxy/toolkit/credentials/jwt/claims.ts';
 import type { LimitHeaders } from '#proxy/upstream/limits/limit-headers.ts';
 import { RateLimit } from '#proxy/upstream/limits/rate-limit.ts';
-import type { FilterScope } from '#proxy/pipeline/filter.ts';
+import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { rateOf } from '#proxy/toolkit/pools/rate-schema.ts';
 import { type StringTest, compileStringMatcher } from '#proxy/toolkit/fields/string-matcher.ts';
-import { clientBy, type ClientOf, describeClients } from './clients.ts';
-import type { RateLimiterSpec } from './schema.ts';
+import type { LimitBy, RateLimiterSpec } from './schema.ts';
 
 export interface Entry {
   readonly methods: readonly string[];
@@ -44,4 +46,44 @@ export function compileEntries(spec: RateLimiterSpec, scope: FilterScope): Entry
       headers: null,
     };
   });
+}
+
+type ClientOf = (ctx: RequestContext, request: PipelineRequest) => string;
+
+/** Addresses and values start with different letters, so that a header cannot impersonate another client's address. */
+function clientBy(limitBy: LimitBy, scope: FilterScope): ClientOf {
+  const valueOf = readerOf(limitBy);
+  if (valueOf === null) return byAddress;
+  return (ctx, request) => {
+    const value = valueOf(request);
+    if (value !== '') return `v${value}`;
+    scope.count('anonymous');
+    return byAddress(ctx);
+  };
+}
+
+function describeClients({ header, cookie, claim }: LimitBy): string {
+  if (header !== undefined) return `value of the header ${header}`;
+  if (cookie !== undefined) return `value of the cookie ${cookie}`;
+  return claim === undefined ? 'client address' : `value of the claim ${claim}`;
+}
+
+function byAddress({ realIp }: RequestContext): string {
+  return `a${clientNetwork(realIp)}`;
+}
+
+function readerOf({ header, cookie, claim }: LimitBy): ((request: PipelineRequest) => string) | null {
+  if (header !== undefined) {
+    const name = header.toLowerCase();
+    return ({ headers }) => headers.get(name) ?? '';
+  }
+  if (cookie !== undefined) return ({ headers }) => cookieOf(headers, cookie);
+  if (claim === undefined) return null;
+  return ({ verifiedToken }) => {
+    if (verifiedToken === undefined) return '';
+    const claims = claimsOfVerified(verifiedToken);
+    const values = claimValues(claims, claim);
+    // A subject is only unique for its issuer (RFC 7519 4.1.2).
+    return values.length === 0 ? '' : JSON.stringify([claims['iss'], values.toSorted()]);
+  };
 }

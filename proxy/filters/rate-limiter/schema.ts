@@ -98,7 +98,6 @@ export const rateLimiterSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   check: (limiter) => {
     const found: [string, string][] = [];
     const names = new Set<string>();

@@ -41,7 +41,6 @@ export const redirectorV2Schema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   check: ({ hostname = '', port }) =>
     port !== undefined && /:\d+$/.test(hostname)
       ? [['port', `\`hostname\` is ${JSON.stringify(hostname)} and already contains a port; remove one of them`]]

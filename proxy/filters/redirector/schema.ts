@@ -1,5 +1,3 @@
-// Fields of the Redirector filter, which redirects by a regular expression.
-
 import { z } from 'zod';
 import { regexpField, text } from '#proxy/common/primitives/schema/fields.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
@@ -26,6 +24,5 @@ export const redirectorSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   check: ({ match, replacement }) => checkGroups('replacement', match, replacement),
 });

@@ -1,5 +1,3 @@
-// Fields of the RemoteFilter, which lets an external server change requests and responses.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
@@ -14,7 +12,6 @@ export const remoteFilterSchema = defineFilterSchema({
   identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   unlikeEasegress: ({ url, insecureSkipVerify }) =>
     insecureSkipVerify || !url.startsWith('https:')
       ? []

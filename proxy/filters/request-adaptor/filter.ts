@@ -7,25 +7,25 @@
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import {
+  defineFilter,
   type FilterInstance,
   type FilterScope,
   type HandleResult,
   type PipelineRequest,
   type RequestContext,
-  defineFilter,
 } from '#proxy/pipeline/filter.ts';
 import { keepBuilt, refusalToKeep } from '#proxy/pipeline/build/built-memory.ts';
 import { type ResultOrToken, withRequestBody } from '#proxy/pipeline/later.ts';
 import { LimitedBody } from '#proxy/pipeline/bodies/limited-body.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { compressRequest, decompressRequest } from '#proxy/toolkit/compression/gzip.ts';
+import { awsLiteral, plainLiteral } from '#proxy/toolkit/credentials/signature/signer-schema.ts';
 import { checkPrintedPath } from '#proxy/toolkit/fields/path-match.ts';
-import type { Signer } from '#proxy/toolkit/credentials/signature/signer.ts';
+import { Signer } from '#proxy/toolkit/credentials/signature/signer.ts';
 import { changesOf } from '#proxy/toolkit/template/http/template-changes.ts';
 import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
 import { type RequestChanges, applyChanges, compileChanges, mergeChanges } from './changes.ts';
-import { type RequestAdaptorSpec, requestAdaptorSchema, requestChangesSchema } from './schema.ts';
-import { signerOf } from './sign.ts';
+import { requestAdaptorSchema, type RequestAdaptorSpec, requestChangesSchema, type SignSpec } from './schema.ts';
 
 export const requestAdaptor = defineFilter({
   schema: requestAdaptorSchema,
@@ -112,3 +112,16 @@ class RequestAdaptor implements FilterInstance {
 }
 
 const empty = Buffer.alloc(0);
+
+function signerOf(spec: SignSpec, scope: Pick<FilterScope, 'value'>): Signer {
+  const isAws = spec.apiProvider === 'aws4';
+  return new Signer({
+    accessKeyId: spec.accessKeyId ?? '',
+    accessKeySecret: scope.value(spec.accessKeySecret ?? ''),
+    literal: isAws ? awsLiteral : (spec.literal ?? plainLiteral),
+    scopes: spec.scopes,
+    excludeBody: spec.excludeBody,
+    ignoredHeaders: spec.ignoredHeaders,
+    plainPath: isAws && spec.scopes.at(-1) === 's3',
+  });
+}

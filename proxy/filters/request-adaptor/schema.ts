@@ -80,7 +80,6 @@ export const requestAdaptorSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   namespacesRead,
   check(stated) {
     const { sign } = stated;

@@ -10,14 +10,14 @@ import {
 } from '#proxy/pipeline/filter.ts';
 import { wholeRequest } from '#proxy/pipeline/bodies/whole-body.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { bytesOfText } from '#proxy/toolkit/template/bytes.ts';
 import { Fault } from '#proxy/toolkit/template/errors.ts';
 import type { Output } from '#proxy/toolkit/template/template.ts';
 import { bodyField, fieldsOf, headersField, textField } from '#proxy/toolkit/template/http/built-message.ts';
 import { checkPrintedPath } from '#proxy/toolkit/fields/path-match.ts';
 import { FilterTemplate, failBuild } from '#proxy/toolkit/template/http/template-run.ts';
-import { formField } from './form.ts';
+import { type Dict, isDict } from '#proxy/toolkit/template/values.ts';
 import { requestBuilderSchema } from './schema.ts';
-import { parseUrl } from './url.ts';
 
 export const requestBuilder = defineFilter({
   schema: requestBuilderSchema,
@@ -89,4 +89,81 @@ function copy(ctx: RequestContext, from: string, scope: FilterScope): HandleResu
     token.complete('buildErr');
   });
   return token;
+}
+
+interface BuiltUrl {
+  readonly scheme: 'http' | 'https';
+  /** `` stands for the host of the server. */
+  readonly authority: string;
+  /** Path and query. */
+  readonly target: string;
+}
+
+// Parses the URL that a template prints. It may contain text from a request, so characters that are not allowed in URLs are
+// escaped.
+function parseUrl(url: string): BuiltUrl {
+  // oxlint-disable-next-line no-control-regex -- they are what must not be there
+  if (/[\0-\x1f\x7f]/.test(url)) throw new Fault('`url` contains control characters');
+  const [, scheme = 'http', authority = '', path = '', query = ''] =
+    /^(?:([a-z][a-z\d+.-]*):\/\/([^/?#]*))?([^?#]*)(\?[^#]*)?/i.exec(url) ?? [];
+  const lower = scheme.toLowerCase();
+  if (lower !== 'http' && lower !== 'https') throw new Fault('`url` must start with `http://`, `https://` or `/`');
+  if (!/^(?:[\w.~!$&'()*+,;=-]*|\[[\da-f:.]+\])(?::\d*)?$/i.test(authority))
+    throw new Fault('`url` does not have a valid host');
+  if (/%(?![\da-f]{2})/i.test(path))
+    throw new Fault('the path of `url` contains an invalid escape; write `%25` for a percent sign');
+  return { scheme: lower, authority, target: (path.startsWith('/') ? '' : '/') + escape(path) + escape(query) };
+}
+
+/** Keeps existing escapes. */
+function escape(text: string): string {
+  if (/^[\w.~!$&'()*+,;=:@/?%-]*$/.test(text)) return text;
+  let escaped = '';
+  for (const byte of bytesOfText(text)) {
+    const character = String.fromCharCode(byte);
+    if (/[\w.~!$&'()*+,;=:@/?%[\]|-]/.test(character)) escaped += character;
+    else escaped += `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
+  }
+  return escaped;
+}
+
+interface Form {
+  readonly contentType: string;
+  readonly body: Buffer;
+}
+
+/** A multipart/form-data body (RFC 7578), or null if there is no `formData`. */
+function formField(fields: Dict, random: () => number): Form | null {
+  const form = Object.hasOwn(fields, 'formData') ? (fields['formData'] ?? '') : '';
+  if (form === '') return null;
+  if (!isDict(form)) throw new Fault('`formData` must map names to `value` and `fileName`');
+  const parts = Object.entries(form).map(([name, part]) => {
+    if (!isDict(part)) throw new Fault('each entry of `formData` must have a `value`');
+    return { head: headOf(name, textField(part, 'fileName')), value: bytesOfText(textField(part, 'value')) };
+  });
+  const boundary = boundaryFor(parts, random);
+  const body = parts.flatMap(({ head, value }) => [Buffer.from(`--${boundary}\r\n${head}\r\n\r\n`), value, lineEnd]);
+  return {
+    contentType: `multipart/form-data; boundary=${boundary}`,
+    body: Buffer.concat([...body, Buffer.from(`--${boundary}--\r\n`)]),
+  };
+}
+
+const lineEnd = Buffer.from('\r\n');
+
+function headOf(name: string, fileName: string): string {
+  const disposition = `Content-Disposition: form-data; name="${quoted(name)}"`;
+  if (fileName === '') return disposition;
+  return `${disposition}; filename="${quoted(fileName)}"\r\nContent-Type: application/octet-stream`;
+}
+
+function quoted(text: string): string {
+  return text.replace(/["\\]/g, '\\$&').replaceAll('\r', '%0D').replaceAll('\n', '%0A');
+}
+
+function boundaryFor(parts: readonly { readonly value: Buffer }[], random: () => number): string {
+  for (let length = 30; ; length++) {
+    const boundary = Array.from({ length }, () => Math.floor(random() * 36).toString(36)).join('');
+    if (!parts.some(({ value }) => value.includes(boundary))) return boundary;
+  }
 }

@@ -1,5 +1,3 @@
-// Fields of RequestBuilder.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { text } from '#proxy/common/primitives/schema/fields.ts';
@@ -19,7 +17,6 @@ export const requestBuilderSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   namespacesRead,
   check: (spec) => checkSource(spec, ['method', 'url', 'headers', 'body', 'formData']),
 });

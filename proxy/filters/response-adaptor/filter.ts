@@ -1,14 +1,15 @@
 // ResponseAdaptor: changes headers and body of the current response, then compresses or decompresses it.
 
-import { defineFilter, type PipelineResponse } from '#proxy/pipeline/filter.ts';
-import type { ResultOrToken } from '#proxy/pipeline/later.ts';
-import { replaceResponseBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { keepBuilt, refusalToKeep } from '#proxy/pipeline/build/built-memory.ts';
+import { defineFilter, type PipelineResponse, type RequestContext } from '#proxy/pipeline/filter.ts';
+import { type ResultOrToken, withResponseBody } from '#proxy/pipeline/later.ts';
+import { maxWholeBody, replaceResponseBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { bytesOfText } from '#proxy/toolkit/template/bytes.ts';
-import { compressResponse, isGzip } from '#proxy/toolkit/compression/gzip.ts';
+import { compressResponse, decompressResponse, isGzip } from '#proxy/toolkit/compression/gzip.ts';
 import { type HeaderEdit, compileHeaderEdit } from '#proxy/toolkit/fields/header-edit.ts';
 import { changesOf } from '#proxy/toolkit/template/http/template-changes.ts';
 import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
-import { decompress } from './decompress.ts';
 import { type ResponseChangesSpec, responseAdaptorSchema, responseChangesSchema } from './schema.ts';
 
 export const responseAdaptor = defineFilter({
@@ -67,4 +68,31 @@ function compileChanges({ header, body = '' }: ResponseChangesSpec): Changes {
 /** Fields of `special` take precedence over those of `general`. */
 function merge(general: Changes, special: Changes): Changes {
   return { header: special.header ?? general.header, body: special.body ?? general.body };
+}
+
+// Decompresses a response. Bodies with a known length of up to 4 MiB are decompressed before the flow continues, so
+// that errors can be handled. Larger bodies, and those of unknown length, are decompressed while they stream.
+function decompress(ctx: RequestContext, response: PipelineResponse): ResultOrToken {
+  const { body } = response;
+  if (body === null || body.length < 0 || body.length > maxWholeBody) {
+    decompressResponse(response);
+    return '';
+  }
+  const headers = response.headers.clone();
+  return withResponseBody(ctx, (error, data) => {
+    if (error !== null) return 'decompressFailed';
+    if (!decompressResponse(response)) return '';
+    return withResponseBody(ctx, (fault, { length }) => {
+      if (fault === null && refusalToKeep(ctx, length) === null) {
+        keepBuilt(ctx, length);
+        return '';
+      }
+      response.headers = headers;
+      response.body = new BufferBody(data);
+      if (fault !== null && fault.code !== 'UpstreamTooLarge') return 'decompressFailed';
+      // Too large to buffer, or memory is short, so it streams.
+      decompressResponse(response);
+      return '';
+    });
+  });
 }

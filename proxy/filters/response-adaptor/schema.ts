@@ -1,5 +1,3 @@
-// Fields of the ResponseAdaptor filter, which changes responses before the client receives them.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { text } from '#proxy/common/primitives/schema/fields.ts';
@@ -37,7 +35,6 @@ export const responseAdaptorSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   namespacesRead,
   check: (spec) => [...checkCoding(spec), ...checkTemplate(spec, Object.keys(changes))],
 });

@@ -1,5 +1,3 @@
-// Fields of ResponseBuilder.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { text } from '#proxy/common/primitives/schema/fields.ts';
@@ -18,7 +16,6 @@ export const responseBuilderSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   namespacesRead,
   check: (spec) => checkSource(spec, ['statusCode', 'headers', 'body']),
 });

@@ -1,5 +1,3 @@
-// Fields of ResultBuilder.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { checkRequiredTemplate, namespacesRead, templateFields } from '#proxy/toolkit/template/http/template-schema.ts';
@@ -16,7 +14,6 @@ export const resultBuilderSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   namespacesRead,
   check: checkRequiredTemplate,
 });

@@ -38,9 +38,7 @@ function compileTest({ value: text = '', equals, matches, within, chance }: Cond
   };
 }
 
-/**
- * A condition on the path must hold for all interpretations of the path or for none. `holds` receives each as bytes.
- */
+/** A condition must hold for all interpretations of the path or for none. `holds` receives each as bytes. */
 function settling(text: string, holds: (path: string) => boolean, test: Test): Test {
   if (!pathVariable.test(text)) return test;
   const decide = (path: string): boolean => holds(toBytes(path));

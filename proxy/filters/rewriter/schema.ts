@@ -15,10 +15,7 @@ import {
 import { headerName, headerToken } from '#proxy/toolkit/fields/header-schema.ts';
 
 const maxTextLength = 16_384;
-/**
- * High enough that the size of a pipeline is the effective limit. One snippet directive can produce several steps or
- * actions.
- */
+/** So high that a pipeline's size is the effective limit. One snippet directive can produce several steps. */
 const maxSteps = 32_768;
 
 const condition = z
@@ -158,5 +155,4 @@ export const rewriterSchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
 });

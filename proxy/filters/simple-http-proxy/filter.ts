@@ -2,13 +2,14 @@
 // connection to its target. The allow list must permit the server, and the process must be allowed to connect to its
 // address.
 
+import { serverOf } from '#proxy/common/primitives/net/address.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { Compression } from '#proxy/toolkit/compression/compression.ts';
 import { failCall, failuresOf, PoolCall } from '#proxy/toolkit/pools/pool-call.ts';
-import { compileAllowed, serverOf } from '#proxy/toolkit/pools/allowed-servers.ts';
+import { compileAllowed } from '#proxy/toolkit/pools/allowed-servers.ts';
 import { simpleHttpProxySchema } from './schema.ts';
 
 export const simpleHttpProxy = defineFilter({

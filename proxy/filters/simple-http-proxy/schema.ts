@@ -1,10 +1,7 @@
-// Fields of the SimpleHTTPProxy filter, a forward proxy.
-
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { integer, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
-import { inactiveFields } from '#proxy/common/primitives/schema/shape.ts';
 import { compileAllowed } from '#proxy/toolkit/pools/allowed-servers.ts';
 import { compressionEvents, compressionSchema } from '#proxy/toolkit/compression/compression-schema.ts';
 
@@ -42,7 +39,6 @@ export const simpleHttpProxySchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: inactiveFields(spec),
   retryField: 'retryPolicy',
   events: ['refused', ...compressionEvents],
 });

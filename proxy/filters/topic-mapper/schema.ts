@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { integer, list, map, regexpField, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { quoted } from '#proxy/common/primitives/text/wording.ts';
 
 const policySchema = z.strictObject({
   name: requiredText('Name of the policy.'),
@@ -49,7 +50,6 @@ export const topicMapperSchema = defineFilterSchema({
   status: 'beta',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   forPackets: true,
   events: ['unmapped'],
   check: (fields) => [...checkPolicies(fields), ...checkKeys(fields.setKV)],
@@ -65,15 +65,15 @@ function* checkPolicies({ route, policies }: Spec): Generator<Finding> {
   const names = policies.map(({ name }) => name);
   for (const [index, { name }] of route.entries()) {
     if (!names.includes(name))
-      yield [`route[${index}].name`, `there is no policy ${quote(name)}; add it to \`policies\``];
+      yield [`route[${index}].name`, `there is no policy ${quoted(name)}; add it to \`policies\``];
   }
   for (const [index, { name, headers }] of policies.entries()) {
     if (names.indexOf(name) < index)
-      yield [`policies[${index}].name`, `${quote(name)} is used twice; rename one policy`];
+      yield [`policies[${index}].name`, `${quoted(name)} is used twice; rename one policy`];
     for (const level of Object.keys(headers).filter((key) => !/^\d+$/.test(key))) {
       yield [
         `policies[${index}].headers`,
-        `${quote(level)} is not a level; write the number first, as in \`1: device\``,
+        `${quoted(level)} is not a level; write the number first, as in \`1: device\``,
       ];
     }
   }
@@ -83,10 +83,6 @@ function* checkKeys({ topic = '', headers = '' }: Spec['setKV']): Generator<Find
   if (topic === headers) yield ['setKV', 'set `topic`, `headers` or both, to different keys'];
   for (const [field, key] of Object.entries({ topic, headers })) {
     if (['PIPELINE', 'mqtt', '__proto__'].includes(key))
-      yield [`setKV.${field}`, `${quote(key)} is reserved; use another key`];
+      yield [`setKV.${field}`, `${quoted(key)} is reserved; use another key`];
   }
-}
-
-function quote(value: string): string {
-  return JSON.stringify(value.slice(0, 80));
 }

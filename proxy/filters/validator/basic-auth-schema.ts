@@ -45,7 +45,6 @@ export const basicAuthSchema = z.strictObject({
 
 export type BasicAuthSpec = z.infer<typeof basicAuthSchema>;
 
-/** The fields that provide users, by mode. */
 const fieldsOf = { FILE: ['users', 'userFile'], ETCD: ['etcdPrefix'], LDAP: ['ldap'] } as const;
 
 /** Where Easegress looks for users if a spec names only the mode. */

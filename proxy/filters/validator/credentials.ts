@@ -1,11 +1,6 @@
-// Extracts credentials from requests.
-
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 
-/**
- * The text after `scheme` (lower case) in Authorization, or null if there is none. Also null if there are two such
- * headers, because the server might read the unchecked one.
- */
+/** The text after `scheme` in Authorization. Null if absent or repeated, as the server might read the other. */
 export function credentialsOf(headers: HeaderList, scheme: string): string | null {
   const at = headers.indexOf('authorization');
   if (at === -1 || headers.indexOf('authorization', at + 1) !== -1) return null;

@@ -1,14 +1,14 @@
 // Validator: a request continues if it passes every check of the spec, in Easegress's order. Most checks are
 // synchronous; some wait for a body, another thread or a server.
 
-import { type FilterScope, type PipelineRequest, type RequestContext, defineFilter } from '#proxy/pipeline/filter.ts';
+import { defineFilter, type FilterScope, type PipelineRequest, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { BasicAuthCheck } from './basic-auth-check.ts';
-import { HeaderCheck } from './header-check.ts';
 import { IntrospectionCheck } from './introspection-check.ts';
 import { type Check, Refusal } from './refusals.ts';
-import { type ValidatorSpec, validatorSchema } from './schema.ts';
+import { validatorSchema, type ValidatorSpec } from './schema.ts';
 import { SignatureCheck } from './signature-check.ts';
 import { AccessTokenCheck, JwtCheck } from './token-checks.ts';
+import { compileValues, type ValueTest } from './values.ts';
 
 export const validator = defineFilter({
   schema: validatorSchema,
@@ -53,4 +53,27 @@ function checksOf({ headers, jwt, signature, oauth2, basicAuth }: ValidatorSpec,
   // Fail closed: whatever the spec says, a filter without checks must not admit requests.
   if (checks.length === 0) throw new Error('nothing is required');
   return checks;
+}
+
+/** `headers`: each header that is listed must have an accepted value. */
+class HeaderCheck implements Check {
+  private readonly rules: readonly { readonly name: string; readonly test: ValueTest; readonly refusal: Refusal }[];
+
+  constructor(headers: NonNullable<ValidatorSpec['headers']>, scope: FilterScope) {
+    this.rules = Object.entries(headers).map(([name, values]) => ({
+      name: name.toLowerCase(),
+      test: compileValues(values),
+      refusal: new Refusal(scope, 400, `header ${name} has no accepted value`),
+    }));
+  }
+
+  check({ headers }: PipelineRequest): Refusal | null {
+    const missed = this.rules.find(({ name, test }) => !headers.getAll(name).some((value) => test(textOf(value))));
+    return missed === undefined ? null : missed.refusal;
+  }
+}
+
+/** Header values have one character per byte, and are usually meant as UTF-8. */
+function textOf(value: string): string {
+  return /[\x80-\xff]/.test(value) ? Buffer.from(value, 'latin1').toString() : value;
 }

@@ -20,7 +20,6 @@ export class Refusal {
   private readonly field: Field | null;
   private error: ProxyError | null = null;
 
-  /** `field` is a header of the response. */
   constructor(scope: Pick<FilterScope, 'name'>, status: number, reason: string, field: Field | null = null) {
     this.scope = scope;
     this.status = status;

@@ -3,7 +3,6 @@
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { map } from '#proxy/common/primitives/schema/fields.ts';
-import { inactiveFields } from '#proxy/common/primitives/schema/shape.ts';
 import { signerSchema } from '#proxy/toolkit/credentials/signature/signer-schema.ts';
 import { basicAuthSchema, checkBasicAuth, defaultRealm, withDefaultUsers } from './basic-auth-schema.ts';
 import { checkJwt, jwtSchema } from './jwt-schema.ts';
@@ -36,7 +35,6 @@ export const validatorSchema = defineFilterSchema({
   identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: inactiveFields(spec),
   check: ({ headers, jwt, signature, oauth2, basicAuth }) => {
     if ([headers, jwt, signature, oauth2, basicAuth].every((part) => part === undefined)) {
       return [['', 'no check is configured; set one of `headers`, `jwt`, `signature`, `oauth2` and `basicAuth`']];

@@ -17,7 +17,6 @@ import {
 } from '#proxy/toolkit/credentials/signature/signer-schema.ts';
 import { type Check, Refusal } from './refusals.ts';
 
-/** The signature parameters that a request claims. */
 interface Claimed {
   readonly keyId: string;
   /** `20240131/us-east-1/request`. */

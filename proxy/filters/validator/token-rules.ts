@@ -36,7 +36,6 @@ const remembered = 2 * 1024 * 1024;
 
 export class TokenRules {
   private readonly source: KeySource;
-  /** The keys that verified the cached tokens. */
   private keys: JwtKeys | null = null;
   private readonly seen = new RecentTexts<ValidToken>(remembered);
   private readonly issuer: string;

@@ -1,5 +1,3 @@
-// A condition on the values of a header or claim.
-
 import { z } from 'zod';
 import { list, regexpField, text } from '#proxy/common/primitives/schema/fields.ts';
 

@@ -1,5 +1,3 @@
-// Compiles the conditions of valuesSchema.
-
 import { beginEffort, compile } from '#proxy/common/primitives/text/regexp.ts';
 import type { ValuesSpec } from './values-schema.ts';
 

@@ -1,5 +1,3 @@
-// Fields of WAF (planned).
-
 import { z } from 'zod';
 import { requiredText } from '#proxy/common/primitives/schema/fields.ts';
 import { plannedFilter } from '#proxy/toolkit/fields/planned-filter.ts';

@@ -81,9 +81,7 @@ export interface CheckedModule {
   readonly outline: Outline;
 }
 
-/**
- * `stored` is a module: raw, gzipped or in base64. `digest` is the digest of `stored`, or empty. Throws ModuleError.
- */
+/** `stored` is a module: raw, gzipped or in base64. `digest` is its digest, or empty. Throws ModuleError. */
 export function checkModule(stored: Buffer, digest = ''): CheckedModule {
   if (digest !== '' && sha256Hex(stored) !== hexOf(digest)) {
     const found = `the module has the digest sha256:${sha256Hex(stored)}, but \`digest\` is sha256:${hexOf(digest)}`;

@@ -75,7 +75,6 @@ export const wasmHostSchema = defineFilterSchema({
   identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: [],
   hasBinaryValues: true,
   events: ['runs', 'errors', 'timeouts', 'unavailable', 'instances', 'logs_dropped'],
   check: (fields) => [...checkCode(fields), ...checkTimeout(fields)],

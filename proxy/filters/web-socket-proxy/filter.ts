@@ -5,10 +5,10 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter, type FilterScope, type PipelineRequest, type RequestContext } from '#proxy/pipeline/filter.ts';
+import { compileGlob, type Glob } from '#proxy/toolkit/fields/glob.ts';
 import { type CompiledPool, failCall, PoolCall, Pools } from '#proxy/toolkit/pools/pool-call.ts';
 import { compileRequestMatcher } from '#proxy/toolkit/pools/request-matcher.ts';
 import { LimitedMessages } from './message-limit.ts';
-import { compileOrigins, type OriginTest } from './origin.ts';
 import { webSocketProxySchema } from './schema.ts';
 
 interface WebSocketPool extends CompiledPool {
@@ -106,4 +106,25 @@ class WebSocketCall extends PoolCall {
       this.down?.leave();
     });
   }
+}
+
+// Decides which pages may open a WebSocket. Browsers send cookies with the handshake of any page, and only Origin
+// identifies that page to the server (RFC 6455 10.2).
+type OriginTest = (request: PipelineRequest) => boolean;
+
+/** Clients without Origin are not browsers. A pattern without `://` only matches the host. */
+function compileOrigins(patterns: readonly string[]): OriginTest {
+  const globs = patterns.flatMap((pattern): (readonly [Glob, boolean])[] => {
+    const glob = compileGlob(pattern.toLowerCase());
+    return glob === null ? [] : [[glob, pattern.includes('://')]];
+  });
+  return ({ headers, authority }) => {
+    const origins = headers.getAll('origin');
+    return origins.every((origin) => {
+      const url = URL.parse(origin);
+      if (url === null || url.host === '') return false;
+      const isOwn = url.host === authority.toLowerCase().replace(url.protocol === 'https:' ? /:443$/ : /:80$/, '');
+      return isOwn || globs.some(([glob, whole]) => glob(whole ? `${url.protocol}//${url.host}` : url.host));
+    });
+  };
 }

@@ -3,7 +3,6 @@
 import { z } from 'zod';
 import { defineFilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import { flag, integer, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
-import { inactiveFields } from '#proxy/common/primitives/schema/shape.ts';
 import { compileGlob } from '#proxy/toolkit/fields/glob.ts';
 import { anyHealthCheckSchema, webSocketHealthCheckSchema } from '#proxy/toolkit/pools/health-check-schema.ts';
 import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
@@ -94,7 +93,6 @@ export const webSocketProxySchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
-  inactive: inactiveFields(spec),
   events: ['oversized'],
   pools: ({ pools }) => {
     let candidates = 0;
@@ -112,7 +110,6 @@ export const webSocketProxySchema = defineFilterSchema({
   ],
 });
 
-/** Converts the pool to the equivalent pool of a Proxy filter. */
 function asPool(pool: WebSocketPool): Pool {
   const { servers, service: named, serviceRegistry: registry, serviceName: registered, loadBalance: balancing } = pool;
   return poolSchema.parse({

@@ -1,8 +1,6 @@
 // Classifies failed TLS handshakes for the metric. The rate-limited log has the detailed error of OpenSSL.
 
-/**
- * `refused`: invalid client certificate; `distrusted`: the client rejects ours; `crowded`: displaced by a newer handshake.
- */
+/** `refused`: invalid client certificate; `distrusted`: the client rejects ours; `crowded`: displaced. */
 export const handshakeFailures = [
   'timeout',
   'crowded',

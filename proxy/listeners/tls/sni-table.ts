@@ -8,10 +8,7 @@ export interface HostOwner {
   /** Name of its unit. */
   readonly name: string;
   readonly namespace: string;
-  /**
-   * A Gateway, or an owner that shares the host with a route. If it has no certificate, any Gateway's certificate may
-   * be used.
-   */
+  /** A Gateway, or an owner that shares the host with a route. It may fall back to any Gateway's certificate. */
   readonly isGateway?: boolean;
   /** Across tenants: whether the certificates of a Gateway may be used, given the name of its unit. */
   readonly accepts?: (gateway: string) => boolean;
@@ -32,7 +29,6 @@ export class SniTable {
   /** `.a.io` for `*.a.io`. */
   private readonly wildcard = new Map<string, Use[]>();
 
-  /** `ownerOf` returns the owner of a host. */
   constructor(ownerOf: (host: string) => HostOwner | null) {
     this.ownerOf = ownerOf;
   }

@@ -43,7 +43,6 @@ export interface CertificateSource {
   /** `host` is lower-case. Returns null for the default certificate. */
   select(host: string): ServedCertificate | null;
   find(unit: string): ServedCertificate | null;
-  /** Whether requests for the host have a route. */
   isServed(host: string): boolean;
 }
 
@@ -71,11 +70,9 @@ export interface TlsDeps {
   readonly onDefault?: (host: string, served: ServedCertificate) => void;
   readonly onFailed?: (failure: FailedHandshake) => void;
   readonly onContext?: ContextCount;
-  /** The current credentials of the process. */
   readonly mesh?: () => MeshCredentials | null;
   /** Replaces the ALPN names of HTTP. */
   readonly alpn?: readonly string[];
-  /** Maximum number of concurrent handshakes. */
   readonly maxHandshakes?: number;
 }
 
@@ -94,9 +91,7 @@ const always =
   // The policy decides the order of cipher suites. Clients that prefer ChaCha20 have no hardware support for AES, and get
   // it.
   constants.SSL_OP_PRIORITIZE_CHACHA;
-/**
- * Above this number, the oldest handshake is closed. Clients with many unfinished handshakes therefore cannot block others.
- */
+/** Above this, the oldest handshake is closed, so that unfinished handshakes cannot block other clients. */
 const maxHandshakes = 4096;
 /** Response to plain HTTP on this port. Without it, the client would see an empty reply. */
 const clearText = 'This port uses HTTPS: use https:// instead.\n';
@@ -111,10 +106,7 @@ export class TlsAcceptor {
   private readonly contexts: TlsContexts;
   /** By the addresses of both ends, oldest first. Shared with variants, because the limit is that of the port. */
   private pending = new Map<string, Socket>();
-  /**
-   * Set for a host with client certificates. All clients are admitted, and each request is checked against the
-   * verification result.
-   */
+  /** For a host with client certificates. All clients are admitted, and each request checks the result. */
   private verifier: ClientVerifier | null = null;
   private serverOrder = true;
   /** With client certificates: the keys for encrypting an alert, until the client is admitted. */
@@ -124,7 +116,6 @@ export class TlsAcceptor {
   /** The default certificate that was found for `server`, and the one that it actually serves. */
   private foundDefault: ServedCertificate | null = null;
   private servedByDefault: ServedCertificate;
-  /** The ticket secret that `server` uses. */
   private secret: TicketSecret | null = null;
 
   constructor(content: TlsContent, deps: TlsDeps, owner: TlsOwner) {
@@ -378,9 +369,7 @@ export class TlsAcceptor {
   }
 }
 
-/**
- * Node only reads the first CRL in a string. A string without any CRL is passed through, so that it causes an error.
- */
+/** Node reads only the first CRL in a string. A string without one is kept, so that it causes an error. */
 function revocationLists(pem: string): string[] {
   const lists = pemBlocks(pem, 'X509 CRL');
   return lists.length === 0 ? [pem] : lists;

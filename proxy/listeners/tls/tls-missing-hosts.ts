@@ -10,7 +10,6 @@ import type { ServedCertificate } from './tls-contexts.ts';
 interface Asked {
   readonly host: string;
   readonly served: ServedCertificate;
-  /** Whether requests for the host have a route. */
   readonly isServed: () => boolean;
 }
 
@@ -40,7 +39,6 @@ export class MissingHosts {
   }
 }
 
-/** Whether the certificate is valid for the host name or address. */
 export function isFor({ certificate }: CertificateContent, host: string): boolean {
   const read = new X509Certificate(certificate);
   return (isIP(host) === 0 ? read.checkHost(host) : read.checkIP(host)) !== undefined;

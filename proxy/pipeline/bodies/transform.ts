@@ -15,10 +15,7 @@ import {
   type TransformFault,
 } from './transformed-body.ts';
 
-/**
- * Returns false and changes nothing if the request has no body, or only a part of one (`Content-Range`). If the transform
- * fails later, the client gets 400.
- */
+/** False, without a change, if the body is absent or partial. If the transform fails later, the client gets 400. */
 export function transformRequest(request: PipelineRequest, transform: MakeStream | ChunkTransform): boolean {
   const { body, headers } = request;
   if (body === null || headers.has('content-range')) return false;

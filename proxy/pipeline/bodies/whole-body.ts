@@ -3,7 +3,7 @@
 
 import { BufferBody, readWhole } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import { BrokenBody } from './broken-body.ts';
+import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
 import { digestFields } from './content-fields.ts';
 import type { PipelineRequest, PipelineResponse } from '../filter.ts';
 
@@ -25,17 +25,12 @@ export function wholeResponse(response: PipelineResponse, done: WholeBodyDone, l
   });
 }
 
-/**
- * Replaces a request's body with `data` and removes the fields that described the old body. The length is set when the
- * request is sent.
- */
+/** Also removes the fields that described the old body. The length is set when the request is sent. */
 export function replaceRequestBody(request: PipelineRequest, data: Buffer): void {
   replaceBody(request, data, fieldsOfBody);
 }
 
-/**
- * Like replaceRequestBody(), for a response. A partial response (206) becomes a full response. A 101 keeps its tunnel.
- */
+/** Like replaceRequestBody(), for a response. A 206 becomes a full response. A 101 keeps its tunnel. */
 export function replaceResponseBody(response: PipelineResponse, data: Buffer): void {
   if (response.status === 101) return;
   replaceBody(response, data, fieldsOfResponseBody);
@@ -75,6 +70,24 @@ function whole(message: PipelineRequest | PipelineResponse, limit: number, done:
 
 const inUse = new ProxyError('FilterFailed', 'a filter was still reading the body');
 
+class BrokenBody implements Body {
+  readonly length: number;
+  private readonly cause: ProxyError;
+
+  constructor(length: number, cause: ProxyError) {
+    this.length = length;
+    this.cause = cause;
+  }
+
+  start(sink: BodySink): void {
+    sink.error(this.cause);
+  }
+
+  pause(): void {}
+  resume(): void {}
+  cancel(): void {}
+}
+
 /** Stands in for a response body while it is read, so that ending the request still cancels the upstream read. */
 class PendingBody extends BrokenBody {
   giveUp: ((cause: ProxyError) => void) | null = null;
@@ -85,3 +98,6 @@ class PendingBody extends BrokenBody {
 }
 
 const empty = Buffer.alloc(0);
+
+// Replaces a body that is no longer available, because it was already sent or reading it failed. Starting it yields the
+// error, so that no later filter mistakes a partial or missing body for the whole.

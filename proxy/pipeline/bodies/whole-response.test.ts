@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import {
+  buildPipeline,
   type PipelineText,
   pipelineText,
   scriptedFilter,
@@ -10,7 +11,6 @@ import {
   testRequest,
 } from '#test/support/harness/pipeline-deps.ts';
 import type { FilterDefinition, PipelineRequest } from '../filter.ts';
-import { buildPipeline } from '../pipeline.ts';
 
 /** Runs a flow of filters that are named after their roles, and returns the request as each of them saw it. */
 function seenIn(

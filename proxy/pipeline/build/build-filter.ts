@@ -14,12 +14,10 @@ import type { FilterDefinition, FilterInstance } from '../filter.ts';
 import { HeldFilter, type UpstreamsByPath } from '../held-filter.ts';
 import type { PipelineInstance } from '../instance.ts';
 
-/** Runtime dependencies for building a pipeline. */
 export interface PipelineDeps extends ScopeDeps {
   readonly filters: ReadonlyMap<string, FilterDefinition>;
   /** The upstream unit of that name. Throws when there is none. */
   upstream(unitName: string): Upstream;
-  /** Content of the value unit of that name. */
   value?(unitName: string): Buffer | undefined;
   /** The running pipeline of this name, whose filters are reused or inherited from. */
   readonly previous: PipelineInstance | null;
@@ -34,10 +32,7 @@ export interface FilterPlace {
   readonly path: string;
 }
 
-/**
- * The caller owns the result and must release() it once. Returns a promise only if the filter is created
- * asynchronously.
- */
+/** The caller must release() the result once. It is a promise only if the filter is created asynchronously. */
 export function buildFilter(content: FilterContent, place: FilterPlace): HeldFilter | Promise<HeldFilter> {
   const { deps, path, unit } = place;
   const definition = deps.filters.get(content.kind);

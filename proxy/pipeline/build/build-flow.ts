@@ -138,7 +138,6 @@ interface Jump {
   readonly path: string;
 }
 
-/** Returns the index of the single later node that `target` names. */
 function resolveJump(flow: readonly NodeContent[], index: number, { result, target, path }: Jump): number {
   if (target === 'END') return endOfFlow;
   const at = `${path}.jumpIf.${result}`;

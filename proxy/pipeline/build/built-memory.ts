@@ -24,10 +24,7 @@ export function noteDecompressed(message: object, length: number): void {
   compressedLengths.set(message, Math.max(0, length));
 }
 
-/**
- * The bytes that one run of a filter may build from these bodies, keyed by message. With no bodies, the filter works on
- * data from earlier runs.
- */
+/** The bytes that one run may build from these bodies, by message. Without any, it works on earlier data. */
 export function maxBuiltBytes(bodies: ReadonlyMap<object, Buffer>): number {
   const { least, perByte, maxSize } = builtLimits;
   const { limit } = memoryBudget;
@@ -38,10 +35,7 @@ export function maxBuiltBytes(bodies: ReadonlyMap<object, Buffer>): number {
   return Math.min(max, Math.max(least, perByte * sent));
 }
 
-/**
- * Returns null if the request may keep that many more bytes. The first request to exceed a limit is allowed, so that a
- * single large body is served.
- */
+/** Null if the request may keep that many more bytes. The first to exceed a limit may, so one large body works. */
 export function refusalToKeep({ peer }: RequestContext, bytes: number): ProxyError | null {
   if (bytes <= builtLimits.uncounted) return null;
   if (overBudget()) return new ProxyError('Overloaded', 'the data thread is out of memory for clients');

@@ -1,5 +1,3 @@
-// Log messages for a body that exceeds its limit, shared by all protocols.
-
 export function requestOver(limit: number): string {
   return `body with more than ${limit} bytes; raise \`clientMaxBodySize\` of the HTTPServer or the path to allow more`;
 }

@@ -48,7 +48,6 @@ export class ConnectionMemory {
     this.client = network === '' ? null : clientOf(network);
   }
 
-  /** Many clients share the connection. */
   get shared(): boolean {
     return this.client === null;
   }

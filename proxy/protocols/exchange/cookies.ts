@@ -1,5 +1,3 @@
-// Cookies of a request.
-
 import type { HeaderList } from './headers.ts';
 
 /** Value of the first cookie with this name, or `` if there is none. */

@@ -32,10 +32,7 @@ export const proxyErrors = {
   // pipeline
   NoResponse: { status: 503, source: 'internal', layer: 'pipeline' },
   RateLimited: { status: 429, source: 'downstream', layer: 'pipeline' },
-  /**
-   * A rejection by any filter. The error carries the status, filter and reason, so filters need no codes of their own
-   * here.
-   */
+  /** A rejection by any filter. The error carries the status, filter and reason. */
   FilterRejected: { status: 403, source: 'downstream', layer: 'pipeline' },
   FilterFailed: { status: 500, source: 'internal', layer: 'pipeline' },
   // upstream

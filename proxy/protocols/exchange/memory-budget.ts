@@ -26,7 +26,6 @@ export function overBudget(): boolean {
   return keptBytes() > memoryBudget.limit;
 }
 
-/** The memory account of the client that sends a body. */
 export interface BodyAccount {
   /** The client's address exceeds its memory share. */
   readonly over: boolean;

@@ -1,5 +1,3 @@
-// Keeps a response out of all caches.
-
 import type { HeaderList } from './headers.ts';
 
 export function forbidStoring(headers: HeaderList): void {

@@ -8,9 +8,7 @@ export interface Range {
   readonly end: number;
 }
 
-/**
- * A request with more ranges gets the whole file. So does one whose overlapping ranges add up to more than the file.
- */
+/** A request with more ranges gets the whole file, as does one whose ranges add up to more than the file. */
 const maxRanges = 32;
 
 /** `whole`: the header is ignored, so the client gets the whole file. `none`: no range lies within the file. */

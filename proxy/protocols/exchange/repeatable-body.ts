@@ -65,7 +65,6 @@ class KeptBody extends CopiedBody implements BodySink {
   private ended = false;
   private trailers: HeaderList | null = null;
   private failure: ProxyError | null = null;
-  /** The copy that reads the source. */
   private reader: Copy | null = null;
 
   constructor(source: Body) {

@@ -8,9 +8,7 @@ import type { HeaderList } from './headers.ts';
 import { type BodyAccount, type HeldBytes, holdBytes, overBudget } from './memory-budget.ts';
 import { Pieces } from './pieces.ts';
 
-/** The body for the first reader. */
 export class TeeBody extends BodyRelay {
-  /** The body for the second reader. */
   readonly second: Body;
   private readonly follower: SecondCopy;
 

@@ -31,12 +31,10 @@ export interface Destination {
   readonly ownHost: string;
   /** Maximum size of a response body; a negative value disables the limit. */
   readonly maxBody: number;
-  /** Limits for the response head, and for the trailers. */
   readonly headLimits: ParserLimits;
 }
 
 export interface ExchangeObserver {
-  /** Memory account of the client. */
   readonly account?: BodyAccount | null;
   /** The request body was read completely. */
   requestTaken?(): void;
@@ -49,7 +47,6 @@ export interface ExchangeObserver {
   done(error: ProxyError | null): void;
 }
 
-/** The methods of the connection that an exchange uses. */
 export interface ExchangeConnection {
   readonly writer: WriteBatch | null;
   resume(): void;
@@ -79,7 +76,6 @@ export class ClientExchange implements Body, BodySink {
   answered = false;
   /** At least a byte was handed to the kernel. */
   sent = false;
-  /** The complete request is queued. */
   requestDone: boolean;
   readonly upgrade: boolean;
   private readonly connection: ExchangeConnection;

@@ -60,9 +60,7 @@ export function requestHead(request: RequestHead, line: RequestLine): string | n
   return head + framing(method, line.bodyLength) + '\r\n';
 }
 
-/**
- * The trailer section of a chunked body with its final empty line. Framing and routing fields were removed while reading.
- */
+/** The trailer section with its final empty line. Framing and routing fields were removed while reading. */
 export function trailerSection(trailers: HeaderList | null): string {
   if (trailers === null) return '0\r\n\r\n';
   let text = '0\r\n';

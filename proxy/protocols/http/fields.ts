@@ -195,7 +195,7 @@ function trim(text: string, from: number, to: number): string {
   return text.slice(start, end);
 }
 
-function isSpace(code: number): boolean {
+export function isSpace(code: number): boolean {
   return code === 0x20 || code === 0x09;
 }
 

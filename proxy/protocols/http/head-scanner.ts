@@ -24,7 +24,6 @@ const state = {
   endLf: 12,
 } as const;
 
-/** The kind of section to scan. */
 export const section = { request: state.start, response: state.status, trailers: state.lineStart } as const;
 export type Section = (typeof section)[keyof typeof section];
 
@@ -105,7 +104,6 @@ export class HeadScanner {
     return this.spans[3] as number;
   }
 
-  /** Name of field `index`. */
   nameOf(index: number): string {
     const at = firstSpan + 4 * index;
     return this.text.slice(this.spans[at] as number, this.spans[at + 1] as number);

@@ -10,10 +10,7 @@ export class Lingering {
   private silent = 0;
   private seen = 0;
 
-  /**
-   * Called after each `lingerTimeout`, with the number of discarded bytes so far. If nothing arrives, only clients in the
-   * middle of a request get more time.
-   */
+  /** Called after each `lingerTimeout` with the bytes so far. A silent client gets more time only mid-request. */
   goesOn(bytes: number, inRequest: boolean): boolean {
     this.silent = bytes > this.seen ? 0 : this.silent + 1;
     this.seen = bytes;

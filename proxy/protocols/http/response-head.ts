@@ -8,7 +8,6 @@ import { clock } from './clock.ts';
 import { validToken, validValue } from './chars.ts';
 import { saysUpgrade } from './fields.ts';
 
-/** Cached status lines with standard reasons. */
 const statusLines: string[] = [];
 const reasons: string[] = [];
 for (let status = 100; status < 600; status++) {
@@ -17,7 +16,6 @@ for (let status = 100; status < 600; status++) {
   statusLines[status] = `HTTP/1.1 ${status} ${reason}\r\n`;
 }
 
-/** Framing of the message. */
 export const framingMode = {
   /** No framing field: 1xx, 204, or a body until the connection closes. */
   none: 0,

@@ -19,10 +19,7 @@ export interface ServedConnection {
   readonly memory: ConnectionMemory | null;
   /** Closes the connection if it has only sent an incomplete head. Returns the freed bytes. */
   dropHead(): number;
-  /**
-   * Checks the deadlines. `hurried` is the time to use for clients that have stopped reading. Returns true if it has closed
-   * something for that reason.
-   */
+  /** Checks deadlines, using `hurried` for clients that do not read. True if that has closed something. */
   sweep(now: number, hurried: number): boolean;
   /** Start time, by the connection clock. */
   readonly madeAt: number;
@@ -56,7 +53,6 @@ export interface ServerContext {
 /** `idle`: idle timeout. `shutdown`: the listener or process is closing. `route`: the route was removed. */
 export type TunnelEnd = 'idle' | 'shutdown' | 'route';
 
-/** Error codes for refusals of the parser. */
 export const statusErrors: Readonly<Record<number, ProxyErrorCode>> = {
   400: 'BadRequest',
   414: 'UriTooLong',

@@ -21,7 +21,6 @@ interface OwnedSocket extends Socket {
   [transportOf]?: Socket;
 }
 
-/** Makes `owner` the new owner of the socket. */
 export function ownSocket(socket: Socket, owner: SocketOwner): void {
   const owned = (socket as Partial<OwnedSocket>)[ownerOf] !== undefined;
   (socket as OwnedSocket)[ownerOf] = owner;

@@ -14,10 +14,7 @@ export interface WriteOwner {
 
 /** Small parts of a message are joined into one string, which is faster than a vectored write. */
 const joinBytes = 2 * 1024;
-/**
- * If parts are smaller than this on average, they are copied into one buffer. Otherwise, a blocked socket could keep
- * thousands of objects, and the read buffers behind them.
- */
+/** Smaller parts are copied together, lest a blocked socket keep thousands of them and their read buffers. */
 const smallPart = 1024;
 /**
  * Number of small parts after which they are copied without waiting for the end of the iteration. A read of 64 KiB can

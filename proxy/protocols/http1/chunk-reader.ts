@@ -110,10 +110,7 @@ export class ChunkReader {
     return chunkStep.more;
   }
 
-  /**
-   * Copies the data of the following chunks into `whole`, after the first `filled` bytes, as long as it fits. Returns the
-   * new fill level. Then next() continues.
-   */
+  /** Copies the following chunks into `whole` after `filled` bytes, while they fit. Returns the new fill level. */
   gather(data: Buffer, whole: Buffer, filled: number): number {
     let size = filled;
     for (;;) {

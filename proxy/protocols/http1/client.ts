@@ -346,10 +346,7 @@ export class ClientConnection implements WriteOwner {
     exchange.endUpload();
   }
 
-  /**
-   * The response is complete. The connection becomes free before the receiver is called, so that its next request can use
-   * it.
-   */
+  /** Frees the connection before calling the receiver, so that its next request can use it. */
   private release(exchange: ClientExchange, nothingFollows: boolean): void {
     const reusable = nothingFollows && this.parser.keepAlive && exchange.requestDone && !this.over;
     this.exchange = null;

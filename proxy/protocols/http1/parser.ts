@@ -90,7 +90,6 @@ export class MessageParser {
   private readonly chunks: ChunkReader;
   private phase: number = phase.head;
   private left = 0;
-  /** Number of small chunks in a row. */
   private smallChunks = 0;
 
   constructor(role: Role, limits: ParserLimits) {
@@ -110,7 +109,6 @@ export class MessageParser {
     return this.phase === phase.head && !this.scanner.started;
   }
 
-  /** In the middle of a head. */
   get inHead(): boolean {
     return this.phase === phase.head && this.scanner.started;
   }
@@ -139,9 +137,7 @@ export class MessageParser {
     return event;
   }
 
-  /**
-   * Called when the peer has closed its side. Returns `end` for a body until close, `more` between messages, else `failed`.
-   */
+  /** The peer has closed its side: `end` for a body until close, `more` between messages, else `failed`. */
   finish(): ParseEvent {
     if (this.phase === phase.untilClose) {
       this.trailers = null;

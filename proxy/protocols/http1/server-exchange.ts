@@ -176,9 +176,7 @@ export class ServerExchange implements Exchange, BodySink {
     if (this.down !== null && this.phase !== exchangePhase.gone) this.owner.leaveTunnel('route');
   }
 
-  /**
-   * Asks the client to close a tunnel, now or at the next frame boundary. Returns false if the protocol does not allow that.
-   */
+  /** Asks the client to close a tunnel at the next frame boundary. False if the protocol cannot do that. */
   tell(): boolean {
     const { down } = this;
     if (down === null || down.due || down.speechless || this.phase !== exchangePhase.responding) return false;

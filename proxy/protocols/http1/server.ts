@@ -1,6 +1,5 @@
-// An HTTP/1.1 connection of a client. It passes each request to the handler as an exchange, and manages the connection:
-// timeouts, discarding unused bodies, and closing without losing a response. The reader parses requests, the exchange frames
-// responses.
+// An HTTP/1.1 connection of a client: timeouts, discarding unused bodies, and closing without losing a response. The
+// reader parses requests, and each goes to the handler as an exchange, which frames the response.
 //
 //   open ─▶ discard: the rest of an unwanted body ─▶ open …  ─▶ linger: our side ended, theirs is read away
 //     └──▶ tunnel: after 101                                    dead: reset or closed
@@ -47,7 +46,6 @@ export class ServerConnection implements ExchangeOwner, ReaderOwner, WriteOwner,
   private mode: number = mode.open;
   private exchange: ServerExchange | null = null;
   private readonly unsettled = new Unsettled();
-  /** The request of `exchange` was read completely. */
   requestDone = true;
   private keepAlive = true;
   private expectContinue = false;
@@ -109,7 +107,7 @@ export class ServerConnection implements ExchangeOwner, ReaderOwner, WriteOwner,
     else this.giveUp(cause);
   }
 
-  /** The listener is closing, so the connection closes after the next response. */
+  /** Takes effect after the next response. */
   close(): void {
     if (this.last) return;
     this.last = true;
@@ -380,7 +378,6 @@ export class ServerConnection implements ExchangeOwner, ReaderOwner, WriteOwner,
     else if (reason !== 'shutdown') this.giveUp(new ProxyError('ShuttingDown', `the tunnel was ended: ${reason}`));
   }
 
-  /** Both directions of the tunnel have ended. */
   private endTunnel(): void {
     const { exchange } = this;
     if (exchange === null || exchange.phase !== exchangePhase.ended || exchange.tunnel?.closed !== true) return;
@@ -466,7 +463,6 @@ export class ServerConnection implements ExchangeOwner, ReaderOwner, WriteOwner,
     }
   }
 
-  /** Closes the connection immediately and aborts everything on it. */
   private giveUp(cause: ProxyError): void {
     if (this.mode === mode.dead) return;
     const { exchange } = this;

@@ -11,9 +11,7 @@ export const goingAway: Buffer = Buffer.of(0x88, 2, 0x03, 0xe9);
 /** Number of checks per idle timeout. */
 export const looksUntilIdle = 4;
 
-/**
- * `frames`: a Close frame can be inserted. `end`: the client only understands the end of the stream. `none`: not even that.
- */
+/** The client understands an inserted Close frame (`frames`), only the end of the stream (`end`), or `none`. */
 export type Farewell = 'frames' | 'end' | 'none';
 
 export class TunnelDown {
@@ -55,10 +53,7 @@ export class TunnelDown {
     return this.farewell === 'none' || this.follower?.closing === true;
   }
 
-  /**
-   * Called several times per idle timeout, with the number of bytes so far. Returns true if it has not changed for the whole
-   * timeout.
-   */
+  /** Called several times per idle timeout with the bytes so far. True if none came for the whole timeout. */
   isIdle(bytes: number): boolean {
     if (this.hasOwnTimeout) return false;
     if (bytes !== this.moved) this.looks = 0;

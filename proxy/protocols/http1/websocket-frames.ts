@@ -10,7 +10,6 @@ export class FrameFollower {
   /** A Close frame has started, which is the last one in this direction (RFC 6455 5.5.1). */
   closing = false;
   private lost = false;
-  /** Remaining payload of the current frame. */
   private payload = 0;
   /** Received and total length of the frame header. */
   private head = 0;

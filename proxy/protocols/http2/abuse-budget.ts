@@ -34,7 +34,6 @@ export class AbuseBudget {
     if (this.resets > 0) this.resets = Math.max(0, this.resets - 1);
   }
 
-  /** Called on each tick of the clock. */
   tick(): void {
     const { resetsPerSecond, idleFramesPerSecond } = this.limits;
     if (this.resets > 0) this.resets = Math.max(0, this.resets - (resetsPerSecond * tickMs) / 1000);

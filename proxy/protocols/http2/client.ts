@@ -83,7 +83,6 @@ export class Http2ClientConnection implements ConnectionRole {
     return this.connection?.buffered ?? 0;
   }
 
-  /** Number of concurrent requests. */
   get inUse(): number {
     return this.connection?.streams.size ?? 0;
   }

@@ -18,7 +18,6 @@ import { RecentResets } from './recent-resets.ts';
 import { Sender, type SenderOwner } from './sender.ts';
 import type { Stream, StreamOwner } from './stream.ts';
 
-/** Processes the frames of the peer (receiver.ts). */
 interface FrameReceiver {
   readonly waiting: boolean;
   readonly inBody: boolean;
@@ -78,7 +77,6 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
   readonly role: ConnectionRole;
   private readonly receiver: FrameReceiver;
   readonly resets = new RecentResets();
-  /** Streams that we have reset. */
   resetsSent = 0;
   private window: number;
   private unannounced = 0;
@@ -303,10 +301,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
 
   // ── closing ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /**
-   * Checks the deadlines. `hurried` is the time to use for peers that have stopped reading. Returns true if it has closed
-   * something for that reason.
-   */
+  /** Checks deadlines, using `hurried` for peers that do not read. True if that has closed something. */
   sweep(now: number, hurried: number): boolean {
     this.abuseBudget.tick();
     if (this.deadline !== 0 && now > this.deadline) {
@@ -393,10 +388,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
     this.finish(new ProxyError(this.role.server ? 'BadRequest' : 'UpstreamProtocol', `${codeName(code)}: ${text}`));
   }
 
-  /**
-   * Closes a connection that uses too much memory. A peer that does not read would not get the GOAWAY, so it is closed
-   * immediately.
-   */
+  /** Closes a connection that uses too much memory, at once if the peer would not read the GOAWAY. */
   shed(cause: ProxyError): void {
     if (this.socket.writableNeedDrain) return this.destroy(cause);
     this.sender.writer.numbers(frameType.goaway << 8, 0, this.lastPeer, errorCode.enhanceYourCalm);

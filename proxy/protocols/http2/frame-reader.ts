@@ -29,7 +29,6 @@ export class FrameReader {
     return this.partial.length;
   }
 
-  /** Whether there is an incomplete frame. */
   get inFrame(): boolean {
     return this.have > 0;
   }

@@ -100,7 +100,6 @@ export class FrameWriter {
     this.advance(frameHeaderBytes + length);
   }
 
-  /** Writes a frame with an existing payload. */
   payload(typeAndFlags: number, stream: number, data: Buffer): void {
     const { length } = data;
     if (length <= copyBytes) {

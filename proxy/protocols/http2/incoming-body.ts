@@ -9,7 +9,6 @@ import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
 import { Pieces } from '#proxy/protocols/exchange/pieces.ts';
 
 export interface IncomingOwner {
-  /** Memory account of the client. */
   readonly account: BodyAccount | null;
   /** The receiver accepts data (again). */
   onWanted(): void;
@@ -82,7 +81,6 @@ export class IncomingBody implements Body {
     this.owner.onCancelled(cause);
   }
 
-  /** Adds received data. */
   push(data: Buffer): void {
     if (this.closed) {
       this.owner.consumed(data.length);

@@ -1,5 +1,3 @@
-// Additional limits of HTTP/2 connections.
-
 import { connectionLimits, type ConnectionLimits } from '#proxy/protocols/http/limits.ts';
 
 export interface Http2Limits {

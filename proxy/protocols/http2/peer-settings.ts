@@ -48,7 +48,6 @@ export class PeerSettings {
   }
 }
 
-/** Renders a SETTINGS frame with its header. */
 export function settingsFrame(settings: readonly (readonly [id: number, value: number])[]): Buffer {
   const frame = Buffer.alloc(9 + settings.length * 6);
   frame.writeUIntBE(settings.length * 6, 0, 3);

@@ -17,10 +17,7 @@ const tableBytes = 4096;
 /** Longer PRIORITY_UPDATE frames are ignored. */
 const maxPriority = 256;
 
-/**
- * Number of requests to process before other connections get their turn. A read of 64 KB can contain a thousand requests,
- * which would delay all other clients of the thread.
- */
+/** A read of 64 KB can contain a thousand requests, which would delay all other clients of the thread. */
 const maxOpenedAtOnce = 16;
 
 const block = new FieldBlock();

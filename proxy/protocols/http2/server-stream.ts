@@ -28,7 +28,6 @@ import { lengthMode, sendError, sendHead } from './fields/response-block.ts';
 import type { Sender } from './sender.ts';
 import { Stream, type StreamOwner } from './stream.ts';
 
-/** The methods of the server connection that a stream uses. */
 export interface ServerStreamOwner extends StreamOwner {
   readonly sender: Sender;
   readonly limits: ConnectionLimits;
@@ -335,10 +334,7 @@ export class ServerStream extends Stream implements Exchange, BodySink, Incoming
     if (!uploads) this.leaveRequest();
   }
 
-  /**
-   * Delays the reset for a client that is still sending, because some clients would otherwise lose the response (RFC 9113
-   * 8.1).
-   */
+  /** Delays the reset of a client that is still sending, which might lose the response (RFC 9113 8.1). */
   private leaveRequest(): void {
     const { body } = this;
     this.settler.settleLater(this);

@@ -24,10 +24,7 @@ import { urgencyOf } from './urgency.ts';
 
 /** Time between the first and the final GOAWAY. New requests are still accepted. */
 const drainNoticeMs = 1000;
-/**
- * Additional time after the reply to PING. nghttp2 sends the reply before its queued requests, so requests from before the
- * GOAWAY may arrive after it.
- */
+/** Time after the reply to PING, which nghttp2 sends ahead of requests that it queued before the GOAWAY. */
 const crossingMs = 100;
 
 export class Http2ServerConnection implements ConnectionRole, Settler, Keeper {
@@ -110,10 +107,7 @@ export class Http2ServerConnection implements ConnectionRole, Settler, Keeper {
     for (const { localDone } of this.connection.streams.values()) if (!localDone) cut.requests++;
   }
 
-  /**
-   * Resets all streams first, so that clients do not mistake partial responses for complete ones, unless the client has
-   * stopped reading.
-   */
+  /** Resets all streams first if the client still reads, so that partial responses do not look complete. */
   destroy(): void {
     const { connection } = this;
     const cause = new ProxyError('ShuttingDown', 'the listener has closed');

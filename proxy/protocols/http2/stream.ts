@@ -49,7 +49,6 @@ export abstract class Stream {
   /** Whether the stream is in the send queue. */
   listed = false;
   nextListed: Stream | null = null;
-  /** Size of the queued data. */
   queued = 0;
   /** Server: size of the request head, which stays in memory while the stream is open. */
   headBytes = 0;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
+import { noTrust } from '#test/support/fixtures/routes.ts';
 import { type Hop, writeForwarded } from './forwarded.ts';
-import { noTrust } from './real-ip.ts';
 
 const trusted = new CidrSet(['10.0.0.0/8', 'fd00::/8']);
 const client: Hop = { peer: '203.0.113.9', scheme: 'http', host: 'a.test', requestId: '' };

@@ -11,7 +11,6 @@ import { nodeAddress, statedAddress } from './stated-address.ts';
 
 /** One hop of a request: the peer that sent it and what it asked for. */
 export interface Hop {
-  /** Address of the TCP peer. */
   readonly peer: string;
   readonly scheme: Scheme;
   /** Authority as received, with its port; `` when there was none. */

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
-import { noTrust, realIp } from './real-ip.ts';
+import { noTrust } from '#test/support/fixtures/routes.ts';
+import { realIp } from './real-ip.ts';
 
 const trusted = new CidrSet(['10.0.0.0/8']);
 const proxy = '10.0.0.7';

@@ -6,9 +6,6 @@ import { nearestElement, readForwarded } from './forwarded-elements.ts';
 import { CidrSet, unmapped } from '#proxy/common/primitives/net/ip.ts';
 import { statedAddress } from './stated-address.ts';
 
-/** Trusts no peer. */
-export const noTrust: CidrSet = CidrSet.empty;
-
 /**
  * The nearest untrusted address. For a trusted peer, the sources are X-Forwarded-For, Forwarded, X-Real-Ip and the peer
  * itself, in that order. X-Forwarded-For comes first because a proxy that sets it may pass on a forged Forwarded. Lists

@@ -6,12 +6,11 @@ import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { plainPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
-import { type CompiledHost, hostOf } from './host.ts';
+import { anyHost, type CompiledHost, compileHost, hostOf } from './host.ts';
 import { HostIndex, specificityOf } from './host-index.ts';
 import { MergedRoutes } from '../merged-routes.ts';
 import { comparePrecedence, type OwnerRouter } from '../owner.ts';
 import type { RouteMatch } from '../route-match.ts';
-import { ServerNames } from './server-names.ts';
 import { settledRoute } from '../settled-route.ts';
 
 interface Entry<T> {
@@ -134,10 +133,7 @@ export class HostTable<T = unknown> {
     return this.owners.specificity(host) < specificityOf(listener.host);
   }
 
-  /**
-   * The owner whose certificates apply to a server name. A Gateway takes precedence over a less specific owner of the
-   * host.
-   */
+  /** The owner whose certificates apply to a server name. A Gateway precedes a less specific owner. */
   chooseCertifier(servername: string): OwnerRouter<T> | null {
     const host = hostOf(servername);
     if (host === null) return null;
@@ -184,4 +180,41 @@ export class HostTable<T = unknown> {
 
 function byPrecedence(a: Pick<OwnerContent, 'precedence'>, b: Pick<OwnerContent, 'precedence'>): number {
   return comparePrecedence(a.precedence, b.precedence);
+}
+
+interface ServerName<T> {
+  readonly host: CompiledHost;
+  readonly owner: OwnerRouter<T>;
+}
+
+// The Gateway listeners that share a TLS port, by hostname. A connection's server name selects one of them. A request
+// for another listener's host is misdirected, even if both listeners have the same certificate.
+class ServerNames<T> {
+  private readonly index = new HostIndex<ServerName<T>>((a, b) =>
+    comparePrecedence(a.owner.precedence, b.owner.precedence),
+  );
+  private readonly byOwner = new Map<string, readonly ServerName<T>[]>();
+
+  /** An earlier owner with the same name must have been removed. */
+  add(owner: OwnerRouter<T>, hostnames: readonly string[]): void {
+    const names = hostnames.map((hostname) => ({ host: patternOf(hostname), owner }));
+    for (const name of names) this.index.add(name.host, name);
+    this.byOwner.set(owner.name, names);
+  }
+
+  remove(owner: string): void {
+    for (const name of this.byOwner.get(owner) ?? []) this.index.remove(name.host, name);
+    this.byOwner.delete(owner);
+  }
+
+  /** The most specific listener for the host. */
+  of(host: string): ServerName<T> | null {
+    return this.byOwner.size === 0 ? null : this.index.best(host);
+  }
+}
+
+function patternOf(hostname: string): CompiledHost {
+  if (hostname === '') return anyHost;
+  const isWildcard = hostname.startsWith('*.');
+  return compileHost(isWildcard ? { kind: 'suffix', value: hostname.slice(1) } : { kind: 'exact', value: hostname });
 }

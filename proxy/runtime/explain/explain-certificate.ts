@@ -11,10 +11,8 @@ import { Certificates } from '#proxy/runtime/worker/certificates.ts';
 interface Asked {
   /** Without port. */
   readonly host: string;
-  /** The owner of the host. */
   readonly owner: HostOwner | null;
   readonly listener: { readonly name: string; readonly content: ListenerContent };
-  /** All owners on the listener. */
   readonly owners: readonly { readonly name: string; readonly content: OwnerContent }[];
   readonly certificate: (name: string) => CertificateContent | null;
 }

@@ -4,6 +4,7 @@
 import type { ConsideredRoute } from '#proxy/common/contract/reports/explanation.ts';
 import { hostText } from '#proxy/common/contract/units/host-text.ts';
 import type { HostMatch, PathContent, PipelineContent, RuleContent } from '#proxy/common/contract/units/units.ts';
+import { quoted } from '#proxy/common/primitives/text/wording.ts';
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { aboveRoot } from '#proxy/common/primitives/paths/path-readings.ts';
@@ -41,7 +42,6 @@ export const maxLines = 200;
 /** The maximum number of paths tried separately, besides the selected one. Each takes some tens of microseconds. */
 const maxPathsTried = 2_000;
 
-/** Texts for errors of the router. */
 export const refusalTexts = {
   BadRequest: aboveRoot,
   NoRoute: 'no path matches',
@@ -215,8 +215,4 @@ function textOfPath({ path, pathPrefix, pathRegexp, methods, headers, queries, s
 
 function textOfHosts(hosts: readonly HostMatch[]): string {
   return hosts.slice(0, 10).map(hostText).join(', ').slice(0, 200);
-}
-
-function quoted(text: string): string {
-  return JSON.stringify(text.slice(0, 80));
 }

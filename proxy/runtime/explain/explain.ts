@@ -157,7 +157,6 @@ function passedThrough(units: Units, owner: Router | null): Explanation | null {
   return { ...nothing(answer), status: usable ? null : 503, owner: owner.name, origins: originsOf(units, owner.name) };
 }
 
-/** Methods that all listeners refuse. */
 function refusedAlways({ method, target }: Question): { readonly answer: string; readonly status: number } | null {
   if (method === 'TRACE') return { answer: '405: TRACE is refused everywhere', status: 405 };
   if (method === 'CONNECT') return { answer: '501: only forward proxies accept CONNECT', status: 501 };
@@ -296,9 +295,7 @@ function rivalsOf({ routers, competing, head }: Found): string[] {
   return rivals.map(({ name }) => name).toSorted();
 }
 
-/**
- * Builds the routers only from rules that may match the host, so that a question stays cheap with thousands of hosts.
- */
+/** Uses only rules that may match the host, so that a question stays cheap with thousands of hosts. */
 function routersOf(units: Units, listener: string, authority: string): Router[] {
   const slot = slotOf(units);
   return ofKind(units, 'owner').flatMap(({ unit, content }) => {

@@ -26,10 +26,7 @@ export class Addresses implements AsyncDisposable {
     this.portOffset = portOffset;
   }
 
-  /**
-   * Returns where the unit binds, or why it cannot. An existing claim is returned unchanged. The listeners of a change
-   * share one snapshot of `others`.
-   */
+  /** Where the unit binds, or why it cannot. Claims persist. One change shares one snapshot of `others`. */
   async claim(unit: Unit<'listener'>, others = new OtherListeners()): Promise<BindAddress | Rejection> {
     const { address: host, port: statedPort } = unit.content;
     const stated = statedText(unit.content);
@@ -86,10 +83,7 @@ export class Addresses implements AsyncDisposable {
   }
 }
 
-/**
- * Lets the system choose a number for port 0. The port is opened briefly, which no client can notice because none knows
- * the number yet.
- */
+/** Lets the system choose a number for port 0. No client knows it yet, so none notices the brief opening. */
 function freePort(host: string): Promise<number> {
   return new Promise((resolve, reject) => {
     const server = createServer();

@@ -52,10 +52,7 @@ export function manageCache(
   }, pressureIntervalMs).unref();
 }
 
-/**
- * The fraction in use of the memory available to the process: its container's limit, or less if the machine runs out
- * first.
- */
+/** The used fraction of the container's memory limit, or of what the machine has left if that is less. */
 function usedMemory(): number {
   const used = process.memoryUsage.rss();
   return used / Math.min(memoryLimit(), used + freemem());

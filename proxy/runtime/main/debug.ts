@@ -86,7 +86,6 @@ export async function describeMemory({ threads }: Runtime, ownThreads: boolean):
   return { rss: process.memoryUsage.rss(), heapUsed, resources };
 }
 
-/** Crashes the first data thread with an uncaught error. */
 export function crashThread({ threads }: Runtime): unknown {
   threads.crash(0);
   return { thread: 0 };

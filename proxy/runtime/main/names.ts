@@ -27,7 +27,6 @@ export class NamesInUse {
     return this.counts.keys();
   }
 
-  /** Returns true if the unit's names changed. */
   private set(unit: string, names: readonly string[]): boolean {
     const former = this.byUnit.get(unit) ?? [];
     if (former.length === names.length && former.every((name) => names.includes(name))) return false;

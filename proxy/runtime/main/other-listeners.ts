@@ -24,10 +24,7 @@ const listening = /^ *\d+: ([\dA-F]+):([\dA-F]{4}) [\dA-F]+:0000 0A \S+ \S+ \S+ 
 export class OtherListeners {
   private rows: Promise<Map<number, Row[]>> | null = null;
 
-  /**
-   * Whether another process of this user listens on an address that overlaps `host` and `port`. A host of `` means
-   * every address.
-   */
+  /** Whether another process of this user listens on an overlapping address. A host of `` means all. */
   async have(host: string, port: number): Promise<boolean> {
     if (process.platform !== 'linux') return false;
     this.rows ??= readRows();

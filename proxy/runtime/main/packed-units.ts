@@ -62,7 +62,6 @@ export class PackedUnits {
     return bytes;
   }
 
-  /** The name and hash of every unit. */
   *hashes(): Generator<[name: string, hash: string]> {
     for (const [name, { hash }] of this.places) yield [name, hash];
   }
@@ -73,7 +72,6 @@ export class PackedUnits {
     return place === undefined ? undefined : unitsOf(place.block)[place.index];
   }
 
-  /** The content of the large unit with that digest. */
   largeContent(digest: string): unknown {
     for (const [name, known] of this.large) if (known === digest) return this.get(name)?.content;
     return undefined;

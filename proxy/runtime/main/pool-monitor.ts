@@ -48,7 +48,6 @@ export class PoolMonitor implements Disposable {
     return [...this.pools.values()];
   }
 
-  /** Updates the monitored pools from the units that went live. */
   apply({ upserts, removes }: LiveChange): void {
     if (this.disposed) return;
     for (const name of removes) this.remove(name);

@@ -62,7 +62,6 @@ export interface RuntimeDeps {
   /** For health checks. */
   readonly connectPolicy: ConnectPolicy;
   readonly mesh?: MeshClient;
-  /** Called with the number of units in each change. */
   readonly applied?: (units: number) => void;
   /** The ticket secrets for threads that start later; absent if no fleet secret is distributed. */
   readonly tickets?: TicketSecrets;
@@ -86,7 +85,6 @@ export interface Runtime extends UnitSink, AsyncDisposable {
   readonly pools: PoolMonitor;
   /** Statistics for the units on disk; null = none are stored. */
   readonly disk: JournalStats | null;
-  /** The address of a listener, once it is bound. */
   addressOf(listener: string): Address | null;
   /**
    * Shuts down gracefully. Keeps accepting connections for the grace period, and stays ready for that time unless

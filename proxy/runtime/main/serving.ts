@@ -2,6 +2,9 @@
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
+import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
+import { runLater } from '#proxy/common/process/clock.ts';
+import { lookUp } from '#proxy/runtime/sources/operator-addresses.ts';
 import { CacheManager } from '#proxy/toolkit/cache/store/manager.ts';
 import type { ThreadFeature } from '#proxy/runtime/worker/thread-feature.ts';
 import type { ThreadSettings } from '#proxy/runtime/worker/thread-settings.ts';
@@ -23,12 +26,12 @@ import { seriesFamilies } from '#proxy/telemetry/metrics/series-names.ts';
 import { keepRequestsYoung } from '#proxy/runtime/threads/engine-flags.ts';
 import { localPort, workerPort } from '#proxy/runtime/threads/thread-port.ts';
 import { ThreadGroup } from '#proxy/runtime/threads/threads.ts';
+import { MeshClient } from '#proxy/upstream/connections/mesh-client.ts';
 import { cacheBytesFor } from './cache.ts';
 import { FailingServers } from './failing-servers.ts';
 import { filterFamilies } from './metrics/filter-events.ts';
 import { shareStats } from './fleet/fleet-stats.ts';
 import { shareLimits } from './fleet/fleet-limits.ts';
-import { MeshHolder } from './mesh-holder.ts';
 import { poolStates } from './metrics/pool-reports.ts';
 import { createRuntime, type Runtime } from './runtime.ts';
 import { openSharedData, type SharedData } from './shared-data.ts';
@@ -98,12 +101,12 @@ export async function startServing(
   const runtime = await createRuntime(settings, {
     log,
     now,
-    timer,
+    timer: runLater,
     series,
     tickets,
     mesh: mesh.client,
     applied: trimAfter,
-    resolver: (changed) => createResolver({ lookup: allAddresses, timer, changed, failing: failingName(log) }),
+    resolver: (changed) => createResolver({ lookup: lookUp, timer: runLater, changed, failing: failingName(log) }),
     connectPolicy: connectPolicyOf(settings),
     threads: (full, memory, pools) => {
       const startOf = (index: number): ThreadStart => ({
@@ -134,7 +137,7 @@ export async function startServing(
         building: (index) => series.threadValue(index, threadCell.building),
         log,
         now,
-        timer,
+        timer: runLater,
         lost: (index) => {
           memory.forgetThread(index);
           pools.threadLost(index);
@@ -188,15 +191,19 @@ function failingName(log: Log): (name: string, reason: string | null) => void {
   };
 }
 
-async function allAddresses(name: string): Promise<string[]> {
-  return (await lookup(name, { all: true })).map(({ address }) => address);
-}
-
 function now(): number {
   return performance.now();
 }
 
-function timer(ms: number, fn: () => void): () => void {
-  const handle = setTimeout(fn, ms);
-  return () => clearTimeout(handle);
+/** Passes the mesh credentials to the data threads and to the main thread's health checks. */
+class MeshHolder {
+  /** For the main thread. */
+  readonly client = new MeshClient();
+  readonly needed = Promise.withResolvers<void>();
+  toThreads: (credentials: MeshCredentials) => void = () => {};
+
+  take(credentials: MeshCredentials): void {
+    this.client.take(credentials);
+    this.toThreads(credentials);
+  }
 }

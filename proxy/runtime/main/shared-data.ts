@@ -1,8 +1,14 @@
 // Connects the shared data of filters to the main thread: the fleet topic `data`, the state folder, debug pages and metrics.
 
 import { randomBytes } from 'node:crypto';
-import { dataLimits, dataQuestion } from '#proxy/common/contract/reports/shared-data.ts';
-import type { DataMessage, DataOwner, DataPage, DataQuestion } from '#proxy/common/contract/reports/shared-data.ts';
+import {
+  dataLimits,
+  type DataMessage,
+  type DataOwner,
+  type DataPage,
+  dataQuestion,
+  type DataQuestion,
+} from '#proxy/common/contract/reports/shared-data.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import type { Admin } from '#proxy/common/process/admin.ts';
 import type { Log } from '#proxy/common/process/log.ts';

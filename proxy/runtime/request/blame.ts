@@ -1,5 +1,3 @@
-// Writes the cause of a failed request into its record.
-
 import { proxyErrors } from '#proxy/protocols/exchange/error.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { Refusal } from './own-response.ts';

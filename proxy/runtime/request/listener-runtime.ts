@@ -30,7 +30,6 @@ export interface OwnFailure {
 /** May change the head of the response, and returns its body. */
 export type DescribeFailure = (head: ResponseHead, failure: OwnFailure) => Body | null;
 
-/** The listener that received the request. */
 export interface ListenerRuntime {
   /** Name of the listener unit. */
   readonly name: string;
@@ -51,7 +50,6 @@ export interface ListenerRuntime {
   readonly port: PortState;
   /** Whether requests get IDs for the access log and for upstream servers. */
   readonly requestIds: boolean;
-  /** Open tunnels of the thread. */
   readonly tunnels?: Pick<Tunnels, 'add' | 'remove'>;
   /** performance.now(), the clock of Exchange.startedAt. */
   now(): number;
@@ -64,6 +62,5 @@ export interface PortState {
   readonly requests: RequestCount;
   /** 0 means unlimited. */
   readonly maxInFlight: number;
-  /** Peers whose forwarding headers are trusted. */
   readonly trustedPeers: CidrSet;
 }

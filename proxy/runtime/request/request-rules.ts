@@ -1,22 +1,15 @@
-// Small rules that apply to requests of all owners and routes.
-
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { isAmbiguous } from '#proxy/common/primitives/paths/path-readings.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
 
 const acmePrefix = '/.well-known/acme-challenge/';
 
-/**
- * RFC 8555 8.3. Only Ingresses answer challenges, never HTTPServers. `path` may be raw or decoded, with or without a query.
- */
+/** RFC 8555 8.3. Only Ingresses answer challenges. `path` may be raw or decoded, with or without a query. */
 export function isAcmeChallenge(path: string): boolean {
   return path.startsWith(acmePrefix);
 }
 
-/**
- * Only a plain challenge target gets the exceptions for challenges. Any other may resolve elsewhere, for example
- * through `..`.
- */
+/** Only a plain target gets the exceptions for challenges. Others may resolve elsewhere, as through `..`. */
 export function isPlainChallenge(target: string): boolean {
   return isAcmeChallenge(target) && !isAmbiguous(rawPathOf(target));
 }

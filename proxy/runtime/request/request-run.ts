@@ -30,10 +30,7 @@ import type { TracedRequest } from '#proxy/telemetry/tracing/traced-request.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 
-/**
- * The limit that 0 selects, as in Easegress. gRPC calls are unlimited by default, because they may stream messages
- * forever.
- */
+/** The limit that 0 selects, as in Easegress. gRPC calls have none by default, since they may stream forever. */
 export const defaultMaxBody = 4 * 1024 * 1024;
 const noLimit = -1;
 
@@ -257,9 +254,7 @@ export class RequestRun {
     return ctx;
   }
 
-  /**
-   * A route's timeout also covers its logins and rate limits. The main pipeline's pool enforces the time that remains.
-   */
+  /** A route's timeout also covers its logins and rate limits. The main pool enforces the remaining time. */
   private limitEarlierPipelines(): void {
     const ms = this.main?.requestTimeout ?? 0;
     if (ms === 0) return;
@@ -293,7 +288,6 @@ export class RequestRun {
     else this.finish();
   }
 
-  /** Runs the next of the route's own pipelines. */
   private runRoute(): void {
     if (this.throughIndex === this.through.length) return this.runStage('main', this.main);
     this.earlierAnswer = this.ctx?.answer ?? null;

@@ -1,12 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { BodyProbe } from '#test/support/harness/body-probe.ts';
-import { type Script, pipelineText } from '#test/support/harness/pipeline-deps.ts';
+import { buildPipeline, pipelineText, type Script } from '#test/support/harness/pipeline-deps.ts';
 import { RequestWorld, type WorldText, answer } from '#test/support/gateway/request-world.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { RequestContext } from '#proxy/pipeline/filter.ts';
-import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
 
 const gone = new ProxyError('ClientAbort', 'client left');
 

@@ -109,10 +109,7 @@ class DiskJournal implements Journal {
   private queuedBytes = 0;
   private appendedBytes = 0;
   private baseBytes = 0;
-  /**
-   * Set if the file is out of date or its end may be damaged, so that the next write is a rewrite. The first rewrite
-   * also drops a torn tail.
-   */
+  /** The file is out of date or may have a damaged end, so the next write rewrites it. */
   private rewriteDue = true;
   private failedAt = -Infinity;
   private retry: NodeJS.Timeout | null = null;

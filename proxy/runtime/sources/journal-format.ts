@@ -57,7 +57,6 @@ export interface JournalChange {
   readonly removes: readonly string[];
 }
 
-/** Encodes the change as one group of records. */
 export function* encodeChange({ version, upserts, removes }: JournalChange): Generator<Buffer> {
   let batch: WireUnit[] = [];
   for (const unit of upserts) {
@@ -81,7 +80,6 @@ export interface DecodedJournal {
   readonly validBytes: number;
 }
 
-/** Whether it is a journal of any version. */
 export function isJournal(bytes: Buffer): boolean {
   return bytes.subarray(0, anyHeader.length).equals(anyHeader) && bytes.includes('\n');
 }

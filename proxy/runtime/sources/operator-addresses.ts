@@ -11,15 +11,11 @@ export interface AddressesOptions {
   /** `host:port`. */
   readonly addresses: readonly string[];
   readonly random: () => number;
-  /** Addresses of a name. */
   readonly resolve: (host: string) => Promise<readonly string[]>;
   readonly log: Log;
 }
 
-/**
- * Milliseconds to wait for DNS when an operator's addresses are already known. An unreachable DNS server would take ten
- * seconds for each of the cluster's search domains.
- */
+/** For DNS when addresses are already known. An unreachable server would take 10 s for each search domain. */
 const timeoutMs = 2_000;
 
 export class OperatorAddresses {

@@ -29,10 +29,7 @@ export interface UnitSink {
   live(change: LiveChange): void;
   /** Sets the fleet's session ticket secret. Optional, because not every sink terminates TLS. */
   tickets?(secret: TicketSecret): void;
-  /**
-   * Set by the source. Called if the verdict on the last applied version changes later, for example because a port
-   * became free.
-   */
+  /** Set by the source. Called if the verdict on the last version changes, as when a port becomes free. */
   onVerdict: ((result: ApplyResult) => void) | null;
   table(): UnitTable;
   /** Not every sink belongs to a fleet. */
@@ -69,6 +66,5 @@ export interface StreamStatus {
   /** Operators that lagged behind this proxy: refused, or accepted after a minute without an alternative. */
   readonly older: { readonly refused: number; readonly accepted: number };
   readonly lastError: string;
-  /** Contents of large units. */
   readonly large: LargeStats;
 }

@@ -7,7 +7,9 @@
 import { isOlder, joined, type AsOf } from '#proxy/common/contract/as-of.ts';
 import { ViewVersion } from '#proxy/common/contract/units/hash.ts';
 import {
+  maxAnswerBytes,
   maxMessageBytes,
+  maxQuestions,
   maxReportBytes,
   protocolVersion,
   type Rejection,
@@ -15,11 +17,11 @@ import {
   type ToProxy,
   type WireUnit,
 } from '#proxy/common/contract/messages.ts';
-import { addAll } from '#proxy/common/primitives/add-all.ts';
+import { addAll } from '#proxy/common/primitives/collections.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { Answers } from './answers.ts';
 import { LargeContents, type ContentDeps } from './large-contents.ts';
-import type { ApplyResult, UnitSink } from './source.ts';
+import type { ApplyResult, FleetMember, UnitSink } from './source.ts';
 
 /** How the proxy identifies itself. */
 export interface ProxySelf {
@@ -295,10 +297,7 @@ export class StreamConversation {
   }
 }
 
-/**
- * All rejections must fit in one message. If their reasons do not fit, the later rejections are sent without reasons,
- * because an unreported unit would count as served.
- */
+/** Rejections that do not fit in one message lose their reasons, because an unreported unit counts as served. */
 function withinBound(rejections: readonly Rejection[]): Rejection[] {
   let left = maxMessageBytes * 0.75;
   for (const { unit } of rejections) left -= Buffer.byteLength(unit) + 40;
@@ -312,4 +311,36 @@ function digestOf(entries: Readonly<Record<string, string>>): string {
   const digest = new ViewVersion();
   for (const [name, hash] of Object.entries(entries)) digest.add(name, hash);
   return digest.toString();
+}
+
+type Answer = Extract<ToOperator, { type: 'answer' }>;
+type Question = Extract<ToProxy, { type: 'ask' }>;
+
+// Answers operators' questions, with a limit on concurrency, each within its own deadline and within the maximum
+// message size. The fleet member defines which questions exist.
+class Answers {
+  private readonly member: FleetMember | undefined;
+  private working = 0;
+
+  constructor(member: FleetMember | undefined) {
+    this.member = member;
+  }
+
+  /** Never rejects. */
+  async answer({ id, question, input, ms }: Question, send: (answer: Answer) => void): Promise<void> {
+    const refuse = (error: string): void => send({ type: 'answer', id, value: null, error: error.slice(0, 2048) });
+    if (this.member === undefined) return refuse('this proxy does not answer questions');
+    if (this.working >= maxQuestions) return refuse(`the proxy is busy with ${maxQuestions} other questions`);
+    this.working++;
+    try {
+      const value = (await this.member.answer(question, input, AbortSignal.timeout(ms))) ?? null;
+      const bytes = Buffer.byteLength(JSON.stringify(value));
+      if (bytes > maxAnswerBytes) refuse(`the answer has ${bytes} bytes; at most ${maxAnswerBytes} can be sent`);
+      else send({ type: 'answer', id, value, error: '' });
+    } catch (error) {
+      refuse(messageOf(error));
+    } finally {
+      this.working--;
+    }
+  }
 }

@@ -25,7 +25,6 @@ export interface StreamSourceOptions {
   /** PEM. Read again for every connection, because a new CA is distributed to proxies first. */
   readonly readCa: () => Promise<string>;
   readonly readToken: () => Promise<string>;
-  /** Additional request headers. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly self: ProxySelf;
   readonly log: Log;
@@ -46,10 +45,6 @@ export const streamTimes = {
   token: 60_000,
 };
 export type StreamTimes = typeof streamTimes;
-
-export function streamSource(options: StreamSourceOptions): StreamSource {
-  return new StreamSource(options);
-}
 
 export class StreamSource implements UnitSource {
   private readonly options: Required<StreamSourceOptions>;
@@ -225,9 +220,7 @@ interface Target {
   token: string;
 }
 
-/**
- * Also accepts the operator's own token file, which has several lines, with audiences and comments after the tokens.
- */
+/** Also accepts the operator's own token file, whose lines have audiences and comments after the tokens. */
 export function firstToken(text: string): string {
   for (const line of text.split('\n')) {
     const token = (line.split('#')[0] ?? '').trim().split(/\s+/)[0] ?? '';

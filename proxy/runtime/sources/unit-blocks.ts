@@ -7,7 +7,6 @@ import type { WireUnit } from '#proxy/common/contract/messages.ts';
 /** A larger block compresses only slightly better, and costs more to read. */
 export const unitsPerBlock = 256;
 
-/** A unit, or many as a block. */
 export type Packed = WireUnit | Uint8Array;
 
 const made = new WeakMap<readonly WireUnit[], readonly Uint8Array[]>();
@@ -21,10 +20,7 @@ export function blocksOf(units: readonly WireUnit[]): readonly Uint8Array[] {
   return blocks;
 }
 
-/**
- * Splits units into groups of one block each. A large unit gets its own block, because many together would exceed the
- * maximum string length.
- */
+/** Groups units into blocks. A large unit gets its own, because many would exceed the maximum string length. */
 export function* runsOf(units: readonly WireUnit[]): Generator<readonly WireUnit[]> {
   let from = 0;
   for (const [at, { large }] of units.entries()) {

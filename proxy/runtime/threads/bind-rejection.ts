@@ -32,9 +32,7 @@ export function inUse(unit: Unit<'listener'>, { host, port }: BindAddress): Reje
 
 const portField = 'spec.port';
 
-/**
- * True for a rejection that may clear without a new unit: any failure to bind a port, including a lack of descriptors.
- */
+/** True for a rejection that may clear without a new unit, which is any failure to bind a port. */
 export function mayHeal(rejection: Rejection): boolean {
   return rejection.diagnostics.some(({ path }) => path === portField);
 }

@@ -42,9 +42,7 @@ export function suspendCompilers(): void {
   admitToCompilers('-*');
 }
 
-/**
- * Unlike `--maglev` and similar flags, the filters cannot enable a compiler that the user or the platform has disabled.
- */
+/** Unlike flags such as `--maglev`, these cannot enable a compiler that the user or platform has disabled. */
 function admitToCompilers(functions: string): void {
   for (const compiler of ['sparkplug', 'maglev', 'turbo']) setFlagsFromString(`--${compiler}-filter=${functions}`);
 }
@@ -55,10 +53,7 @@ const warmUpCalls = 100;
 const idleCpuMs = 20;
 const warmUpCpuMs = 1000;
 
-/**
- * Permanently resumes the compilers after the first calls, or after a second of other work, such as streams or large
- * changes.
- */
+/** Resumes the compilers for good after the first calls, or after a second of other work, such as streams. */
 export function compileWhenBusy(calls: () => number, resume = () => admitToCompilers('*'), cpuMs = usedCpuMs): void {
   let before = cpuMs();
   let busyMs = 0;

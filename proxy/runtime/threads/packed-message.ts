@@ -6,7 +6,6 @@ import type { ToThread } from './thread-messages.ts';
 
 type WithUnits = Extract<ToThread, { type: 'prepare' | 'live' }>;
 
-/** A message whose units are in blocks. */
 type InBlocks<M extends WithUnits> = Omit<M, 'change'> & {
   readonly change: Omit<M['change'], 'upserts'> & { readonly blocks: readonly Uint8Array[] };
 };

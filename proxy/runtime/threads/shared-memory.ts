@@ -2,6 +2,7 @@
 // the stats of each listener (proxy/listeners/stats.ts), and the connection counts per client and in total.
 
 import { randomInt } from 'node:crypto';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { createAddressTable, forgetAddresses } from '#proxy/listeners/address-slots.ts';
 import { createClientCounters, forgetClients } from '#proxy/listeners/client-slots.ts';
 import { statIndex, statsOf, sumOf, wordsFor } from '#proxy/listeners/stats.ts';
@@ -20,7 +21,6 @@ export class SharedMemory {
   readonly budgets = new BudgetTable(new SharedArena(this.arena, () => {}).counters(budgetTableKey, budgetTableWords));
   /** Connections of each client. */
   readonly addresses: SharedArrayBuffer;
-  /** Connections of all clients. */
   readonly clients: SharedArrayBuffer;
   private readonly series: SeriesTable;
   private readonly threads: number;
@@ -38,11 +38,11 @@ export class SharedMemory {
 
   /** A listener's connection counter. A re-added listener reuses it, because its old connections may still be open. */
   addListener(name: string): SharedBlock {
-    let buffer = this.connections.get(name);
-    if (buffer === undefined) {
-      buffer = new SharedArrayBuffer(wordsFor(this.threads) * Int32Array.BYTES_PER_ELEMENT);
-      this.connections.set(name, buffer);
-    }
+    const buffer = getOrInsert(
+      this.connections,
+      name,
+      () => new SharedArrayBuffer(wordsFor(this.threads) * Int32Array.BYTES_PER_ELEMENT),
+    );
     return { key: connectionsKey + name, buffer };
   }
 
@@ -80,7 +80,6 @@ export class SharedMemory {
     return pages.slice(from).map((buffer, index) => ({ key: `${seriesKey}${from + index}`, buffer }));
   }
 
-  /** All blocks, for a starting thread. */
   blocks(thread: number): SharedBlock[] {
     this.told[thread] = 0;
     return [...this.newPages(thread), ...[...this.connections.keys()].map((name) => this.addListener(name))];

@@ -14,10 +14,7 @@ import type { FromThread, PrepareStep, ResolvedNames, ServerNews, ToThread } fro
 /** The serving part of a data plane, without the thread's own concerns. */
 export type ServingPlane = Omit<DataPlane, 'reopenLog' | 'tickets'>;
 
-/**
- * Everything that one data thread does. Between prepare() and commit() or abort(), no part of the change serves
- * traffic.
- */
+/** One data thread. Between prepare() and commit() or abort(), no part of the change serves traffic. */
 export interface DataPlane {
   /** Builds the change next to the running state. Units that fail are returned and do not affect the others. */
   prepare(step: PrepareStep): Promise<readonly Rejection[]>;
@@ -28,9 +25,7 @@ export interface DataPlane {
   resolved(names: ResolvedNames): void;
   servers(news: ServerNews): void;
   releaseSeries(names: readonly string[]): void;
-  /** Live states of the running units. */
   states(): readonly UnitState[];
-  /** Sets the fleet's session ticket secret. */
   tickets(secret: TicketSecret): void;
   meshCredentials?(credentials: MeshCredentials): void;
   /** Receives what other threads or proxies have reported. */
@@ -39,16 +34,12 @@ export interface DataPlane {
   takeTable?(id: number, table: SharedArrayBuffer | string): void;
   /** Handlers for `ThreadGroup.ask()`, by question. The input is not validated again. */
   readonly answers?: Readonly<Record<string, (input: never) => unknown>>;
-  /** Reopens the access log after rotation. */
   reopenLog(): void;
   /** Keeps accepting for `graceMs`, then resolves once all requests have ended. Aborts those left at the deadline. */
   drain(graceMs: number, deadlineMs: number): Promise<Cut>;
 }
 
-/**
- * Returns the handler for the main thread's messages. A throw is a bug and ends the thread; `failed` gets asynchronous
- * errors.
- */
+/** Returns the handler for the main thread's messages. A throw ends the thread; `failed` gets later errors. */
 export function hostDataPlane(
   plane: DataPlane,
   answer: (message: FromThread) => void,

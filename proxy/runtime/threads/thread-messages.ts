@@ -67,7 +67,6 @@ export type ToThread =
   | { type: 'topic'; topic: TopicName; values: FleetValues }
   | { type: 'tickets'; secret: TicketSecret }
   | { type: 'meshCredentials'; credentials: MeshCredentials }
-  /** The cache has shrunk. */
   | { type: 'cacheSegments'; segments: readonly Segment[] }
   /** The answer to `openTable`: the memory, or why there is none. */
   | { type: 'table'; id: number; table: SharedArrayBuffer | string }
@@ -85,7 +84,6 @@ export type ToThread =
 
 export type FromThread =
   | { type: 'ready' }
-  /** An upstream needs the mesh credentials. */
   | { type: 'meshNeeded' }
   | { type: 'prepared'; id: number; rejected: readonly Rejection[] }
   | { type: 'committed'; id: number }
@@ -95,7 +93,6 @@ export type FromThread =
   | { type: 'openTable'; id: number; request: TableRequest }
   | { type: 'ejected'; upstream: string; ejection: Ejection }
   | { type: 'failures'; failures: readonly ServerFailures[] }
-  /** The thread's part of a fleet topic. */
   | { type: 'part'; topic: TopicName; values: FleetValues }
   | { type: 'log'; level: LogLevel; fields: LogFields; message: string }
   /** The name of cell `event` in a filter's counters. */

@@ -93,12 +93,10 @@ export class ThreadGroup implements AsyncDisposable {
     this.threads = Array.from({ length: options.count }, (_, index) => this.startThread(index, firstBackOffMs));
   }
 
-  /** Number of threads that are serving. */
   get serving(): number {
     return this.threads.filter((thread) => thread.serving).length;
   }
 
-  /** The busy time of each thread, in order. */
   busySeconds(): number[] {
     return this.threads.map(({ port }) => port.busyMs() / 1000);
   }

@@ -3,7 +3,7 @@
 // probably deleted, so the last certificate is still served.
 
 import type { CertificateContent, OwnerContent, Unit } from '#proxy/common/contract/units/units.ts';
-import { ManyMap } from '#proxy/common/primitives/many-map.ts';
+import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
 import { type HostOwner, SniTable } from '#proxy/listeners/tls/sni-table.ts';
 import type { CertificateSource } from '#proxy/listeners/tls/tls-acceptor.ts';
 import type { ServedCertificate } from '#proxy/listeners/tls/tls-contexts.ts';
@@ -26,7 +26,6 @@ export class Certificates {
   /** Still served although their units were removed. */
   private readonly missing = new Set<string>();
 
-  /** `ownerOf` returns the owner of a host on a listener. */
   constructor(ownerOf: (listener: string, host: string) => HostOwner | null) {
     this.ownerOf = ownerOf;
   }
@@ -97,12 +96,7 @@ export class Certificates {
   }
 
   table(listener: string): SniTable {
-    let table = this.tables.get(listener);
-    if (table === undefined) {
-      table = new SniTable((host) => this.ownerOf(listener, host));
-      this.tables.set(listener, table);
-    }
-    return table;
+    return getOrInsert(this.tables, listener, () => new SniTable((host) => this.ownerOf(listener, host)));
   }
 
   source(listener: string): CertificateSource {

@@ -3,10 +3,7 @@ import type { Peer } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 
-/**
- * Counts and logs traffic that has no exchange: a malformed request, or a passed-through connection, which counts as a
- * tunnel (101).
- */
+/** Counts and logs traffic without an exchange: a malformed request, or a passthrough, which counts as 101. */
 export function connectionRecord(listener: string, cause: ProxyError | null, peer: Peer): RequestRecord {
   return {
     listener,

@@ -373,7 +373,6 @@ interface SlotNames {
 
 const noSlots: SlotNames = { to: 'pipeline', names: [] };
 
-/** The slots of pipelines or upstreams that a unit refers to. */
 function slotsOf(unit: AnyUnit): SlotNames {
   const { kind } = unit;
   if (kind === 'rule' || kind === 'broker') return { to: 'pipeline', names: unitReferences(unit).slice() };

@@ -48,10 +48,7 @@ export class Pipelines {
     }
   }
 
-  /**
-   * Waits until filters have finished work left over from requests, such as queued messages. Resolves with false if
-   * `ms` elapses first.
-   */
+  /** Waits for work that filters have left, such as queued messages. False if `ms` elapses first. */
   async flush(ms: number): Promise<boolean> {
     const filters = [...this.slots.values()].flatMap(({ current }) => current?.filters ?? []);
     const flushes = filters.flatMap(({ instance }) => instance.flush?.() ?? []);

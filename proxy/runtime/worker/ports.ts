@@ -40,10 +40,7 @@ import type { Staged } from './staged.ts';
 /** Returns a handler that sees the requests of a listener before the router does. */
 export type AroundHandler = (listener: string, next: ExchangeHandler, hosts: Hosts) => ExchangeHandler;
 
-/**
- * Called for errors outside of requests: slow request heads, clients that stop reading, and connections closed to free
- * memory.
- */
+/** Called for errors outside of requests: slow heads, clients that stop reading, and lack of memory. */
 export type Shed = ShedRequest | 'head' | 'reader' | 'greedy';
 
 export interface PortDeps {
@@ -67,7 +64,6 @@ export interface PortDeps {
   /** Milliseconds until tunnels close after their route was removed. */
   readonly drainMs?: number;
   readonly onTunnelEnded?: (reason: TunnelEnd) => void;
-  /** Overrides the default limits. */
   readonly limits?: Partial<ConnectionLimits>;
   readonly tls: PortTls;
   readonly log: Log;
@@ -166,10 +162,7 @@ export class Ports {
     port.retire(cancel, this.successorOf(port));
   }
 
-  /**
-   * Finds a new listener for all addresses on the same port number. The old listener accepts connections for it until
-   * it closes.
-   */
+  /** Finds a new listener for all addresses on the same port. The old one accepts for it until it closes. */
   private successorOf(port: Port): Port | null {
     for (const other of this.ports.values()) {
       if (other !== port && other.takesAll && other.listener?.port === port.listener?.port) return other;

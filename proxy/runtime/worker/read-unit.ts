@@ -34,7 +34,6 @@ export function isRejection(result: AnyUnit | Rejection): result is Rejection {
   return 'diagnostics' in result;
 }
 
-/** Converts the error of a builder to a rejection. */
 export function rejectionOf(unit: Named, error: unknown): Rejection {
   if (error instanceof PipelineBuildError) {
     return reject(unit, error.unsupported ? 'UnsupportedByProxy' : 'BuildFailed', error.path, error.message);

@@ -7,9 +7,9 @@
 
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import { hostMatch, type OwnerContent, type RuleContent, type Unit } from '#proxy/common/contract/units/units.ts';
+import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
 import type { HostOwner } from '#proxy/listeners/tls/sni-table.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
-import { ManyMap } from '#proxy/common/primitives/many-map.ts';
 import { HostTable } from '#proxy/router/hosts/host-table.ts';
 import { compileOwner, type OwnerRouter } from '#proxy/router/owner.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
@@ -40,12 +40,7 @@ export class Routes {
 
   /** Host table of a listener. Owners may arrive before their listener. */
   table(listener: string): Hosts {
-    let table = this.tables.get(listener);
-    if (table === undefined) {
-      table = new HostTable<PipelineInstance>();
-      this.tables.set(listener, table);
-    }
-    return table;
+    return getOrInsert(this.tables, listener, () => new HostTable<PipelineInstance>());
   }
 
   get counts(): { readonly rules: number; readonly owners: number } {

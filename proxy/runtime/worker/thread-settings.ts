@@ -1,5 +1,3 @@
-// The proxy settings that each data thread gets unchanged.
-
 import type { ProxyTracing } from '#proxy/common/contract/units/tracing.ts';
 import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';

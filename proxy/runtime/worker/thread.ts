@@ -1,6 +1,7 @@
 // Starts a data thread and connects its parts. Without data threads, the main thread uses the same composition.
 
 import { parentPort, workerData } from 'node:worker_threads';
+import { runLater } from '#proxy/common/process/clock.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
 import type { CacheMemory } from '#proxy/toolkit/cache/store/memory.ts';
 import { CacheStore } from '#proxy/toolkit/cache/store/store.ts';
@@ -64,7 +65,6 @@ export interface ThreadStart extends ThreadSettings {
   readonly cache: CacheMemory;
   /** Connection counters per client, shared by all threads. */
   readonly addresses: SharedArrayBuffer;
-  /** Connection counter of all clients, shared by all threads. */
   readonly clients: SharedArrayBuffer;
   /** The maximum number of client connections; 0 means unlimited. */
   readonly maxClients: number;
@@ -258,11 +258,6 @@ function trimmedAtFirst(plane: DataPlane): DataPlane {
       filled ||= filling > 0;
     },
   };
-}
-
-function runLater(ms: number, fn: () => void): () => void {
-  const timer = setTimeout(fn, ms);
-  return () => clearTimeout(timer);
 }
 
 /** Does not keep the process alive. */

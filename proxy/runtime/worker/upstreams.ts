@@ -4,7 +4,7 @@
 import { isIP } from 'node:net';
 import type { HasStates, UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import type { EndpointsContent, UpstreamContent, Unit } from '#proxy/common/contract/units/units.ts';
-import { ManyMap } from '#proxy/common/primitives/many-map.ts';
+import { ManyMap } from '#proxy/common/primitives/collections.ts';
 import type { ConnectDeps } from '#proxy/upstream/connections/connect.ts';
 import { ForwardingUpstream } from '#proxy/upstream/forwarding-upstream.ts';
 import { PoolRate } from '#proxy/upstream/resilience/pool-rate.ts';

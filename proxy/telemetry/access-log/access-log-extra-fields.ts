@@ -39,7 +39,6 @@ interface Compiled {
 
 const compiledFields = new WeakMap<object, Compiled>();
 
-/** The fields of the request's owner and path. */
 export function writeRouteFields(line: LogLine, record: RequestRecord): void {
   const inherited = record.ownerLog?.fields;
   const own = record.pathLog?.fields ?? inherited;

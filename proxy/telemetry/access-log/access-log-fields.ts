@@ -1,7 +1,6 @@
 // Pieces that the text and the JSON form of an access-log line share: times, durations, the trace, headers.
 
-import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { sameName } from '#proxy/protocols/exchange/headers.ts';
+import { type HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineTrace, TraceStep } from '#proxy/pipeline/trace.ts';
 import { fixed } from '#proxy/common/process/metrics/text-bytes.ts';
 import type { LogLine } from './access-log-line.ts';

@@ -23,13 +23,11 @@ export class LogLine extends TextBytes {
     super(4096);
   }
 
-  /** Starts the next line. */
   begin(escapes: Escapes): void {
     this.length = 0;
     this.escapes = escapes;
   }
 
-  /** Adds a value with escapes. */
   value(text: string): void {
     const { length } = text;
     if (length > maxLoopedLength) return this.utf8(escaped(text, this.escapes));

@@ -48,10 +48,7 @@ export function encodeLogs(batch: readonly QueuedLine[], target: LogExport): Uin
   return body;
 }
 
-/**
- * Header values have one character per byte. Values that are valid UTF-8 are decoded. Collectors print values as they
- * are.
- */
+/** Decodes header values that are valid UTF-8, and escapes controls, because collectors print them as is. */
 function readable(_: string, value: unknown): unknown {
   if (typeof value !== 'string') return value;
   const bytes = Buffer.from(value, 'latin1');

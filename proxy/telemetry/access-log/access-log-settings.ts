@@ -96,7 +96,6 @@ type Flags = z.infer<z.ZodObject<typeof accessLogFlags>> & {
   readonly otel?: { readonly resource: Readonly<Record<string, string>> };
 };
 
-/** Names of the gateway's own fields. */
 const ownField = /^(timestamp$|(trace|span)_id$|(easegress|http|url|server|client|network|user_agent|error)\.)/;
 
 /** Throws a SettingsError if a flag would have no effect or an unintended effect. */

@@ -103,10 +103,7 @@ export function compileTemplate(template: string, literal: (text: string) => str
   };
 }
 
-/**
- * A format may span several lines, but the log has one line per request. Tabs are the only control characters that are
- * kept.
- */
+/** A format may span lines, but the log has one line per request. Of control characters, only tabs are kept. */
 function oneLine(text: string, escapes: Escapes): string {
   return text
     .replace(/[\r\n]+/g, ' ')

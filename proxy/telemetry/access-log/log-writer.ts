@@ -17,7 +17,6 @@ export interface LogWriterOptions {
   /** Other threads write to the same place. */
   readonly isShared?: boolean;
   readonly rotation?: LogRotation | null;
-  /** Called with the numbers of lines written and dropped. */
   readonly counted: (written: number, dropped: number) => void;
   /** Called on the first failed write, and with null when writes succeed again. */
   readonly troubled: (error: Error | null) => void;
@@ -30,10 +29,7 @@ export interface LogWriterOptions {
   readonly maxLength?: number;
 }
 
-/**
- * Initial size of a batch buffer. A grown buffer is kept until batches are small again, because large allocations
- * trigger major collections.
- */
+/** The initial size. A grown buffer is kept while needed, because large allocations cause major collections. */
 const batchBytes = 256 * 1024;
 /** A pipe holds 64 KiB. For a file, larger batches save trips to the thread pool. */
 const pipeBatchBytes = 32 * 1024;

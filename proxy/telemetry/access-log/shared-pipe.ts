@@ -10,10 +10,7 @@ import { codeOf } from '#proxy/common/primitives/errors.ts';
 const atomicBytes = 4096;
 const lineEnd = 10;
 
-/**
- * Opens a second descriptor for the pipe, so that the mode of `fd` is unchanged for other users. Returns -1 if it is
- * not a pipe or cannot be opened.
- */
+/** Opens the pipe again, so that the mode of `fd` stays for others. -1 if it is no pipe or that fails. */
 export function openWithoutBlocking(fd: number): number {
   try {
     return fstatSync(fd).isFIFO() ? openSync(`/proc/self/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK) : -1;

@@ -7,7 +7,6 @@ import { addOne, cell, type SeriesHandle } from '#proxy/common/process/metrics/s
 
 export const errorCodes = Object.keys(proxyErrors) as readonly ProxyErrorCode[];
 
-/** The failures of an upstream call that the upstream itself causes. */
 export const upstreamReasons: readonly ProxyErrorCode[] = errorCodes.filter(
   (code) => proxyErrors[code].layer === 'upstream',
 );
@@ -15,7 +14,6 @@ export const upstreamReasons: readonly ProxyErrorCode[] = errorCodes.filter(
 const errorCells = new Map(errorCodes.map((code, index) => [code, index]));
 const reasonCells = new Map(upstreamReasons.map((code, index) => [code, cell.failure + index]));
 
-/** Counts a request that ended with an error. */
 export function countError(errors: SeriesHandle, code: ProxyErrorCode): void {
   const index = errorCells.get(code);
   if (index !== undefined) addOne(errors, index);

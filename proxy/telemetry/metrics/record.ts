@@ -21,7 +21,6 @@ export interface RequestRecord {
   pipelineTitle: string;
   /** The owner's format; `` = the default. */
   accessLogFormat: string;
-  /** The access log settings of the owner and the path. */
   ownerLog?: AccessLogContent | undefined;
   pathLog?: AccessLogContent | undefined;
 

@@ -8,16 +8,13 @@ import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { Collector } from '#proxy/common/contract/units/collector.ts';
+import { bytesFields, lastField, numberField } from '#proxy/common/primitives/protobuf.ts';
 import { connectHttp2, type Http2Client } from '#proxy/common/process/http2-client.ts';
 import { type Outbound, responseTo } from '#proxy/common/process/outbound.ts';
 import { ExportError } from './export-error.ts';
-import { retryDelayIn } from './retry-info.ts';
 
 export interface CollectorClient {
-  /**
-   * Resolves to the number of items that the collector has rejected. Any error other than an ExportError is a
-   * connection error.
-   */
+  /** Resolves to the number of rejected items. Any error other than an ExportError is a connection error. */
   send(body: Uint8Array, signal: AbortSignal): Promise<number>;
   close(): void;
 }
@@ -29,7 +26,6 @@ const paths = {
 
 type Signal = keyof typeof paths;
 
-/** Finds the number of rejected items in the body of a response. */
 type RejectedIn = (body: Buffer) => Promise<number>;
 
 interface Posting {
@@ -213,4 +209,21 @@ function checkCall(fields: IncomingHttpHeaders): void {
     `the collector responded with gRPC status ${code}${codeNames.get(code) ?? ''}`,
     isRetryable ? (asked ?? 0) : null,
   );
+}
+
+// Status { repeated Any details = 3 }, Any { type_url = 1; value = 2 }, RetryInfo { Duration retry_delay = 1 }
+/** Takes the value of `grpc-status-details-bin`. Returns milliseconds, or null if it has no readable RetryInfo. */
+function retryDelayIn(details: string): number | null {
+  try {
+    const info = bytesFields(Buffer.from(details, 'base64'), 3).find((any) =>
+      lastField(any, 1).toString().endsWith('/google.rpc.RetryInfo'),
+    );
+    if (info === undefined) return null;
+    const delay = lastField(lastField(info, 2), 1);
+    const [seconds, nanos] = [numberField(delay, 1), numberField(delay, 2)];
+    const isNegative = Math.max(seconds, nanos) >= 2 ** 63;
+    return isNegative ? 0 : seconds * 1000 + Math.ceil(nanos / 1e6);
+  } catch {
+    return null;
+  }
 }

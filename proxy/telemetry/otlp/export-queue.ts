@@ -26,7 +26,6 @@ export interface ExportParts<T> {
   readonly taken?: (batch: readonly T[]) => void;
   /** May load its library first. */
   readonly encode: (batch: T[]) => Uint8Array | Promise<Uint8Array>;
-  /** Receives item counts. */
   readonly counted: (sent: number, dropped: number) => void;
   /** Called when exports start to fail, and with null when they work again. */
   readonly troubled: (error: Error | null) => void;
@@ -37,9 +36,7 @@ const usualMaxBytes = 1_000_000;
 const firstWaitMs = 250;
 const maxWaitMs = 5000;
 const maxPauseMs = 60_000;
-/**
- * A collector that fails intermittently counts as working after this long without a failure, so the log stays short.
- */
+/** A collector counts as working after this long without a failure, which keeps the log short. */
 const calmMs = 60_000;
 
 export class ExportQueue<T> {
@@ -72,7 +69,6 @@ export class ExportQueue<T> {
     return this.closing.signal.aborted ? 0 : this.parts.limits.maxQueueSize - this.items.length;
   }
 
-  /** Nothing is queued or in flight. */
   get isIdle(): boolean {
     return this.items.length === 0 && this.sending === null;
   }

@@ -8,10 +8,11 @@ import { resourceFromAttributes } from '@opentelemetry/resources';
 import { AlwaysOnSampler, type ReadableSpan, TracerProvider } from '@opentelemetry/sdk-trace';
 import type { SpanCollector } from '#proxy/common/contract/units/tracing.ts';
 import { build } from '#proxy/common/process/build.ts';
-import { encodeJaeger } from './jaeger.ts';
 import type { Service } from './policy.ts';
+import { shortTraceId } from './propagation.ts';
+import { microseconds, type Tag, tagsOf } from './span-fields.ts';
 import type { SpanFacts } from './spans.ts';
-import { encodeZipkin } from './zipkin.ts';
+import { binaryStruct, compactCall, type Struct } from './thrift.ts';
 
 /** Encoding this many blocks the thread for about a millisecond. */
 const spansPerTurn = 128;
@@ -95,4 +96,72 @@ function limitOf(stated = -1): number {
 
 function hrTime(ms: number): [seconds: number, nanoseconds: number] {
   return [Math.floor(ms / 1000), Math.floor((ms % 1000) * 1e6)];
+}
+
+// Encodes spans in Jaeger's own format (jaeger.thrift in https://github.com/jaegertracing/jaeger-idl), which
+// Easegress's `exporter.jaeger` requires. OpenTelemetry no longer has an exporter for it.
+
+/** All spans must belong to one service. */
+function encodeJaeger(spans: readonly ReadableSpan[], isForAgent: boolean): Uint8Array {
+  const { 'service.name': name, ...attributes } = spans[0]?.resource.attributes ?? {};
+  const service = { 1: typeof name === 'string' ? name : '', 2: tagsOf(attributes).map(jaegerTag) };
+  const batch = { 1: service, 2: spans.map(jaegerSpan) };
+  return isForAgent ? compactCall('emitBatch', { 1: batch }) : binaryStruct(batch);
+}
+
+function jaegerSpan(span: ReadableSpan): Struct {
+  const { traceId, spanId } = span.spanContext();
+  const tags = tagsOf(span.attributes);
+  if (span.kind !== SpanKind.INTERNAL) tags.push(['span.kind', span.kind === SpanKind.SERVER ? 'server' : 'client']);
+  if (span.status.code === SpanStatusCode.ERROR) tags.push(['error', true]);
+  return {
+    1: signed(traceId.slice(16)),
+    2: signed(traceId.slice(0, 16)),
+    3: signed(spanId),
+    4: signed(span.parentSpanContext?.spanId ?? '0'),
+    5: span.name,
+    // Flags: sampled.
+    7: 1,
+    8: BigInt(microseconds(span.startTime)),
+    9: BigInt(microseconds(span.duration)),
+    10: tags.map(jaegerTag),
+  };
+}
+
+/** Field 2 selects which of the later fields holds the value. */
+function jaegerTag([key, value]: Tag): Struct {
+  if (typeof value === 'string') return { 1: key, 2: 0, 3: value };
+  return typeof value === 'boolean' ? { 1: key, 2: 2, 5: value } : { 1: key, 2: 3, 6: BigInt(value) };
+}
+
+function signed(digits: string): bigint {
+  return BigInt.asIntN(64, BigInt(`0x${digits}`));
+}
+
+const zipkinKinds = new Map([
+  [SpanKind.SERVER, 'SERVER'],
+  [SpanKind.CLIENT, 'CLIENT'],
+]);
+
+/** Version 2 of Zipkin's JSON. OpenTelemetry's exporter would bypass the connect policy, and hides its encoder. */
+function encodeZipkin(spans: readonly ReadableSpan[]): Uint8Array {
+  return Buffer.from(JSON.stringify(spans.map(zipkinSpan)));
+}
+
+function zipkinSpan(span: ReadableSpan): object {
+  const { traceId, spanId } = span.spanContext();
+  const all = [...tagsOf(span.resource.attributes), ...tagsOf(span.attributes)];
+  const { 'service.name': serviceName, ...tags } = Object.fromEntries(all.map(([key, value]) => [key, String(value)]));
+  if (span.status.code === SpanStatusCode.ERROR) tags['error'] = tags['error.type'] ?? 'true';
+  return {
+    traceId: shortTraceId(traceId),
+    id: spanId,
+    parentId: span.parentSpanContext?.spanId,
+    name: span.name,
+    kind: zipkinKinds.get(span.kind),
+    timestamp: microseconds(span.startTime),
+    duration: Math.max(1, microseconds(span.duration)),
+    localEndpoint: { serviceName },
+    tags,
+  };
 }

@@ -14,10 +14,7 @@ interface Supply {
   used: number;
 }
 
-/**
- * A substring keeps its whole source string in memory, so the IDs of spans, which wait in queues, come from separate
- * strings.
- */
+/** IDs of spans wait in queues, so they have their own supply: a substring retains its whole source string. */
 const ofSpans: Supply = { text: '', used: 0 };
 const ofUnsampled: Supply = { text: '', used: 0 };
 

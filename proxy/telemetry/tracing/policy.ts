@@ -31,7 +31,6 @@ export interface Policy {
   readonly service: Service;
   readonly destinations: readonly Destination[];
   readonly sampleRate: number;
-  /** One of `formatBits`. */
   readonly format: number;
   readonly trustIncoming: boolean;
   /** Milliseconds; infinite if no request is kept for being slow. */

@@ -92,9 +92,7 @@ function collectorOf({ tracingEndpoint, tracingProtocol, tracingHeaders, tracing
   };
 }
 
-/**
- * Parses the format of OTEL_EXPORTER_OTLP_HEADERS, which vendors give to their users. Values may be percent-encoded.
- */
+/** Parses the format of OTEL_EXPORTER_OTLP_HEADERS. Values may be percent-encoded. */
 export function pairsOf(text: string, flag: string): [name: string, value: string][] {
   const entries = text.split(',').filter((entry) => entry.trim() !== '');
   return entries.map((entry, index) => {

@@ -1,14 +1,54 @@
 // The export queues of a data thread, one for each collector. A queue is opened by its first span and closed when it has
 // been idle for a minute, so that changes of the configuration need no bookkeeping and lose no spans.
 
+import { createSocket } from 'node:dgram';
+import type { SpanCollector } from '#proxy/common/contract/units/tracing.ts';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
+import { type CollectorClient, collectorClient, postingClient } from '#proxy/telemetry/otlp/collector-client.ts';
+import { ExportError } from '#proxy/telemetry/otlp/export-error.ts';
 import { ExportQueue } from '#proxy/telemetry/otlp/export-queue.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { QueueShares } from '#proxy/common/process/queue-shares.ts';
 import type { Destination, Service } from './policy.ts';
-import { maxDatagramBytes, spanClient, spansPerDatagram } from './span-client.ts';
 import type { RequestSpans, SpanFacts } from './spans.ts';
+
+/** The default limit of Jaeger's agent. */
+const maxDatagramBytes = 65_000;
+/** With spans of typical size, several times this many fit into a datagram. */
+const spansPerDatagram = 16;
+
+function spanClient(collector: SpanCollector, outbound: Outbound): CollectorClient {
+  const { protocol } = collector;
+  if (protocol !== 'jaeger' && protocol !== 'jaeger-agent') {
+    return collectorClient({ ...collector, protocol }, 'traces', outbound);
+  }
+  const allowed = collector.outside === true ? outbound.within([]) : outbound;
+  return protocol === 'jaeger'
+    ? postingClient(collector, { usualPath: '/api/traces', type: 'application/x-thrift' }, allowed)
+    : agentClient(new URL(collector.url), allowed);
+}
+
+function agentClient({ hostname, port }: URL, outbound: Outbound): CollectorClient {
+  return {
+    async send(body) {
+      if (body.length > maxDatagramBytes) throw new ExportError('the spans do not fit into a UDP datagram', null);
+      const { address, family } = await new Promise<{ address: string; family: number }>((resolve, reject) => {
+        outbound.lookup(unbracketed(hostname), {}, (error, found, version = 4) => {
+          if (error === null && typeof found === 'string') resolve({ address: found, family: version });
+          else reject(error ?? new Error(`${hostname} has no address`));
+        });
+      });
+      const socket = createSocket(family === 6 ? 'udp6' : 'udp4');
+      await new Promise<void>((resolve, reject) => {
+        socket.on('error', reject).send(body, Number(port), address, (error) => (error ? reject(error) : resolve()));
+      }).finally(() => socket.close());
+      return 0;
+    },
+    close() {},
+  };
+}
 
 export interface ExportDeps {
   /** For collectors that are configured in objects. */
@@ -33,10 +73,7 @@ interface QueueUse extends Pick<OpenQueue, 'shares'> {
   readonly left: (spans: number) => void;
 }
 
-/**
- * The total for all collectors configured in objects. The proxy's collector has its own queue, which tenants'
- * collectors cannot fill.
- */
+/** For all collectors in objects together. The proxy's own collector has a queue that tenants cannot fill. */
 export const maxWaitingSpans = 65_536;
 const idleMs = 60_000;
 

@@ -35,7 +35,6 @@ export interface SpanFacts {
   readonly attributes: Attributes;
 }
 
-/** The first span is the request's. */
 export type RequestSpans = [SpanFacts, ...SpanFacts[]];
 
 const shortestFilterMs = 1;

@@ -33,10 +33,7 @@ export class Tracing {
     this.usual = this.proxy.tracesAll ? policyOf(noSettings, this.proxy) : null;
   }
 
-  /**
-   * Returns null, and leaves the headers unchanged, if the request is not traced. `match` is null if no owner has the
-   * host.
-   */
+  /** Null, with the headers unchanged, if the request is not traced. `match` is null for an unknown host. */
   begin(headers: HeaderList, match: Pick<RouteMatch, 'owner' | 'path'> | null): TracedRequest | null {
     const path = match?.path ?? null;
     const enabled = path?.tracing?.enabled;

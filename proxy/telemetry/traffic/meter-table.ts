@@ -14,7 +14,6 @@ export interface MeterTableDeps {
   readonly counted: (bytes: number, dropped: number) => void;
 }
 
-/** The meters of one unit. */
 interface Entry {
   own: Meter | null;
   parts: Map<string, Meter> | null;

@@ -138,9 +138,7 @@ export function updated({ status, reason, names, values }: StoredResponse, notMo
   return { status, reason, headers: new HeaderList([...kept.names, ...news.names], [...kept.values, ...news.values]) };
 }
 
-/**
- * Browsers request media with `Range: bytes=0-`. A 206 that has the whole body is stored as a 200 (RFC 9110 15.3.7.3).
- */
+/** Browsers request media with `Range: bytes=0-`. Such a 206 is stored as a 200 (RFC 9110 15.3.7.3). */
 export function completed(head: ResponseHead, length: number): ResponseHead {
   if (head.status !== 206 || head.headers.get('content-range') !== `bytes 0-${length - 1}/${length}`) return head;
   return { status: 200, reason: '', headers: filtered(head.headers, (name) => name !== 'content-range') };

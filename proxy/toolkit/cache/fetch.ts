@@ -5,11 +5,13 @@
 //          ├─ other response ────▶ pass it on ────────────────────────────┼─▶ finish: release the lease
 //          └─ error or 5xx ──────▶ stale-if-error, or pass it on ─────────┘
 
+import type { Transform } from 'node:stream';
+import { createBrotliDecompress, createGunzip, createZstdDecompress } from 'node:zlib';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { HeldBytes } from '#proxy/protocols/exchange/memory-budget.ts';
 import { admit, type Admitted, completed, type Refusal, updated } from './admission.ts';
-import { checkCoding } from './coding.ts';
 import { etagOf } from './fields.ts';
 import type { Flight } from './store/flights.ts';
 import { Forward, type Requester } from './forward.ts';
@@ -31,9 +33,7 @@ interface Occasion {
 /** How long a fetch may continue without a client. */
 const unattendedMs = 60_000;
 const unwanted = new ProxyError('ClientAbort', 'no client waits for the response');
-/**
- * The fraction of `maxWait` that other requests wait once the body has begun. The first client is already reading it.
- */
+/** The fraction of `maxWait` that other requests wait once the first client has begun to read the body. */
 const bodyShare = 1 / 20;
 /** RFC 5861 4. */
 const serverErrors: ReadonlySet<number> = new Set([500, 502, 503, 504]);
@@ -107,10 +107,7 @@ export class Fetch extends Forward {
     else this.giveUp(cause);
   }
 
-  /**
-   * The client's own conditions would produce a 304, which cannot fill the cache. They are applied to the response
-   * instead.
-   */
+  /** The client's conditions are applied to the response instead, because a 304 cannot fill the cache. */
   private headersToSend(): HeaderList {
     const { stale, hasLease, inBackground } = this.occasion;
     const headers = this.headers.clone();
@@ -258,4 +255,37 @@ export class Fetch extends Forward {
     if (this.hasLease) this.lookup.cache.store.flights.release(this.occasion.flight);
     this.hasLease = false;
   }
+}
+
+const decoders = new Map<string, (options: { chunkSize: number }) => Transform>([
+  ['gzip', createGunzip],
+  ['x-gzip', createGunzip],
+  ['br', createBrotliDecompress],
+  ['zstd', createZstdDecompress],
+]);
+
+/** Bounds the work for one response. A body that expands further is not stored. */
+const maxDecodedBytes = 128 * 1024 * 1024;
+const decoderBytes = 256 * 1024;
+
+/** Keeps a damaged response from being served for hours. Calls `done` at once if the coding is absent or unknown. */
+function checkCoding(coding: string | undefined, body: Buffer, done: (isValid: boolean) => void): void {
+  const decoder = decoders.get(coding?.toLowerCase() ?? '')?.({ chunkSize: 64 * 1024 });
+  if (decoder === undefined) return done(true);
+  const held = new HeldBytes(null);
+  held.add(body.length + decoderBytes);
+  let decoded = 0;
+  let isValid = false;
+  decoder
+    .on('data', (data: Buffer) => {
+      decoded += data.length;
+      if (decoded > maxDecodedBytes) decoder.destroy();
+    })
+    .on('end', () => (isValid = true))
+    .on('error', () => (isValid = false))
+    .on('close', () => {
+      held.release();
+      done(isValid);
+    })
+    .end(body);
 }

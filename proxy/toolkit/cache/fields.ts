@@ -32,10 +32,7 @@ const innerList = String.raw`\((?: *${bareItem}${parameters}(?=[ )]))* *\)`;
 const member = new RegExp(`(${key})(?:=(${bareItem}|${innerList}))?${parameters}(?:[ \\t]*,[ \\t]*(?!$)|$)`, 'gy');
 const inSeconds: ReadonlySet<string> = new Set(['max-age', 's-maxage', 'stale-while-revalidate', 'stale-if-error']);
 
-/**
- * CDN-Cache-Control, case-insensitive. Null if it is absent, empty or invalid, so that Cache-Control applies (RFC 9213
- * 2.2).
- */
+/** CDN-Cache-Control, in any case. Null if absent, empty or invalid; then Cache-Control applies (RFC 9213 2.2). */
 export function cdnDirectivesOf(headers: HeaderList): Directives | null {
   const field = headers.getAll('cdn-cache-control').join(',').toLowerCase();
   if (field === '') return null;

@@ -21,7 +21,6 @@ export interface CacheClient extends UpstreamCallbacks {
   respond(head: ResponseHead, body: Body | null): void;
 }
 
-/** The lookup that caused the request. */
 export interface Requester {
   readonly cache: PoolCache;
   readonly request: UpstreamRequest;

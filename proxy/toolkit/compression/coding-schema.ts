@@ -1,5 +1,3 @@
-// Spec fields for compression.
-
 import { z } from 'zod';
 
 const gzip = (description: string) => z.enum(['', 'gzip']).meta({ description }).optional();

@@ -52,5 +52,4 @@ export const proxyCompressionSchema = compressionSchema({
 
 export type CompressionSpec = z.infer<ReturnType<typeof compressionSchema>>;
 
-/** The events that a filter with `compression` counts. */
 export const compressionEvents = ['zstd', 'br', 'gzip', 'encoders_exhausted'] as const;

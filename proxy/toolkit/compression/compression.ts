@@ -43,9 +43,7 @@ export class Compression {
   private readonly assumed: string;
   private last: { readonly header: string; readonly accepted: readonly Coding[] } | null = null;
 
-  /**
-   * `assumed`: the encodings assumed for clients without Accept-Encoding. Tools that omit the header rarely decompress.
-   */
+  /** `assumed` applies to clients without Accept-Encoding, which rarely decompress. */
   constructor(spec: CompressionSpec, scope: FilterScope, assumed = '') {
     const { contentTypes, excludedContentTypes } = spec;
     this.spec = spec;

@@ -1,5 +1,3 @@
-// Which responses are worth compressing, by their Content-Type.
-
 /** Text and uncompressed binary formats. Most images, videos, web fonts and archives are compressed already. */
 export const compressibleTypes: readonly string[] = [
   'text/*',

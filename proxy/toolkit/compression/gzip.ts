@@ -15,7 +15,6 @@ export function compressRequest(request: PipelineRequest): void {
   if (transformRequest(request, () => createGzip({ level }))) headers.set('Content-Encoding', 'gzip');
 }
 
-/** `request` is the request that the response belongs to. */
 export function compressResponse(response: PipelineResponse, request: PipelineRequest | null): void {
   const { headers } = response;
   if (!mayCompress(headers)) return;

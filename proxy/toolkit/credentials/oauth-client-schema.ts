@@ -1,5 +1,3 @@
-// The field that controls how a filter sends its client secret to an authorization server.
-
 import { z } from 'zod';
 
 export const clientAuthMethod = z.enum(['client_secret_basic', 'client_secret_post']).meta({

@@ -1,5 +1,3 @@
-// Applies the header changes of a spec.
-
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { headerBytes } from '#proxy/common/primitives/paths/request-path.ts';
 import type { HeaderEditSpec } from './header-edit-schema.ts';

@@ -13,7 +13,6 @@ export function headerName(description: string) {
   });
 }
 
-/** Header values by name. */
 export function headerMap(description: string) {
   const value = text('Header value.', 8192).refine((entry) => !controlCharacter.test(entry), {
     error: 'a text without line breaks or other control characters',

@@ -18,10 +18,7 @@ export function matchPath<T>(ctx: RequestContext, request: PipelineRequest, deci
   return decide(decodedPathOf(request.target), request);
 }
 
-/**
- * If the result of `decide` depends on how the path is interpreted, rewrites the path so that it does not. Throws
- * PathError.
- */
+/** If `decide` depends on how the path is interpreted, rewrites the path so that it does not. Throws PathError. */
 export function settlePath(ctx: RequestContext, request: PipelineRequest, decide: Decide<unknown>): void {
   const { target } = request;
   if (ctx.matchesAsSent || plainPathOf(target) !== null) return;

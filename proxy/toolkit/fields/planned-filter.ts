@@ -13,5 +13,5 @@ interface Planned<S extends z.ZodObject> {
 }
 
 export function plannedFilter<S extends z.ZodObject>(planned: Planned<S>): FilterSchema<S> {
-  return defineFilterSchema({ ...planned, status: 'planned', untrusted: 'yes', since: '', inactive: [] });
+  return defineFilterSchema({ ...planned, status: 'planned', untrusted: 'yes', since: '' });
 }

@@ -1,5 +1,3 @@
-// The response of filters that redirect.
-
 import { STATUS_CODES } from 'node:http';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';

@@ -1,5 +1,3 @@
-// Spec fields for parts of URLs and redirects.
-
 import { integer, text } from '#proxy/common/primitives/schema/fields.ts';
 import { compile } from '#proxy/common/primitives/text/regexp.ts';
 

@@ -1,5 +1,3 @@
-// URLs of servers that filters call directly.
-
 import { requiredText } from '#proxy/common/primitives/schema/fields.ts';
 
 export function serverUrl(description: string) {

@@ -22,7 +22,6 @@ interface Topic extends TopicState {
   staleAt: number;
   /** The earliest time of the next lookup. Infinity during a lookup. */
   lookupAt: number;
-  /** Lookups in close succession. */
   lookups: number;
 }
 
@@ -38,10 +37,7 @@ const metadataMs = 60_000;
 const maxRequestBytes = 768 * 1024;
 const maxRequestsPerBroker = 5;
 const maxLookups = 16;
-/**
- * Maximum bytes that are queued or in flight. Bytes of stalled partitions do not count against other partitions, up to
- * the same amount again.
- */
+/** Queued or in flight. Stalled partitions may hold the same amount again without affecting the others. */
 export const maxHeldBytes = 16 * 1024 * 1024;
 /** Memory overhead of a message in addition to its content. */
 const messageSize = 256;
@@ -52,7 +48,6 @@ export class Batches {
   private readonly topics = new Map<string, Topic>();
   /** Partitions with messages, least recently served first. */
   private readonly busy = new Set<Partition<Topic>>();
-  /** Requests in progress, by broker. */
   private readonly requests = new Map<string, number>();
   private lookups = 0;
   private held = 0;

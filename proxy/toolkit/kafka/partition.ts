@@ -60,7 +60,6 @@ export class Partition<Topic extends TopicState = TopicState> {
   private fault = '';
   /** Shrinks while an invalid message is being isolated. */
   private maxCount = Infinity;
-  /** The producer ID of the last stored batch. */
   private producer: ProducerId | null = null;
   private nextSequence = 0;
 

@@ -62,7 +62,6 @@ export function checkKafka(tls: KafkaSpec['tls'], fixedTopic = ''): [path: strin
   ];
 }
 
-/** `what` is `topic` or `key`. */
 export function kafkaChoice(what: string) {
   return z
     .strictObject({

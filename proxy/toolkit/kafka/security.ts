@@ -1,5 +1,3 @@
-// TLS and SASL options for connections to brokers.
-
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { KafkaSpec } from './schema.ts';

@@ -1,5 +1,3 @@
-// Names that Kafka allows for topics.
-
 export function isTopic(name: string): boolean {
   return /^[\w.-]{1,249}$/.test(name) && name !== '.' && name !== '..';
 }

@@ -1,7 +1,6 @@
 // The servers that a forward proxy may connect to: `api.test`, `*.api.test:8443`, `10.0.0.0/8`, `[::1]:80`.
 
 import { isIP } from 'node:net';
-import { type Address, unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import { compileGlob } from '#proxy/toolkit/fields/glob.ts';
 
@@ -33,10 +32,4 @@ function networkOf(entry: string): CidrSet | null {
   } catch {
     return null; // It may be a name.
   }
-}
-
-/** `usual` is the default port, used if the authority has none. */
-export function serverOf(authority: string, usual: number): Address {
-  const [, host = '', port = ''] = /^(.*?)(?::(\d*))?$/.exec(authority.toLowerCase()) ?? [];
-  return { host: unbracketed(host), port: port === '' ? usual : Number(port) };
 }

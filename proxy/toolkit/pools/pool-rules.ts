@@ -6,7 +6,6 @@ import type { Pool, RequestMatcher } from './pool-schema.ts';
 
 export type PoolFinding = [path: string, message: string, code: 'InvalidPool'];
 
-/** Validates one pool at `path`. */
 export function checkPool(pool: Pool, path: string): PoolFinding[] {
   const found: PoolFinding[] = [];
   const add = (at: string, message: string): void => {

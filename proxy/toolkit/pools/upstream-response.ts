@@ -1,9 +1,8 @@
 // Merges an upstream's response with the one already in the namespace. Easegress accumulates the headers of earlier
 // attempts. Here each response starts from the headers that existed before the first attempt.
 
-import type { Body } from '#proxy/protocols/exchange/exchange.ts';
+import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
-import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { PipelineResponse } from '#proxy/pipeline/filter.ts';
 
 /** A response from a server, which remembers the headers it started from. */

@@ -11,7 +11,6 @@ import type { ValueSource } from '#proxy/common/primitives/schema/sourced-text.t
 import { lineOfEntry, parseYaml } from '#proxy/toolkit/template/formats/yaml.ts';
 import { Fault } from '#proxy/toolkit/template/errors.ts';
 
-/** Name of the ConfigMap or Secret. */
 const customDataName = 'custom-data';
 
 /** `tenants/eu-` selects the entries of kind `tenants` whose names begin with `eu-`. */

@@ -53,10 +53,7 @@ export class Replica {
     return this.fresh.size;
   }
 
-  /**
-   * Applies the values in the filter's spec to keys that have no value, and to keys whose declared value has changed
-   * since the last call.
-   */
+  /** Applies the spec's values to keys without a value, and to keys whose declared value has changed. */
   declare(values: Readonly<Record<string, string>>): void {
     const former = this.declared;
     this.declared = values;
@@ -143,9 +140,7 @@ export class Replica {
     return { store: this.store, era: this.era, turn: 0, key, stamp: '', base: '', parts: [] };
   }
 
-  /**
-   * Merges a key's record with the threads' latest change and with `heard`, and publishes the result to the threads.
-   */
+  /** Merges a key's record with the threads' latest change and `heard`, and publishes it to the threads. */
   private settle(key: string, heard: DataRecord | null): void {
     const known = this.records.get(key);
     let own = known;

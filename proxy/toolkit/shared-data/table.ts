@@ -112,10 +112,7 @@ export class DataTable {
     });
   }
 
-  /**
-   * For the main thread: passes the value and its change to `next` and stores the result, all in one step. Returns
-   * false if there is no room for the new value.
-   */
+  /** For the main thread: atomically stores what `next` makes of the value and its change. False without room. */
   settle(key: string, next: (value: string, change: Change) => string): boolean {
     return this.locked(() => {
       const found = this.find(key);

@@ -1,6 +1,5 @@
 // Errors of templates: mistakes in the template, and data that it cannot handle.
 
-/** An error with its position in the template. */
 export class TemplateError extends Error {
   /** One-based. */
   readonly line: number;

@@ -8,7 +8,6 @@ import type { Inserted } from './formats/yaml-places.ts';
 import type { Command, NumberConstant, Operand, Pipeline } from './tree.ts';
 import { type Param, fieldOf, isTrue, methodOf, noField, toParam, typeNames, wrongCount } from './values.ts';
 
-/** One run of a template. */
 export interface Run {
   dot: unknown;
   /** Slot 0 is `$`. */

@@ -56,6 +56,5 @@ export interface Tree {
   readonly source: string;
   readonly root: readonly Node[];
   readonly defined: ReadonlyMap<string, readonly Node[]>;
-  /** Maximum number of variables. */
   readonly slots: number;
 }

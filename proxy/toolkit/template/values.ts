@@ -42,7 +42,6 @@ export class JsonNumber {
 
 export type Dict = Record<string, unknown>;
 
-/** A map with typed values. */
 export class GoMap {
   /** `map[string]string`. */
   readonly type: string;

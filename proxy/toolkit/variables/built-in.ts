@@ -13,7 +13,6 @@ const args: Getter = ({ request }) => rawQueryOf(request.target).slice(1);
 const protocol: Getter = ({ request: { version = '1.1' } }) => `HTTP/${version === '2' ? '2.0' : version}`;
 const host: Getter = ({ authority }) => authority.replace(/\.?(:\d*)?$/, '').toLowerCase();
 
-/** Each getter with all of its names. */
 const fixed: readonly (readonly [names: string, get: Getter])[] = [
   ['uri document_uri', ({ path }) => path],
   ['request_uri', ({ target }) => target],

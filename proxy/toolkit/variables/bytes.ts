@@ -12,7 +12,6 @@ export function unescapeBytes(text: string): string {
 
 /** For a decoded path, which can then neither start a query nor be decoded twice. */
 export const forPath = escaping(/[^\w!$&'()*+,./:;=@[\]~-]/);
-/** For decoded text in a query. */
 export const forQuery = escaping(/[^\w!$'()*,./:=@[\]~-]/);
 /** For text that is already part of a URL. */
 export const forUrl = escaping(/[^!-~]/);
@@ -26,7 +25,6 @@ export function forMarkup(bytes: string): string {
   return bytes.replaceAll(/[&<>"']/g, (byte) => `&#${byte.charCodeAt(0)};`);
 }
 
-/** For the inside of a JSON string. */
 export function forJson(bytes: string): string {
   return JSON.stringify(bytes).slice(1, -1);
 }

@@ -139,7 +139,6 @@ export class Reader {
     return items;
   }
 
-  /** The limits of a memory or a table. */
   limits(): Limits {
     const flags = this.byte();
     if (flags > 1)

@@ -13,7 +13,6 @@ import { type Outline, outlineOf } from './outline.ts';
 
 export { ModuleError } from './binary.ts';
 
-/** Name under which the counter is exported. */
 export const fuelName = 'fuel left';
 /** An exported table. The host puts a function there that returns more fuel, or throws. */
 export const refuelName = 'more fuel';
@@ -44,10 +43,7 @@ export function withFuel(module: Uint8Array, initial: number): Uint8Array<ArrayB
   return sections.bytes();
 }
 
-/**
- * Also limits memory and tables. The module must be valid, so that it cannot refer to what is added here, and may only import
- * functions. Throws ModuleError.
- */
+/** Also limits memory and tables. The module must be valid and import only functions. Throws ModuleError. */
 export function withLimits(module: Uint8Array, maxPages: number): Uint8Array<ArrayBuffer> {
   const sections = new Sections(module);
   const outline = outlineOf(sections);

@@ -2,6 +2,7 @@
 // fuel, and in host functions. The limit counts the thread's CPU time, so a busy machine does not fail well-behaved
 // calls. Most calls end before a clock is read.
 
+import { threadCpuMs } from '#proxy/common/process/clock.ts';
 import { engine } from './engine.ts';
 
 export class TimeLimitError extends Error {}
@@ -39,7 +40,7 @@ export class TimeLimit {
 
   /** The approximate CPU time since start(). One long instruction may run before measurement begins. */
   get usedMs(): number {
-    if (this.startCpuMs !== -1) return cpuMs() - this.startCpuMs + unmeasuredMs;
+    if (this.startCpuMs !== -1) return threadCpuMs() - this.startCpuMs + unmeasuredMs;
     return this.startedAt === -1 ? 0 : Math.min(performance.now() - this.startedAt, this.limitMs);
   }
 
@@ -49,14 +50,9 @@ export class TimeLimit {
     if (this.startedAt === -1) this.startedAt = now;
     const elapsed = now - this.startedAt;
     if (elapsed < unmeasuredMs) return;
-    if (this.startCpuMs === -1) this.startCpuMs = cpuMs();
+    if (this.startCpuMs === -1) this.startCpuMs = threadCpuMs();
     if (elapsed >= this.limitMs && this.usedMs >= this.limitMs) {
       throw new TimeLimitError(`it has not finished within ${this.limitMs} ms`);
     }
   }
-}
-
-function cpuMs(): number {
-  const { user, system } = process.threadCpuUsage();
-  return (user + system) / 1000;
 }

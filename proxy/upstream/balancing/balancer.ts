@@ -3,7 +3,6 @@
 
 import type { RelayedClient, UpstreamRequest } from '../upstream.ts';
 
-/** The view of a target that a balancer gets. */
 export interface BalancerTarget {
   /** -1 = not set. */
   readonly weight: number;
@@ -100,7 +99,6 @@ function createWeightedRandom<T extends BalancerTarget>(targets: readonly T[], o
   };
 }
 
-/** Index of the first bound that is greater than `point`. */
 function firstAbove(bounds: readonly number[], point: number): number {
   let low = 0;
   let high = bounds.length - 1;

@@ -130,9 +130,7 @@ export class Selector implements Balancer<Target> {
     if (kind !== undefined) this.count(endpoint, kind, code === 'UpstreamTimeout');
   }
 
-  /**
-   * Also applies ejections from other threads. Returns false if the endpoint is already ejected, or the pool needs it.
-   */
+  /** Also for ejections by other threads. False if the endpoint is already ejected, or the pool needs it. */
   eject(ejection: Ejection): boolean {
     const { endpoint } = ejection;
     const { content, awaited } = this.members;

@@ -29,7 +29,6 @@ interface Servers<T> {
 /** Maps the values of a cookie to servers. */
 interface Assignment<T> {
   find(value: string, request: UpstreamRequest, passed?: ReadonlySet<T>): T | null;
-  /** The value that the cookie should have after `target` has responded. */
   next(value: string, request: UpstreamRequest, target: T): string;
 }
 

@@ -72,10 +72,7 @@ export class Target implements Destination, BalancerTarget {
     return Object.assign(copy, this, { pools, upgrades: pools[0]?.upgrades === true, avoidUntil: null });
   }
 
-  /**
-   * The pool index for an attempt, or -1 if none is left. `tried` is a bit set of the pools that have already failed in
-   * this call.
-   */
+  /** The pool index for an attempt, or -1. `tried` is a bit set of the pools that have failed in this call. */
   next(tried: number, now: number): number {
     const { pools } = this;
     if (pools.length === 1) return tried === 0 ? 0 : -1;

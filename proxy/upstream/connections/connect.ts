@@ -5,9 +5,10 @@
 import { constants } from 'node:crypto';
 import { connect as connectTcp, type OnReadOpts, type Socket } from 'node:net';
 import {
-  type ConnectionOptions,
   connect as connectTls,
+  type ConnectionOptions,
   createSecureContext,
+  type PeerCertificate,
   type SecureContext,
   TLSSocket,
 } from 'node:tls';
@@ -15,7 +16,6 @@ import type { UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/u
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { authorityFault, readKeyPair } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { tieTransport } from '#proxy/protocols/http/socket-events.ts';
-import { expectAltNames, type IdentityCheck } from './alt-names.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import type { Deadline, DeadlineQueue } from '../resilience/deadlines.ts';
 
@@ -39,9 +39,7 @@ export class TlsTarget {
   readonly verify: boolean;
   /** Replaces the check of `servername`. */
   readonly checkIdentity: IdentityCheck | null;
-  /**
-   * Saved only after the certificate was verified, because Node does not check the name again on resumption.
-   */
+  /** Saved only after verification, because Node does not check the name again on resumption. */
   session: Buffer | null = null;
   readonly keep = (session: Buffer): void => {
     this.session = session;
@@ -286,4 +284,39 @@ function openTls(target: ConnectTarget, tls: TlsTarget, onread: OnReadOpts | nul
   socket.setNoDelay(true);
   socket.setKeepAlive(true, tcpKeepAliveMs);
   return socket;
+}
+
+// Identifies a server by the subject alternative names of its certificate, whatever name was sent as SNI. Node calls the
+// check after it has verified the chain. The common name never counts (RFC 9525 2).
+type IdentityCheck = (host: string, certificate: Pick<PeerCertificate, 'subjectaltname'>) => Error | undefined;
+
+/** One of the names must match. A name with a colon is a URI, and is compared exactly. */
+function expectAltNames(names: readonly string[]): IdentityCheck {
+  const uris = new Set(names.filter((name) => name.includes(':')));
+  const hosts = names.filter((name) => !name.includes(':')).map((name) => name.toLowerCase());
+  return (_, { subjectaltname = '' }) => {
+    // Node writes a value with a comma as a JSON string and escapes the comma, so a value cannot pose as two entries.
+    for (const entry of subjectaltname.split(', ')) {
+      if (entry.startsWith('URI:') && uris.has(valueOf(entry))) return undefined;
+      if (entry.startsWith('DNS:') && hosts.some((host) => sameHost(host, valueOf(entry).toLowerCase())))
+        return undefined;
+    }
+    const error = new Error('the certificate has none of the expected subject alternative names');
+    return Object.assign(error, { code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
+  };
+}
+
+function valueOf(entry: string): string {
+  const text = entry.slice(entry.indexOf(':') + 1);
+  return text.startsWith('"') ? String(JSON.parse(text)) : text;
+}
+
+function sameHost(expected: string, presented: string): boolean {
+  return expected === presented || covers(presented, expected) || covers(expected, presented);
+}
+
+/** A wildcard matches exactly one label, and never directly below a top-level domain. */
+function covers(pattern: string, host: string): boolean {
+  const dot = host.indexOf('.');
+  return pattern.startsWith('*.') && pattern.includes('.', 2) && dot > 0 && host.slice(dot) === pattern.slice(1);
 }

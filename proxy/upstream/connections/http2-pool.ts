@@ -137,7 +137,6 @@ export class Http2Pool implements Pool {
   }
 }
 
-/** A connection's entry in its pool. */
 class PooledHttp2 implements Http2ClientOwner, IdleEntry {
   due = 0;
   previous: Deadline | null = null;

@@ -27,7 +27,6 @@ export interface IdleBounds {
 /** Called with +1 when a connection becomes idle and with -1 when it stops being idle. */
 export type IdleCount = (change: 1 | -1) => void;
 
-/** Idle connections of one data thread. */
 export class IdleConnections {
   total = 0;
   private readonly counted: IdleCount;

@@ -44,9 +44,7 @@ export class Logins {
     return null;
   }
 
-  /**
-   * Gives the client private connections to one address of `target`. Without a client, they serve only this request.
-   */
+  /** Gives the client private connections to one address. Without a client, they serve only this request. */
   begin(request: UpstreamRequest, client: ClientLink | null, { target, now }: { target: Target; now: number }): Target {
     const shared = target.pools[target.next(0, now)] as Pool;
     const own = shared.apart();

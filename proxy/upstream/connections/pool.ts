@@ -153,7 +153,6 @@ export class EndpointPool implements Pool {
     budget.add(pooled);
   }
 
-  /** Closes an idle connection. */
   discard(pooled: PooledConnection): void {
     this.idle.splice(this.idle.lastIndexOf(pooled), 1);
     this.leaveIdle(pooled);
@@ -180,7 +179,6 @@ export function endpointOf({ address, port }: Pick<ConnectTarget, 'address' | 'p
   return joinHostPort(address, port);
 }
 
-/** A connection's entry in its pool. */
 class PooledConnection implements ConnectionOwner, IdleEntry {
   due = 0;
   previous: Deadline | null = null;

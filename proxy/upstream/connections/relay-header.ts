@@ -34,10 +34,7 @@ function block({ address, port, localAddress, localPort }: RelayedClient): Buffe
   return Buffer.concat([signature, head, addressBytes(address, size), addressBytes(localAddress, size), ports]);
 }
 
-/**
- * Both addresses must be in one family. An IPv4 address paired with an IPv6 address is mapped to IPv6 (RFC 4291
- * 2.5.5.2).
- */
+/** Both addresses must be in one family, so IPv4 is mapped to IPv6 if they differ (RFC 4291 2.5.5.2). */
 function sizeFor(a: string, b: string): 4 | 16 {
   return ipVersion(a) === 4 && ipVersion(b) === 4 ? 4 : 16;
 }

@@ -64,7 +64,6 @@ export class RelayedPool implements Pool {
     return idle;
   }
 
-  /** Number of clients tracked. */
   get size(): number {
     return this.clients.size;
   }

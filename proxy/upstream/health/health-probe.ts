@@ -20,7 +20,6 @@ interface Response extends ResponseHead {
 
 interface ProbeOptions {
   readonly timeout: number;
-  /** Path of the server URL. */
   readonly path: string;
   readonly clock: Clock;
   readonly signal: AbortSignal;

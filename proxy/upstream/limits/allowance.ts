@@ -27,10 +27,7 @@ export interface Situation {
   readonly proxies: number;
   /** No result has arrived for a while. */
   readonly stale: boolean;
-  /**
-   * Take everything that no other proxy demands, because most clients talk to one proxy. Otherwise it is divided
-   * equally.
-   */
+  /** Takes all that no other proxy demands, since most clients use one proxy. Otherwise shares are equal. */
   readonly optimistic: boolean;
   /** In [0, 1), constant during a period. */
   readonly dither: number;

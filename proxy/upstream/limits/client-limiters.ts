@@ -1,5 +1,3 @@
-// A separate rate limit for each client.
-
 import { type ClientMemory, ClientTable } from './client-table.ts';
 import type { Counters, Meter, Quota } from './meter.ts';
 
@@ -7,7 +5,6 @@ export class ClientLimiters implements Counters {
   private readonly meter: Meter;
   private readonly clients: ClientTable;
 
-  /** `owner` names the limit. */
   constructor(meter: Meter, owner: string, memory: ClientMemory) {
     this.meter = meter;
     this.clients = new ClientTable(meter, owner, memory);

@@ -63,7 +63,6 @@ export class ClientTable implements Slot {
   private free = -1;
   private count = 0;
 
-  /** `owner` names the limit. */
   constructor(lifetime: Lifetime, owner: string, memory: ClientMemory) {
     this.table = memory.table;
     this.crowd = memory.crowd;
@@ -99,10 +98,7 @@ export class ClientTable implements Slot {
     return headWords + set * slots * slotWords;
   }
 
-  /**
-   * First word of the client's slot, which may be newly allocated; -1 if there is none. It may be in either set: new
-   * clients go into the emptier set, so that sets fill evenly.
-   */
+  /** First word of the client's slot, or -1. A new client goes into the emptier of its two sets. */
   private slotOf(tag: number, one: number, other: number, now: number): number {
     for (let look = 0; look < maxSpins; look++) {
       const inOne = this.look(tag, one, now);

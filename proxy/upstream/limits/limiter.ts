@@ -27,10 +27,7 @@ export interface LimiterPolicy {
 }
 
 const low30 = 2 ** 30;
-/**
- * Cycles by which another thread's clock reading may be ahead of ours. A larger difference means that the words are
- * stale.
- */
+/** Cycles by which another thread's clock may be ahead of ours. Beyond that, the words are stale. */
 const maxLead = 1024;
 
 /** The arithmetic of one policy. The two words that count permits may be anywhere in shared memory. */
@@ -106,10 +103,7 @@ export class Permissions implements Meter {
     return Math.max(0, Math.floor((now - this.createdAt) / this.period));
   }
 
-  /**
-   * Never earlier than a cycle that another thread has already seen, because clocks are read a moment before they are
-   * used.
-   */
+  /** Never earlier than a cycle that another thread has seen, since clocks are read before they are used. */
   private cycleAt(state: Int32Array, at: number, now: number): number {
     const own = this.ownCycle(now);
     const behind = (own - Atomics.load(state, at + 1)) | 0;
@@ -124,7 +118,6 @@ export class Permissions implements Meter {
   }
 }
 
-/** One limiter for all requests. */
 export class Limiter implements Counters {
   private readonly meter: Meter;
   private readonly state: Int32Array;

@@ -1,5 +1,3 @@
-// Types that all rate-limiting algorithms share.
-
 /** Returned by take() instead of a wait time. */
 export const refused = -1;
 

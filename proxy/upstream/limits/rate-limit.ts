@@ -12,7 +12,6 @@ import { Limiter, type LimiterPolicy, limiterSlots, Permissions } from './limite
 import { type Counters, type Quota, refused } from './meter.ts';
 
 export interface LimitSettings extends LimiterPolicy {
-  /** Name of the policy. */
   readonly name: string;
   readonly burst?: number | undefined;
   readonly fleet?: boolean | undefined;
@@ -27,10 +26,7 @@ export interface LimitDeps extends Timers {
   count(event: 'crowded'): void;
 }
 
-/**
- * These follow the words of the limiter. Each kind of rejection has a count and the time of the latest rejection, in
- * seconds.
- */
+/** These follow the limiter's words. Each kind of rejection has a count and its latest time, in seconds. */
 const word = { overRate: limiterSlots, overConcurrency: limiterSlots + 2, inFlight: limiterSlots + 4 } as const;
 const slots = word.inFlight + 1;
 /** How long after a rejection a limit is shown as exceeded. */

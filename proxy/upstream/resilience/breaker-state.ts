@@ -1,5 +1,3 @@
-// Describes a circuit breaker for `easegress status` and `explain`.
-
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import type { CircuitBreaker } from './circuit-breaker.ts';
 

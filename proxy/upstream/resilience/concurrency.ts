@@ -2,7 +2,6 @@
 // can release those of a thread that crashed.
 
 const word = { active: 0, refused: 1, threads: 2 } as const;
-/** The highest value of `--threads`. */
 const maxThreads = 256;
 
 export class Concurrency {

@@ -6,7 +6,7 @@ import type { LiveChange, UnitChange } from '#proxy/common/contract/messages.ts'
 import { operatorName } from '#proxy/common/contract/messages.ts';
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import type { UnitSink } from '#proxy/runtime/sources/source.ts';
-import { streamSource } from '#proxy/runtime/sources/stream.ts';
+import { StreamSource } from '#proxy/runtime/sources/stream.ts';
 import { pushAudience, release } from '#test/support/kubernetes/cluster-fleet.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 import { Gateway, type Bench } from './gateway.ts';
@@ -26,7 +26,7 @@ export async function fanOut(bench: Bench): Promise<Outcome> {
     const account = `${release}-proxy`;
     await cluster.tokens.pod(pod, account);
     const token = await cluster.tokens.token({ account, pod, audience: pushAudience });
-    const source = streamSource({
+    const source = new StreamSource({
       addresses: [`${cluster.addresses[0] ?? ''}:${cluster.ports[0] ?? 0}`],
       serverName: operatorName,
       readCa: () => readFile(cluster.caFile, 'utf8'),

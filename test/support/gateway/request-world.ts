@@ -6,7 +6,7 @@ import type { OwnerContent, PathContent, RuleContent } from '#proxy/common/contr
 import type { Body, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
-import { type PipelineInstance, buildPipeline } from '#proxy/pipeline/pipeline.ts';
+import { type PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { RequestCount, wordsFor } from '#proxy/listeners/stats.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import { HostTable } from '#proxy/router/hosts/host-table.ts';
@@ -19,11 +19,12 @@ import type { ListenerRuntime, PortState } from '#proxy/runtime/request/listener
 import { createRequestHandler } from '#proxy/runtime/request/request.ts';
 import { ownerContent } from '../fixtures/units.ts';
 import {
+  buildPipeline,
   type PipelineText,
-  type Script,
-  TestDeps,
   pipelineText,
+  type Script,
   scriptedFilter,
+  TestDeps,
   testPeer,
 } from '../harness/pipeline-deps.ts';
 import { ScriptedExchange } from '../harness/scripted-exchange.ts';

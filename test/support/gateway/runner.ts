@@ -1,12 +1,12 @@
 // A runner in the test's process, with real workers and a real port. The test takes the place of operator and proxy.
 
 import { functionUnitName, revisionHeader, type FunctionContent } from '#proxy/common/contract/units/function-unit.ts';
-import { unitHash } from '#proxy/common/contract/units/hash.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import { startRunner, type Runner } from '#proxy/features/functions/main.ts';
 import { readRunnerSettings } from '#proxy/features/functions/settings.ts';
 import type { UnitSink } from '#proxy/runtime/sources/source.ts';
+import { unitHash } from '../fixtures/units.ts';
 
 export const usualScale: FunctionContent['scale'] = {
   min: 0,

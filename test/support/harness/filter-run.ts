@@ -3,9 +3,9 @@
 import type { z } from 'zod';
 import { type FilterDefinition } from '#proxy/pipeline/filter.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
-import { type PipelineInstance, buildPipeline, preparePipeline } from '#proxy/pipeline/pipeline.ts';
+import { type PipelineInstance, preparePipeline } from '#proxy/pipeline/pipeline.ts';
 import type { Context, FlowEnd } from '#proxy/pipeline/context.ts';
-import { TestDeps, pipelineText, testContext, testRequest } from './pipeline-deps.ts';
+import { buildPipeline, pipelineText, testContext, TestDeps, testRequest } from './pipeline-deps.ts';
 
 export interface FilterRun {
   readonly ctx: Context;

@@ -15,7 +15,7 @@ import {
   type RequestContext,
   defineFilter,
 } from '#proxy/pipeline/filter.ts';
-import { type PipelineDeps, buildPipeline } from '#proxy/pipeline/pipeline.ts';
+import { type PipelineDeps, type PipelineInstance, preparePipeline } from '#proxy/pipeline/pipeline.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { TableRequest } from '#proxy/common/contract/reports/shared-data.ts';
 import { DataStores } from '#proxy/toolkit/shared-data/stores.ts';
@@ -38,7 +38,6 @@ export function scriptedFilter(scripts: Readonly<Record<string, Script>>, life: 
       status: 'stable',
       untrusted: 'yes',
       since: '0.1.0',
-      inactive: [],
     }),
     create(spec, { name }): FilterInstance {
       const label = spec.version === undefined ? name : `${name}@${spec.version}`;
@@ -184,4 +183,11 @@ export function startFlow(
 /** `a(result)` per node that ran. */
 export function nodesOf(ctx: Context): string[] {
   return ctx.traces.flatMap(({ steps }) => steps.map(({ node, result }) => `${node}(${result})`));
+}
+
+/** Like `preparePipeline`, for filters that are created synchronously. */
+export function buildPipeline(unit: Unit<'pipeline'>, deps: PipelineDeps): PipelineInstance {
+  const built = preparePipeline(unit, deps);
+  if (built instanceof Promise) throw new Error(`${unit.name} has a filter that must be prepared asynchronously`);
+  return built;
 }

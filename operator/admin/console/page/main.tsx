@@ -1,5 +1,3 @@
-// The entry point of the console's page.
-
 import { render } from 'preact';
 import { App } from './app.tsx';
 

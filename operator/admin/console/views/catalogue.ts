@@ -80,7 +80,6 @@ export class Catalogue {
     return this.byObject.get(keyOf(object)) ?? [];
   }
 
-  /** The units that refer to this one. */
   usersOf(unit: string): readonly AnyUnit[] {
     return this.referrers.get(unit) ?? [];
   }

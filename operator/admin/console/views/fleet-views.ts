@@ -119,10 +119,7 @@ export function listCertificates(context: ViewContext, query: z.infer<typeof lis
   });
 }
 
-/**
- * Every client can see a certificate, so permission to read an object that serves it is enough. Few users may read its
- * Secret.
- */
+/** Certificates are public, so permission to read an object that serves one is enough, without its Secret. */
 function certificatesOf({ catalogue, rights }: ViewContext): { unit: Unit<'certificate'>; objects: ObjectRef[] }[] {
   return catalogue.all('certificate').flatMap((unit) => {
     const all = [unit, ...catalogue.usersOf(unit.name)].flatMap(({ origins }) => origins);

@@ -87,10 +87,7 @@ function routesAround(context: ViewContext, routes: readonly Route[], focus: str
   );
 }
 
-/**
- * Selects failing or slow routes first, then busy routes. The result keeps the order of `routes`, so that the layout
- * stays stable.
- */
+/** Selects failing or slow routes, then busy ones. Keeps their order, so that the layout stays stable. */
 async function selectRoutes(
   context: ViewContext,
   routes: readonly Route[],

@@ -3,11 +3,14 @@
 
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
+import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
+import { threadCpuMs } from '#proxy/common/process/clock.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import { TimeShares } from '#proxy/common/process/time-shares.ts';
-import type { ConsoleReads } from '../api.ts';
-import { Catalogue } from './catalogue.ts';
+import type { ConsoleReads, Listing, Trouble } from '../api.ts';
+import { Catalogue, maySee, objectOf } from './catalogue.ts';
 import { explainBody, explainRequest } from './explain-view.ts';
+import { stateText } from './state-text.ts';
 import { statsQuery, showStats } from './stats-views.ts';
 import { listCertificates, listProxies, showOverview } from './fleet-views.ts';
 import { graphQuery, showGraph } from './graph-view.ts';
@@ -19,7 +22,6 @@ import { failuresQuery, listFailures, listSample, sampleQuery } from './request-
 import type { Answer } from '../server.ts';
 import { listBrokers, listMesh } from './service-views.ts';
 import type { ConsoleSource } from '../source.ts';
-import { listTroubles } from './trouble-view.ts';
 import { TaskQueue } from '../task-queue.ts';
 import type { ViewContext } from './view-context.ts';
 
@@ -141,7 +143,16 @@ function view<Input, Response>(
   };
 }
 
-function threadCpuMs(): number {
-  const { user, system } = process.threadCpuUsage();
-  return (user + system) / 1000;
+const maxShown = 5;
+
+// Live states that refuse or divert requests. The graph cannot show all of them: an ejected server gets no requests, so it
+// has no failures.
+async function listTroubles({ catalogue, control, now, rights }: ViewContext): Promise<Listing<Trouble>> {
+  const page = await askStates(control.askFleet);
+  const rows = page.states.flatMap((state) => {
+    const unit = catalogue.unit(state.unit);
+    if (!state.degraded || unit === undefined || !maySee(rights, unit)) return [];
+    return { text: stateText({ rights, now }, state, page.proxies), object: objectOf(unit) };
+  });
+  return { total: rows.length, rows: rows.slice(0, maxShown) };
 }

@@ -25,10 +25,7 @@ export function withCompiledPolicies(inner: ObjectSource, hold: Hold): ObjectSou
   return new CompilingSource(inner, hold);
 }
 
-/**
- * The one-shot variant, for commands. For objects from a cluster, it is not an error if `opa` cannot run on this
- * machine.
- */
+/** The one-shot variant, for commands. For a cluster's objects, it is no error if `opa` cannot run here. */
 export async function compilePolicies(objects: readonly RawObject[], ofCluster: boolean): Promise<ObjectEvent[]> {
   const index = new PolicyIndex();
   index.apply(objects.map((object) => ({ type: 'upsert', object })));
@@ -41,7 +38,6 @@ export async function compilePolicies(objects: readonly RawObject[], ofCluster: 
 }
 
 interface Job extends Pick<PolicyUse, 'key' | 'base64'> {
-  /** The number of finished attempts. */
   attempts: number;
   retryTimer?: NodeJS.Timeout;
 }

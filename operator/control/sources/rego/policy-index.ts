@@ -8,7 +8,6 @@ import { compiledRegoKey, isCompiledPolicy } from '#operator/resources/pipeline/
 import type { ObjectEvent } from '../object-event.ts';
 
 export interface PolicyUse {
-  /** The key of the compiled policy. */
   readonly key: ObjectKey;
   readonly base64: string;
   /** Keys of the objects whose changes should wait for it. */

@@ -3,12 +3,10 @@
 // briefly withdrawing an address does not remove it from ten thousand objects.
 
 import type { V1Pod } from '@kubernetes/client-node';
-import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import type { ApiDeps } from '#operator/kubernetes/client/deps.ts';
 import type { Json } from '#operator/kubernetes/json.ts';
 import { ListWatch, type Change } from '#operator/kubernetes/watch/list-watch.ts';
 import type { ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
-import type { Clock } from '#proxy/common/process/clock.ts';
-import type { Log } from '#proxy/common/process/log.ts';
 import { publishedAddresses, serviceAddresses, type PublishedAddress } from './addresses.ts';
 
 /** The flag values; at most one is set. */
@@ -28,12 +26,7 @@ export interface AddressSource extends AsyncDisposable {
   onChange(listener: () => void): () => void;
 }
 
-export interface AddressSourceDeps {
-  readonly client: ApiClient;
-  readonly clock: Clock;
-  readonly random: () => number;
-  readonly log: Log;
-}
+export interface AddressSourceDeps extends ApiDeps {}
 
 /** Selects the release's proxy Pods by the labels that its chart sets. */
 const podLabels = (release: string): string =>
@@ -121,7 +114,6 @@ class WatchedAddresses implements AddressSource {
   }
 }
 
-/** The addresses of the Pod's node, if the Pod is ready. */
 function nodeAddresses({ status }: Json<V1Pod>): readonly PublishedAddress[] {
   const { conditions = [], hostIPs = [], hostIP = '' } = status ?? {};
   if (!conditions.some((each) => each.type === 'Ready' && each.status === 'True')) return [];

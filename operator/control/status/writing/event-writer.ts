@@ -54,9 +54,7 @@ export class EventWriter implements Disposable {
   /** Keys of Events that were created or suppressed by the rate limit, oldest first. */
   private readonly told = new Set<string>();
   private readonly byObject = new Map<string, ReadonlySet<string>>();
-  /**
-   * Events that wait to see whether another gateway serves the Ingress, each with the function that cancels the wait.
-   */
+  /** Events that wait to see whether another gateway serves the Ingress, with functions that cancel them. */
   private readonly doubted = new Map<string, () => void>();
 
   constructor(options: EventOptions) {

@@ -14,7 +14,6 @@ export interface KindWriter {
   readonly kinds: readonly string[];
   /** Decides what to write now. */
   attempt(write: StatusWrite): Attempt;
-  /** The part of a stored status that has our `conditions`. */
   storedConditions?(status: Mapping): Mapping | undefined;
   /** The findings that the status does not show. They become Events. */
   unreported?(status: ObjectStatus): readonly Diagnostic[];

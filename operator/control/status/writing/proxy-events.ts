@@ -3,8 +3,7 @@
 // Event belongs to the Pod, regardless of session or leader.
 
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
-import type { ApiClient } from '#operator/kubernetes/client/client.ts';
-import { ApiError } from '#operator/kubernetes/client/client.ts';
+import { type ApiClient, ApiError } from '#operator/kubernetes/client/client.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
 import {

@@ -7,11 +7,11 @@
 
 import { backOff } from '#proxy/common/primitives/back-off.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { isBefore } from '#proxy/common/primitives/resource-versions.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
 import { objectPath } from '#operator/kubernetes/client/collection.ts';
 import { managerPrefix, readKept, type Observed } from '#operator/kubernetes/watch/read-object.ts';
-import { isBefore } from '#operator/kubernetes/watch/versions.ts';
 import { readApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
 import { defaultClassName } from '#operator/resources/class-name.ts';
 import type { Kinds } from '#operator/resources/kind.ts';

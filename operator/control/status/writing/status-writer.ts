@@ -134,7 +134,6 @@ export class StatusWriter implements Disposable {
     return readConditions(writer.storedConditions?.(status));
   }
 
-  /** Takes the statuses that the table computed from `change`. */
   take(changed: ReadonlyMap<string, ObjectStatus | null>, { acks, delta }: StatusChange): void {
     if (!this.options.leadership.leading) return;
     for (const [key, status] of changed) {

@@ -1,5 +1,3 @@
-// Metrics for the operator's writes to the API server.
-
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import type { StatusWriter } from './status-writer.ts';
 

@@ -15,7 +15,6 @@ import { type Mtls, trustCell } from './policy-trust.ts';
 import { hasErrors } from '#operator/compile/tenancy/references.ts';
 
 export interface PolicyClaim {
-  /** Name of the policy. */
   readonly name: string;
   /** Name of the port, or '' for all ports. */
   readonly section: string;

@@ -32,10 +32,7 @@ export interface GatewayFacts {
   readonly unserved?: Fault<'Pending' | 'NoResources' | 'AddressNotAssigned' | 'AddressNotUsable'> | undefined;
   /** Whether it has a Service of its own. If not, its addresses are those that Ingresses get. */
   readonly ownAddresses: boolean;
-  /**
-   * The desired state of that Service. Absent while the Gateway is refused, in which case an existing Service is left
-   * unchanged.
-   */
+  /** The desired Service. Absent while the Gateway is refused; an existing Service is then left unchanged. */
   readonly service?: WantedService | undefined;
   /** Some port accepts clients without a valid certificate (AllowInsecureFallback). */
   readonly insecureFrontend?: boolean | undefined;
@@ -57,7 +54,6 @@ export type ListenerSetRefusal = 'Invalid' | 'NotAllowed' | 'ParentNotAccepted';
 export interface WantedService {
   /** The audience of the proxies behind it; `default` for the release's own. */
   readonly fleet: string;
-  /** The ports of the accepted listeners. */
   readonly ports: readonly number[];
   /** The values in `spec.addresses`, all of type IPAddress. Entries without a value are left out. */
   readonly addresses: readonly string[];
@@ -108,10 +104,7 @@ export interface RouteFacts {
   readonly refused?: Fault<RouteRefusal> | undefined;
   /** The first unresolved reference. */
   readonly unresolved?: Fault<RouteReference> | undefined;
-  /**
-   * Some rules are invalid and others are served. Status starts the message with "Dropped Rule", as the specification
-   * requires.
-   */
+  /** Only some rules are invalid. The specification requires the message to start with "Dropped Rule". */
   readonly dropped?: Fault<'UnsupportedValue' | 'IncompatibleFilters'> | undefined;
 }
 

@@ -7,9 +7,7 @@ export function covers(wide: string, narrow: string): boolean {
   return wide === '' || wide === narrow || (wide.startsWith('*.') && narrow.endsWith(wide.slice(1)));
 }
 
-/**
- * The hostnames that match both the listener and the route. A route without hostnames takes the listener's hostname.
- */
+/** The hostnames that match both the listener and the route. A route without any takes the listener's. */
 export function intersect(listener: string, route: readonly string[]): readonly string[] {
   if (route.length === 0) return [listener];
   const both = route.flatMap((name) => (covers(listener, name) ? [name] : covers(name, listener) ? [listener] : []));

@@ -47,7 +47,6 @@ const corsSchema = z.strictObject({
   maxAge: z.int().min(1).default(5),
 });
 
-/** The field that holds the settings of each type of filter. */
 export const filterFields = {
   RequestHeaderModifier: 'requestHeaderModifier',
   ResponseHeaderModifier: 'responseHeaderModifier',

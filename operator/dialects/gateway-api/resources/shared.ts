@@ -61,7 +61,6 @@ export function isService({ group, kind }: Pick<ParentRef, 'group' | 'kind'>): b
   return kind === 'Service' && (group === '' || group === 'core');
 }
 
-/** The kinds of the Gateway API whose status we write. */
 export const gatewayApiKinds: ReadonlySet<string> = new Set([
   'GatewayClass',
   'Gateway',

@@ -22,7 +22,6 @@ const hashAnnotation = 'easegress.megaease.com/hash';
 type Texts = Readonly<Record<string, string>>;
 
 export interface PresentService {
-  /** The object key of its Gateway. */
   readonly gateway: string;
   readonly name: string;
   readonly release: string;
@@ -33,9 +32,7 @@ export interface PresentService {
   readonly type: string;
   readonly selector: Texts;
   readonly ports: readonly MappedPort[];
-  /** The addresses that it requests. */
   readonly requested: readonly string[];
-  /** The addresses that it has been assigned. */
   readonly addresses: readonly PublishedAddress[];
 }
 

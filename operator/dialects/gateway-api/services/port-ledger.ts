@@ -7,7 +7,6 @@
 export interface Holding {
   /** The Gateway's object key. */
   readonly gateway: string;
-  /** The listener's port. */
   readonly port: number;
   /** Milliseconds since 1970 by the API server's clock; null while it is held. */
   readonly freedAt: number | null;

@@ -1,21 +1,15 @@
 // Watches the Services that this release created for Gateways. Every replica does, so that a new leader can take over
 // immediately.
 
-import type { Clock } from '#proxy/common/process/clock.ts';
-import type { Log } from '#proxy/common/process/log.ts';
-import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import type { ApiDeps } from '#operator/kubernetes/client/deps.ts';
+import { isBefore } from '#proxy/common/primitives/resource-versions.ts';
 import { ListWatch } from '#operator/kubernetes/watch/list-watch.ts';
-import { isBefore } from '#operator/kubernetes/watch/versions.ts';
 import { readService, releaseLabel, type PresentService } from './manifest.ts';
 
-export interface WatchDeps {
-  readonly client: ApiClient;
+export interface WatchDeps extends ApiDeps {
   /** The operator's own namespace. */
   readonly namespace: string;
   readonly release: string;
-  readonly clock: Clock;
-  readonly random: () => number;
-  readonly log: Log;
 }
 
 export class ServiceWatch implements AsyncDisposable {

@@ -9,7 +9,6 @@ type Requester = Pick<ApiClient, 'request'>;
 
 export interface Place {
   readonly client: ApiClient;
-  /** The collection of Services. */
   readonly path: string;
   readonly release: string;
 }

@@ -29,10 +29,7 @@ export interface ServicesDeps extends WatchDeps {
 
 /** The ledger's key in the write queue. All other keys are Gateways. */
 const ledgerKey = 'ConfigMap//ports';
-/**
- * Catches changes that cause no event: the end of a quarantine, and the deletion of a Gateway that compile does not
- * know.
- */
+/** Catches changes without an event: the end of a quarantine, and the deletion of an uncompiled Gateway. */
 const recheckMs = 30_000;
 
 export class GatewayServices implements AsyncDisposable {
@@ -87,7 +84,6 @@ export class GatewayServices implements AsyncDisposable {
     this.cancelRecheck = clock.timer(recheckMs, () => this.recheck());
   }
 
-  /** Takes the facts that a compile has changed. */
   take(facts: ReadonlyMap<string, GatewayApiFacts | null>): void {
     for (const [key, each] of facts) {
       const next = each?.kind !== 'gateway' ? undefined : each.ownAddresses ? (each.service ?? 'kept') : 'shared';

@@ -31,7 +31,6 @@ export type GatewayApiStatus =
   /** The entries of a route or a policy, in a list that other controllers write to as well. */
   | { readonly kind: 'parents' | 'ancestors'; readonly entries: readonly EntryStatus[] };
 
-/** A Gateway or a ListenerSet. */
 type HolderFacts = GatewayFacts | ListenerSetFacts;
 
 export interface GatewayDetails extends Pick<GatewayFacts, 'attachedSets'> {
@@ -78,9 +77,7 @@ export function describeGateway(facts: GatewayFacts, input: ConditionInput): Des
   };
 }
 
-/**
- * Unlike a Gateway, a ListenerSet needs a listener with a certificate, and Programmed repeats the reason for a refusal.
- */
+/** Unlike a Gateway, it needs a listener with a certificate, and Programmed repeats a refusal's reason. */
 export function describeListenerSet(facts: ListenerSetFacts, input: ConditionInput): Description {
   const { generation } = input;
   const listeners = facts.listeners.map((listener) => describeListener(listener, facts, input));
@@ -176,7 +173,6 @@ function running(units: WantedUnits, input: ConditionInput): Condition {
   return { ...found, reason: conditionReasons.noProxy, message: 'No proxy of this Gateway is connected.' };
 }
 
-/** `parentRefs` is the list in the route's spec. */
 export function describeRoute(facts: RouteFacts, parentRefs: readonly Mapping[], input: ConditionInput): Description {
   const { generation } = input;
   const resolved = unless(facts.unresolved, 'ResolvedRefs', generation);

@@ -17,7 +17,6 @@ import {
   type Stored,
 } from './body.ts';
 import { type GatewayDetails, unless } from './describe.ts';
-import { supportedFeatures } from './features.ts';
 import { withFindings } from './findings.ts';
 import type { ObjectStatus } from '#operator/control/status/status.ts';
 import type { PublishedAddress } from '#operator/control/status/writing/addresses.ts';
@@ -133,4 +132,55 @@ function writeOf(body: Mapping | null, doubt: GatewayApiWrite['doubt']): Gateway
   if (body === null) return null;
   const timeless = JSON.stringify(body, (name, value: unknown) => (name === 'lastTransitionTime' ? undefined : value));
   return { body, id: shortDigest(timeless), doubt };
+}
+
+// The features that a GatewayClass lists in its status. The conformance suite runs the tests of each one listed.
+const ofEveryClass = [
+  'BackendTLSPolicy',
+  'BackendTLSPolicySANValidation',
+  'GRPCRoute',
+  'GRPCRouteNamedRouteRule',
+  'Gateway',
+  'GatewayBackendClientCertificate',
+  'GatewayFrontendClientCertificateValidation',
+  'GatewayFrontendClientCertificateValidationInsecureFallback',
+  'GatewayHTTPListenerIsolation',
+  'GatewayHTTPSListenerDetectMisdirectedRequests',
+  'HTTPRoute',
+  'HTTPRoute303RedirectStatusCode',
+  'HTTPRoute307RedirectStatusCode',
+  'HTTPRoute308RedirectStatusCode',
+  'HTTPRouteBackendProtocolH2C',
+  'HTTPRouteBackendProtocolWebSocket',
+  'HTTPRouteBackendRequestHeaderModification',
+  'HTTPRouteBackendTimeout',
+  'HTTPRouteCORS',
+  'HTTPRouteDestinationPortMatching',
+  'HTTPRouteHostRewrite',
+  'HTTPRouteMethodMatching',
+  'HTTPRouteNamedRouteRule',
+  'HTTPRouteParentRefPort',
+  'HTTPRoutePathRedirect',
+  'HTTPRoutePathRewrite',
+  'HTTPRoutePortRedirect',
+  'HTTPRouteQueryParamMatching',
+  'HTTPRouteRequestMirror',
+  'HTTPRouteRequestMultipleMirrors',
+  'HTTPRouteRequestPercentageMirror',
+  'HTTPRouteRequestTimeout',
+  'HTTPRouteResponseHeaderModification',
+  'HTTPRouteRetry',
+  'HTTPRouteRetryBackendTimeout',
+  'HTTPRouteRetryConnectionError',
+  'HTTPRouteSchemeRedirect',
+  'ListenerSet',
+  'ReferenceGrant',
+];
+
+/** These need a Service for each Gateway. */
+const withOwnAddresses = ['GatewayAddressEmpty', 'GatewayPort8080', 'GatewayStaticAddresses'];
+
+/** Sorted by name, as the specification requires. */
+function supportedFeatures(ownAddresses: boolean): readonly string[] {
+  return [...ofEveryClass, ...(ownAddresses ? withOwnAddresses : [])].toSorted();
 }

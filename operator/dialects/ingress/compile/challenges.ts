@@ -11,10 +11,7 @@ import { ingressOptions } from './options.ts';
 import type { Holder } from './order.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 
-/**
- * Returns the namespace, or null for all. `oldest` returns the oldest served Ingress that has the host for more than
- * challenges.
- */
+/** The namespace, or null for all. `oldest` finds the oldest Ingress with more than challenges on the host. */
 export function challengedNamespace(
   read: Reader,
   host: string,

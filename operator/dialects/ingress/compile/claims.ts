@@ -13,7 +13,6 @@ import { certifiedHosts, coveredByTls, unlistedHosts } from './tls-hosts.ts';
 /** The key for rules without a host. */
 export const anyHost = '*';
 
-/** A path of an Ingress in one host. */
 export interface IngressPlace {
   /** `rule/path`, by index. */
   readonly at: string;
@@ -79,10 +78,7 @@ const claims = <T>(name: string): InputKind<Group<T> | null> => ({ name, level: 
 
 /** Key: the host, or see challengeKey() and privateKey(). */
 export const ingressHostClaims = claims<IngressHostClaim>('ingress-host-claims');
-/**
- * Claims of Ingresses that exceed a limit. Separate, because their hosts only need an owner if another Ingress has them too
- * (closed.ts).
- */
+/** Claims of Ingresses beyond a limit. Their hosts only need an owner if another Ingress has them too. */
 export const closedHostClaims = claims<IngressHostClaim>('closed-host-claims');
 /** Key: the host. */
 export const canaryClaims = claims<CanaryClaim>('canary-claims');
@@ -95,7 +91,6 @@ export const ingresses = claims<ServedClaim>('ingresses');
 /** Key: ``. */
 export const defaultClasses = claims<DefaultClassClaim>('default-classes');
 
-/** Key of the claims for challenges of a host. */
 export function challengeKey(host: string): string {
   return `${host} challenges`;
 }
@@ -105,7 +100,6 @@ export function challengedHost(key: string): string | null {
   return key.endsWith(' challenges') ? hostOfKey(key) : null;
 }
 
-/** Key of the claims for a host on the private port. */
 export function privateKey(host: string): string {
   return `${host} private`;
 }

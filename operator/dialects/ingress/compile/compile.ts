@@ -1,15 +1,23 @@
 // Plugs Ingresses into compile.
 
+import { hostAreaClaims, type MemberClaim } from '#operator/compile/tenancy/areas.ts';
 import type { HostMatch } from '#proxy/common/contract/units/units.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
 import { statedHosts, hostClaimFilters, certificateHosts } from '#operator/compile/hooks.ts';
-import { ingressAreaClaims, memberAreaClaims } from './areas.ts';
-import { classClaims, hostMatches, ingressClaims, ingressHostClaims, type IngressClaim } from './claims.ts';
+import { wwwCounterpart } from '../nginx/compile/claims.ts';
+import {
+  classClaims,
+  hostMatches,
+  hostsOfIngress,
+  type IngressClaim,
+  ingressClaims,
+  ingressHostClaims,
+} from './claims.ts';
 import { classCell, servedCell } from './class.ts';
 import { ingressOwnerCell } from './hosts.ts';
 import { ingressCell } from './ingresses.ts';
 import { ingressListenerCell, ingressPorts } from './listeners.ts';
-import { type RouteMember, memberClaims } from './member-claims.ts';
+import { memberClaims, type RouteMember } from './member-claims.ts';
 import { ingressOptions } from './options.ts';
 import { secretUseCell } from './tls.ts';
 import type { AddClaim, CompileHooks, ClaimContext } from '#operator/compile/options.ts';
@@ -57,4 +65,35 @@ function hostsOfRules({ spec }: TypedObject<'Ingress'>): { match: HostMatch | nu
     const [match = null] = host === '' ? [] : hostMatches(host);
     return { match, path: `spec.rules[${index}].host` };
   });
+}
+
+function ingressAreaClaims(object: TypedObject<'Ingress'>): MemberClaim[] {
+  const { kind, namespace, name, createdAt } = object;
+  const origin = { kind, namespace, name };
+  // An alias counts as younger than every host.
+  const aliases = hostAreaClaims(origin, `9999${createdAt}`, aliasesOfIngress(object));
+  return [...hostAreaClaims(origin, createdAt, matchesOfIngress(object)), ...aliases];
+}
+
+function memberAreaClaims({ origin, createdAt, hosts }: RouteMember): MemberClaim[] {
+  return hostAreaClaims(
+    origin,
+    createdAt,
+    hosts.map(({ host }) => hostMatches(host)[0] ?? null),
+  );
+}
+
+/** Declaring a host only for a certificate authority's challenges does not claim it. */
+function matchesOfIngress({ spec }: TypedObject<'Ingress'>): (HostMatch | null)[] {
+  const claimed = [...hostsOfIngress(spec)].flatMap(([host, { claimed: is }]) => (is ? [host] : []));
+  return [...claimed, ...spec.closedHosts.map(({ host }) => host)].map((host) => hostMatches(host)[0] ?? null);
+}
+
+/** The additional names that ingress-nginx annotations give to the Ingress's hosts. */
+function aliasesOfIngress({ spec }: TypedObject<'Ingress'>): HostMatch[] {
+  const route = spec.nginx?.route;
+  if (route === undefined) return [];
+  const hosts = [...hostsOfIngress(spec)].filter(([host, { claimed }]) => claimed && hostMatches(host).length > 0);
+  if (hosts.length === 0) return [];
+  return [...route.aliases, ...hosts.flatMap(([host]) => wwwCounterpart(route, host) ?? [])].flatMap(hostMatches);
 }

@@ -27,10 +27,7 @@ export interface HostMember {
   readonly secrets: readonly string[];
   /** Paths lost to other members, each with the id of the winning member. */
   readonly lost: Readonly<Record<string, string>>;
-  /**
-   * The Ingress whose default backend has precedence. Null if this member's has precedence, or it has no default
-   * backend.
-   */
+  /** The Ingress whose default backend has precedence. Null if this member's has, or if it has none. */
   readonly fallbackLost: string | null;
   /** Paths that respond with 503. Null if the Ingress has its own rule. */
   readonly closed: ClosedShare | null;
@@ -89,10 +86,7 @@ export const hostTableCell: CellKind<HostTable> = {
   },
 };
 
-/**
- * Limits the number of entries and keeps their order. Entries from the namespace that owns the host are kept first, so that
- * others cannot displace them.
- */
+/** Keeps the order, and prefers entries of the host's own namespace, so that others cannot displace them. */
 function bounded<T>(all: readonly T[], max: number, isOwn: (one: T) => boolean): readonly T[] {
   if (all.length <= max) return all;
   const kept = new Set([...all.filter(isOwn), ...all.filter((one) => !isOwn(one))].slice(0, max));
@@ -149,7 +143,6 @@ export function redirectName(id: string, host: string): string {
   return `${ruleName(id, host)}/redirect`;
 }
 
-/** The rule for challenges. */
 export function challengeName(id: string, host: string): string {
   return `${ruleName(id, host)}/challenges`;
 }

@@ -2,26 +2,35 @@
 // the same hosts only matter through its share of them (hosts.ts). Their changes do not affect this Ingress unless its share
 // changes.
 
+import { inGroups } from '#operator/resources/http-server/closed-rules.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
-import type { PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
+import type { HostMatch, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
 import type { IngressBackend, IngressSpec } from '../resources/ingress.ts';
 import { withoutFailedKeys } from '../nginx/annotations/select.ts';
 import { emit, type Output, sameOutput } from '#operator/compile/engine/emit.ts';
-import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
 import { backendNamed } from '#operator/compile/hooks.ts';
 import { serverBefore } from '#operator/compile/routes/hosts.ts';
 import { objects, type Parsed } from '#operator/compile/engine/inputs.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { seniority } from '#operator/compile/tenancy/areas.ts';
-import { hostRefusal } from '#operator/compile/tenancy/hosts.ts';
+import { hostRefusal, mayHave } from '#operator/compile/tenancy/hosts.ts';
 import { withTenantsFormat } from '#operator/compile/tenancy/log-formats.ts';
 import { ingressBackend } from './backends.ts';
-import { anyHost, challengeKey, hostMatches, hostsOfIngress, type HostPath } from './claims.ts';
+import { anyHost, challengeKey, hostMatches, type HostPath, hostsOfIngress } from './claims.ts';
 import { servedCell } from './class.ts';
-import { closedOwners } from './closed.ts';
 import { competingRoutes } from './hooks.ts';
-import { challengeName, hostShareCell, type HostMember, maxMembers, namesOf, redirectName, ruleName } from './hosts.ts';
+import {
+  challengeName,
+  type HostMember,
+  hostShareCell,
+  maxMembers,
+  namesOf,
+  ownerContent,
+  redirectName,
+  ruleName,
+} from './hosts.ts';
 import { ingressPortCell } from './listeners.ts';
 import { memberTitle } from './member-id.ts';
 import { canaryFindings } from '../nginx/compile/canary.ts';
@@ -334,4 +343,30 @@ function tlsFindings(read: Reader, { source }: Parsed<'Ingress'>, spec: IngressS
     looked.add(secretName);
     return [...found, ...lostHosts(read, `${namespace}/${name}`, certified.get(secretName) ?? [], place)];
   });
+}
+
+// Hosts of an Ingress that exceeds a limit. All of them respond with 503, so that no wildcard or default backend gets
+// their requests. They share one owner per port, because ten thousand hosts with an owner and a rule each would cost a
+// hundred times as much. If another Ingress has the same host, the owner of that host has precedence and decides by
+// age, as usual (hosts.ts).
+function closedOwners(read: Reader, { object, source }: Parsed<'Ingress'>): CompiledUnit[] {
+  if (object === null || object.spec.closedHosts.length === 0) return [];
+  const ingress = `${object.namespace}/${object.name}`;
+  const claimant = { object: source.origin, createdAt: object.createdAt };
+  const stated = object.spec.closedHosts.flatMap(({ host }) => hostMatches(host));
+  const hosts = stated.filter((match) => mayHave(read, claimant, match));
+  const rules = inGroups(hosts).map((group: HostMatch[], index) => {
+    const content: RuleContent = { hosts: group, ipFilter: null, paths: [{ ...openPath, pipeline: null }] };
+    return emit('rule', `rule/Ingress/${ingress}/closed/${index}`, content, [source]);
+  });
+  const names = rules.map(({ unit }) => unit.name);
+  const precedence = { rank: 2, createdAt: object.createdAt, key: ingress };
+  const owners = (['http', 'https'] as const).flatMap((port) => {
+    const listener = read.get(ingressPortCell, port);
+    if (listener === null) return [];
+    return [
+      emit('owner', `owner/Ingress/${port}/${ingress}/closed`, ownerContent(listener, precedence, names), [source]),
+    ];
+  });
+  return [...owners, ...rules];
 }

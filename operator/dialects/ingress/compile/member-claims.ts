@@ -42,7 +42,6 @@ export interface MemberCertificate {
   readonly hosts: readonly string[];
 }
 
-/** Key of the host table. */
 export function tableKey({ host, isPrivate }: Pick<MemberHost, 'host' | 'isPrivate'>): string {
   return isPrivate ? privateKey(host) : host;
 }

@@ -36,10 +36,7 @@ export function coveredByTls(spec: IngressSpec, host: string): boolean {
 /** Bounded because every host tries every candidate. */
 const maxCandidates = 16;
 
-/**
- * For the hosts and aliases that no entry lists, ingress-nginx takes the first Secret of the Ingress whose certificate is valid
- * for them. `secrets` are names.
- */
+/** For unlisted hosts and aliases, ingress-nginx takes the first valid one of the Secrets named in `secrets`. */
 export function unlistedHosts(spec: IngressSpec): {
   readonly hosts: ReadonlySet<string>;
   readonly secrets: readonly string[];
@@ -83,6 +80,6 @@ function tlsHosts({ rules, tls }: IngressSpec): TlsHosts {
   return { ruled, stated, bySecret };
 }
 
-function wildcardOf(host: string): string {
+export function wildcardOf(host: string): string {
   return `*${host.slice(host.indexOf('.'))}`;
 }

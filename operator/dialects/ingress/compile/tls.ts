@@ -42,10 +42,7 @@ function isForeign(read: Reader, host: string, { id, member }: { id: string; mem
   return !host.startsWith('*') && !isUnopposed(read, claimant, { kind: 'exact', value: host });
 }
 
-/**
- * For a host that no TLS entry of the Ingress lists: whether one of its certificates, or the default certificate, is
- * valid for the host.
- */
+/** For a host without a TLS entry: whether a certificate of the Ingress, or the default one, is valid for it. */
 export function hasCertificate(read: Reader, id: string, host: string): boolean {
   if (read.get(tlsHostCell, host).startsWith(`${id} `)) return true;
   const defaultCertificate = read.get(defaultSecret, '');
@@ -95,10 +92,7 @@ interface SecretPlace extends Place {
 /** Maximum number of names in a message. */
 const maxNamesShown = 8;
 
-/**
- * Findings about hosts for which another Ingress provides the certificate. The message names that Ingress, which clients can
- * see anyway, but not its Secret.
- */
+/** For hosts whose certificate another Ingress provides. The message names that Ingress, but not its Secret. */
 export function lostHosts(read: Reader, id: string, hosts: readonly string[], place: SecretPlace): Diagnostic[] {
   const winners = new Map<string, string[]>();
   for (const host of hosts) {
@@ -125,7 +119,6 @@ interface SecretUse {
   readonly issued: boolean;
 }
 
-/** Findings about the Secret of a TLS entry. */
 export function secretFindings(read: Reader, key: string, { hosts, issued }: SecretUse, place: Place): Diagnostic[] {
   const reading = secretPair(read, key);
   if ('code' in reading && reading.code === 'SecretNotFound' && issued) {

@@ -27,7 +27,6 @@ export interface IngressSettings {
   /** As written in the annotation; `` for the default. */
   readonly timeout: string;
   readonly sslRedirect: boolean;
-  /** The backends are services of the mesh. */
   readonly mesh?: boolean;
   readonly accessLog?: AccessLogContent;
 }

@@ -62,7 +62,6 @@ const controllers: readonly Controller[] = [
 ];
 
 export interface ForeignAnnotations {
-  /** Controllers that support the annotations. */
   readonly controllers: readonly string[];
   readonly names: readonly string[];
   readonly protecting: readonly string[];

@@ -1,22 +1,27 @@
 // Reads an Ingress path by path. Manifest files were not checked by an API server, and existing objects may not meet newer
 // rules. An invalid path stays in the routing table and answers 503. An invalid host is ignored.
 
-import { addAll } from '#proxy/common/primitives/add-all.ts';
+import { addAll } from '#proxy/common/primitives/collections.ts';
 import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
-import { listOf as list, mappingOf as mapping, textOf } from '#proxy/common/primitives/mapping.ts';
+import { isMapping, listOf as list, mappingOf as mapping, textOf } from '#proxy/common/primitives/mapping.ts';
 import { type NginxOptions, noNginxClass } from '../nginx/annotations/options.ts';
 import type { Translation } from '../nginx/annotations/translate.ts';
-import { toIngressBackend } from './backend.ts';
-import { isError, type FieldPath, type Finding, type Reading } from '#operator/resources/validation/finding.ts';
+import {
+  type FieldPath,
+  type Finding,
+  invalidField,
+  isError,
+  type Reading,
+} from '#operator/resources/validation/finding.ts';
 import { isIssued, legacyClassAnnotation, readIngressAnnotations, type AnnotationReading } from './annotations.ts';
 import { ingressFaults, pathsOfRule } from './bounds.ts';
 import {
   type ClosedHost,
-  ingressSchema,
-  type IngressPath,
   type IngressBackend,
+  type IngressPath,
   type IngressRule,
+  ingressSchema,
   type IngressSpec,
   type IngressTls,
 } from './ingress.ts';
@@ -64,7 +69,7 @@ export function readIngress(
     closed: read.closed || nginx?.closed === true || crowded !== null,
   };
   if (value.rules.length === 0 && stated === undefined && !findings.some(isError)) {
-    findings.push(wrong(['spec'], 'the Ingress has neither `rules` nor `defaultBackend`; set one of them'));
+    findings.push(invalidField(['spec'], 'the Ingress has neither `rules` nor `defaultBackend`; set one of them'));
   }
   if (nginx !== null && nginx.route.canary !== null)
     return { value: { ...value, ...nothingClaimed, canaryRules: value.rules }, findings };
@@ -122,7 +127,7 @@ function readRule(rule: Fields, { index, nginx }: Position, findings: Finding[])
   const host = (stated ?? '').toLowerCase();
   if (host !== '' && !isHost(host)) {
     const message = `\`host\` is ${JSON.stringify(host.slice(0, 80))}; expected ${nameFor(host)}`;
-    findings.push(wrong([...at, 'host'], message));
+    findings.push(invalidField([...at, 'host'], message));
   }
   const name = hostName(host);
   if (host !== '' && !isHost(name)) return [];
@@ -153,7 +158,7 @@ function readPath(
   const path = stated === '' ? '/' : stated;
   const fault = pathFault(path, pathType === 'ImplementationSpecific');
   if (fault !== null) {
-    findings.push(wrong([...at, 'path'], `\`path\` is ${JSON.stringify(path.slice(0, 80))}; expected ${fault}`));
+    findings.push(invalidField([...at, 'path'], `\`path\` is ${JSON.stringify(path.slice(0, 80))}; expected ${fault}`));
   }
   const isPattern =
     nginx !== null && (nginx.route.usesRegexp || nginx.route.rewriteTarget !== '' || nginx.route.canary !== null);
@@ -206,13 +211,13 @@ function readTls(entry: Fields, index: number, findings: Finding[]): IngressTls 
     if (typeof host !== 'string') return [];
     if (isHost(host.toLowerCase())) return [host.toLowerCase()];
     const message = `\`hosts[${i}]\` is ${JSON.stringify(host.slice(0, 80))}; expected ${nameFor(host)}`;
-    findings.push(wrong(['spec', 'tls', index, 'hosts', i], message));
+    findings.push(invalidField(['spec', 'tls', index, 'hosts', i], message));
     return [];
   });
   const secretName = textOf(entry['secretName']);
   if (!secretName.includes('/')) return { index, hosts, secretName };
   const message = `\`secretName\` is ${JSON.stringify(secretName)}; expected the name of a Secret in the same namespace`;
-  findings.push(wrong(['spec', 'tls', index, 'secretName'], message));
+  findings.push(invalidField(['spec', 'tls', index, 'secretName'], message));
   return { index, hosts, secretName: '' };
 }
 
@@ -230,6 +235,33 @@ function nameFor(host: string): string {
   return isHost(name) ? `\`${name}\`` : 'a DNS name, or `*.` followed by one';
 }
 
-function wrong(path: FieldPath, message: string): Finding {
-  return { code: 'InvalidField', path, message };
+const unreadable: IngressBackend = { kind: 'unreadable' };
+
+// Validates the backend of an Ingress path: exactly one of `service` and `resource`, and a port with exactly one of `name`
+// and `number`. compile checks whether the Service exists.
+function toIngressBackend(value: unknown, at: FieldPath, findings: Finding[]): IngressBackend {
+  const fault = (path: FieldPath, message: string): IngressBackend => {
+    findings.push({ code: 'InvalidField', path: [...at, ...path], message });
+    return unreadable;
+  };
+  // The schema has already reported values that are not mappings.
+  if (!isMapping(value)) return unreadable;
+  const { service, resource } = value;
+  if ((service === undefined) === (resource === undefined)) {
+    return fault([], `\`${String(at.at(-1))}\` must have exactly one of \`service\` and \`resource\``);
+  }
+  if (isMapping(resource)) {
+    return { kind: 'resource', title: `${String(resource['kind'])} ${String(resource['name'])}`.slice(0, 200) };
+  }
+  if (!isMapping(service) || typeof service['name'] !== 'string') return unreadable;
+  const { port } = service;
+  if (!isMapping(port)) return unreadable;
+  const { name, number } = port;
+  if ((name === undefined || name === '') === (number === undefined || number === 0)) {
+    return fault(['service', 'port'], '`port` must have exactly one of `name` and `number`');
+  }
+  if (typeof number === 'number' && number > 0) {
+    return number <= 65_535 ? { kind: 'service', name: service['name'], port: number } : unreadable;
+  }
+  return typeof name === 'string' ? { kind: 'service', name: service['name'], port: name } : unreadable;
 }

@@ -1,5 +1,6 @@
 // Certificates of a Knative Ingress: one live unit for each Secret, served only for the public hosts that the object has.
 
+import { wildcardOf } from '#operator/dialects/ingress/compile/tls-hosts.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { hostName, type KnativeRule } from '../routes.ts';
 import type { KnativeIngressSpec } from '../resource.ts';
@@ -59,8 +60,4 @@ export function knativeCertificates(
     return emit('certificate', name, { ...reading.pair, names: [...hosts] }, [source, reading.secret.source]);
   });
   return { units, diagnostics };
-}
-
-function wildcardOf(host: string): string {
-  return `*${host.slice(host.indexOf('.'))}`;
 }

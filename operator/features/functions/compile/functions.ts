@@ -124,9 +124,7 @@ function pathByName(read: Reader, object: FunctionObject, base: PathContent): Pa
   return [{ ...base, headers, methods: routedMethods(object, spec.route.methods) }];
 }
 
-/**
- * DELETE cancels an asynchronous call. If the adaptor changes the method, the filter cannot distinguish it from a call.
- */
+/** DELETE cancels an asynchronous call, which the filter cannot detect if the adaptor changes the method. */
 function routedMethods({ spec }: FunctionObject, methods: readonly string[]): string[] {
   const cancels = spec.async.enabled && methods.length > 0 && (spec.route.requestAdaptor?.method ?? '') === '';
   return [...new Set(cancels ? [...methods, 'DELETE'] : methods)];

@@ -1,5 +1,3 @@
-// The route of a function as a member of the host tables.
-
 import { routeHosts, routePath } from '../resources/route.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { type IngressPlace, placeKey } from '#operator/dialects/ingress/compile/claims.ts';

@@ -35,10 +35,7 @@ export const functionOptions: InputKind<FunctionOptions> = {
   absent: functionsOfFiles,
 };
 
-/**
- * Drops a function that may not run here, and refuses a function whose Pod settings are not allowed. Other objects are
- * unchanged.
- */
+/** Drops a function that may not run here, and refuses one whose Pod settings are not allowed. */
 export function allowedFunction(parsed: ParseResult, options: FunctionOptions, tenancy: Tenancy): ParseResult {
   const { value } = parsed;
   if (value?.kind !== 'FunctionSpec') return parsed;

@@ -1,16 +1,17 @@
 // What a filter that names a function is expanded to: the settings of the function, and a pool for each revision in use. The
 // route of the function uses it, and so does any Pipeline of its namespace.
 
+import { portNamed } from '#operator/compile/tenancy/references.ts';
+import { type KnativeBackend, knativeProtocol, knativeRoutes } from '#operator/dialects/knative/routes.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { runnerService, usualMaxWorkers } from '#proxy/common/contract/units/function-unit.ts';
-import { expandedFunctionSchema } from '#proxy/filters/schemas.ts';
+import { expandedFunctionSchema, requestAdaptorSchema } from '#proxy/filters/schemas.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { digest } from '#operator/compile/engine/emit.ts';
-import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
 import type { FunctionTarget } from '#operator/compile/hooks.ts';
 import { find, objects, type Parsed, type Place } from '#operator/compile/engine/inputs.ts';
-import { knativeRevisions } from './knative-revisions.ts';
 import { functionOptions } from './options.ts';
 import { type RevisionClaim, revisionsOf, sharesOf } from './revisions.ts';
 import { canRun } from './runner-units.ts';
@@ -64,7 +65,6 @@ function ownRevisions(
   });
 }
 
-/** The function that a filter names. */
 export function functionTarget(
   read: Reader,
   name: string,
@@ -78,4 +78,44 @@ export function functionTarget(
       ? 'does not exist; create it or correct the name'
       : 'cannot run on this gateway; its conditions say why';
   return { missing: diagnostic('FunctionNotFound', object, path, `FunctionSpec ${object.namespace}/${name} ${why}`) };
+}
+
+// Where proxies send the calls of a function with `runtime: knative`. Knative gives the function and each of its tags a host,
+// which leads to Knative's ingress. If that is this gateway, a second hop would lose the client's address and scheme, because
+// the private gateway trusts no Pod. So the splits of the Knative Ingress are called directly, as for a DomainMapping.
+
+/** `pool`: fields that all pools get. */
+function knativeRevisions(read: Reader, { namespace, name, spec }: TypedObject<'FunctionSpec'>, pool: object) {
+  // The Ingress is named after its Knative Service. Ingresses of other classes are not parsed.
+  const ingress = find(read, 'KnativeIngress', namespace, name)?.object ?? null;
+  const rules = ingress === null ? [] : knativeRoutes(ingress.spec, namespace).rules;
+  const at = (label: string) => {
+    const host = `${label}.${namespace}.${spec.knative.hostSuffix}`;
+    // Other paths are for ACME challenges, and for the header that names a tag, which the filter reads itself.
+    const path = rules
+      .flatMap(({ hosts, paths }) => (hosts.includes(host) ? paths : []))
+      .find(({ prefix, conditions }) => prefix === '' && Object.keys(conditions).length === 0);
+    const backends = path?.backends ?? [];
+    const splits = backends.flatMap((backend) => splitOf(read, namespace, backend, pool) ?? []);
+    const isComplete = splits.length > 0 && new Set(splits.map((split) => split.name)).size === backends.length;
+    return {
+      name: label,
+      pool: { ...pool, servers: [{ url: `http://${host}` }] },
+      knative: { host, splits: isComplete ? splits : [] },
+    };
+  };
+  const tags = spec.traffic.flatMap(({ tag }) => tag ?? []);
+  return [{ ...at(name), percent: 100 }, ...tags.map((tag) => ({ ...at(`${tag}-${name}`), percent: 0, tags: [tag] }))];
+}
+
+/** Null for anything but the plain Service of a revision. The Knative Ingress reports what is wrong with it. */
+function splitOf(read: Reader, namespace: string, backend: KnativeBackend, pool: object) {
+  const { service: name, port, percent, headers, host } = backend;
+  const service = find(read, 'Service', namespace, name)?.object?.spec;
+  if (service === undefined || service.type === 'ExternalName' || host !== '') return null;
+  const isAscii = Object.values(headers).every((value) => /^[ -~]*$/.test(value));
+  if (!isAscii || !requestAdaptorSchema.spec.safeParse({ header: { set: headers } }).success) return null;
+  const portName = portNamed(service, port)?.name;
+  if (portName === undefined || portName === 'https') return null;
+  return { name, percent, headers, pool: { ...pool, service: { name, port }, ...knativeProtocol(portName) } };
 }

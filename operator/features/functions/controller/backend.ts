@@ -8,7 +8,6 @@ export interface Problem {
   readonly message: string;
 }
 
-/** The instances of one revision. */
 export interface Instances {
   /** At least one is ready now. */
   readonly isUp: boolean;

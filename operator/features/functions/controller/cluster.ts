@@ -2,10 +2,9 @@
 // one write at a time per function. A write that the API server refuses backs off independently and shows in the
 // function's status, so a quota that blocks one function does not keep another from scaling up.
 
-import type { Clock } from '#proxy/common/process/clock.ts';
-import type { Log } from '#proxy/common/process/log.ts';
+import type { ApiDeps } from '#operator/kubernetes/client/deps.ts';
 import { backOffMs, onceBack } from '#operator/kubernetes/back-off.ts';
-import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
+import { ApiError } from '#operator/kubernetes/client/client.ts';
 import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
 import { readApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
 import { nothing, WriteQueue, type Attempt } from '#operator/kubernetes/writes/write-queue.ts';
@@ -18,18 +17,13 @@ import { WorkloadWatch } from './workload-watch.ts';
 import { containerWorkloads, instancesOf, knativeWorkloads } from './workloads.ts';
 import { hashOf, ownerLabel, revisionWrite, workloadWrites, type Owner, type Write } from './writes.ts';
 
-export interface ClusterDeps {
-  readonly client: ApiClient;
+export interface ClusterDeps extends ApiDeps {
   readonly leadership: Leadership;
   readonly namespaces: readonly string[];
   readonly runtimes: readonly string[];
-  /** The uid of a FunctionSpec. */
   readonly uidOf: (key: string) => string | undefined;
   /** Proxies that take requests, whether or not they are connected to an operator; 0 if unknown. */
   readonly readyProxies: () => number;
-  readonly clock: Clock;
-  readonly random: () => number;
-  readonly log: Log;
 }
 
 /** A write that is not retried for a while. */
@@ -161,7 +155,6 @@ export class ClusterBackend implements Backend {
     return wanted === null ? writes : [...workloadWrites(wanted, owned, owner), ...writes];
   }
 
-  /** Forgets the pauses of writes that are no longer needed. */
   private keepPauses(key: string, writes: readonly Write[]): ReadonlyMap<string, Pause> {
     const pauses = this.pauses.get(key) ?? new Map<string, Pause>();
     const needed = new Set(writes.map(idOf));

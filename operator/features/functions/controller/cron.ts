@@ -74,7 +74,6 @@ export class CronTriggers implements Disposable {
     this.jobs.set(key, job);
   }
 
-  /** Call counts by function and result. */
   *counts(): Generator<readonly [Located, Readonly<Record<CronResult, number>>]> {
     for (const { located, counts } of this.jobs.values()) yield [located, counts];
   }
@@ -84,9 +83,7 @@ export class CronTriggers implements Disposable {
     this.ended.abort();
   }
 
-  /**
-   * If several scheduled times have passed at once, only the first is run. Returns a function that stops the schedule.
-   */
+  /** Of several times that have passed at once, only the first runs. Returns a function that stops it. */
   private follow(schedule: Schedule, due: (scheduled: number) => void): () => void {
     const { clock, wallClock } = this.deps;
     let cancel = (): void => undefined;

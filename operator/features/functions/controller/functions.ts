@@ -5,6 +5,7 @@
 //                         ▲  └──▶ cron
 //                  acks, workloads
 
+import type { AckState } from '#operator/fleet/publish/acks.ts';
 import { functionUnitName } from '#proxy/common/contract/units/function-unit.ts';
 import { functionKind } from '../resources/spec.ts';
 import { conditionTypes, type Condition, type ConditionInput } from '#operator/control/status/conditions.ts';
@@ -14,7 +15,6 @@ import type { Backend, BackendDeps, Instances } from './backend.ts';
 import { callFunction } from './cron-call.ts';
 import { CronTriggers, type CronDeps } from './cron.ts';
 import { latestReady } from './revisions.ts';
-import { runnerInstances } from './runners.ts';
 import { functionStatus, functionSummary } from './status.ts';
 import { FunctionTable, type KnownFunction, type TableOptions } from './table.ts';
 
@@ -152,4 +152,26 @@ export class Functions implements KindStatus, AsyncDisposable {
     if (routed?.status === 'False') return routed.message;
     return latestReady(known?.revisions ?? []) === undefined ? 'No revision is ready yet.' : null;
   }
+}
+
+// The instances of an inline revision, from what the runners have acknowledged. Pure.
+
+/** `workers`: how many workers run the revision, or null if the runners have not reported it. */
+function runnerInstances(
+  { namespace, revision, workers }: { namespace: string; revision: string; workers: number | null },
+  acks: AckState,
+): Instances {
+  const unit = functionUnitName(namespace, revision);
+  const runners = acks.sessions.filter((session) => !session.quarantined && session.holds(unit));
+  const [rejection] = runners.flatMap(({ rejected }) => rejected.get(unit) ?? []);
+  const isLoaded = runners.every((runner) => runner.applied(unit) !== undefined && !runner.rejected.has(unit));
+  // The last report of a runner is still present after the runner has exited.
+  const running = runners.length === 0 ? 0 : (workers ?? 0);
+  return {
+    isUp: runners.length > 0 && isLoaded,
+    counts: workers === null ? null : { replicas: running, ready: running },
+    problem: rejection === undefined ? null : { reason: rejection.code, message: rejection.message },
+    awaits:
+      runners.length === 0 ? `No runner of namespace ${namespace} is connected.` : 'The runner is loading the code.',
+  };
 }

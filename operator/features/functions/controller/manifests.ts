@@ -27,16 +27,13 @@ export interface Manifest {
 }
 
 export interface Running {
-  /** Name of the function. */
   readonly name: string;
   readonly spec: FunctionSpec;
   readonly revision: string;
   readonly template: FunctionTemplate;
 }
 
-/**
- * The maximum number of Pods for a revision without `scale.max`, so that a flood of requests cannot fill the cluster.
- */
+/** The maximum for a revision without `scale.max`, so that a flood of requests cannot fill the cluster. */
 export const defaultMaxReplicas = 1000;
 export const ingressClassAnnotation = 'networking.knative.dev/ingress.class';
 /** A terminating Pod keeps serving for this long, until all proxies have seen its removal. */

@@ -45,7 +45,6 @@ export interface Workload extends Health {
   /** Uid of the FunctionSpec that owns it; `` for Pods, and for objects to which Knative has copied our labels. */
   readonly owner: string;
   readonly hash: string;
-  /** The keys of its annotations. */
   readonly annotations: readonly string[];
   readonly terminating: boolean;
   /** `spec.replicas` of a Deployment. */

@@ -58,7 +58,6 @@ export function latestReady(revisions: readonly Revision[]): Revision | undefine
   return revisions.find(({ ready }) => ready);
 }
 
-/** `traffic` as compile applies it. */
 export function trafficOf({ traffic }: FunctionSpec, revisions: readonly Revision[]): TrafficShare[] {
   const stated: FunctionSpec['traffic'] = traffic.length === 0 ? [{ latest: true, percent: 100 }] : traffic;
   const shares = stated.flatMap((entry) =>

@@ -18,7 +18,6 @@ export interface DemandReport {
 export interface ScaledRevision {
   readonly labels: { readonly namespace: string; readonly function: string; readonly revision: string };
   readonly policy: ScalePolicy;
-  /** The initial number of replicas. */
   readonly start: number;
 }
 

@@ -22,7 +22,6 @@ import type { KnownFunction } from './table.ts';
 
 export interface FunctionFacts {
   readonly known: KnownFunction;
-  /** The condition input for the units that proxies get. */
   readonly input: ConditionInput;
   /** By the name of the revision. */
   readonly instances: ReadonlyMap<string, Instances>;

@@ -2,26 +2,20 @@
 // scale immediately. Nothing waits for these watches: a missing permission or CRD only shows in the status of the
 // functions that need it.
 
-import type { Clock } from '#proxy/common/process/clock.ts';
-import type { Log } from '#proxy/common/process/log.ts';
-import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import type { ApiDeps } from '#operator/kubernetes/client/deps.ts';
+import { isBefore } from '#proxy/common/primitives/resource-versions.ts';
 import { ListWatch, type Change } from '#operator/kubernetes/watch/list-watch.ts';
 import type { Trouble } from '#operator/kubernetes/watch/trouble.ts';
-import { isBefore } from '#operator/kubernetes/watch/versions.ts';
 import { functionLabel } from '../resources/revision.ts';
 import type { Problem } from './backend.ts';
 import { readWorkload, workloadKinds, workloadsPath, type Workload, type WorkloadKind } from './read-workload.ts';
 import { functionKey } from './table.ts';
 
-export interface WatchDeps {
-  readonly client: ApiClient;
+export interface WatchDeps extends ApiDeps {
   readonly namespaces: readonly string[];
   readonly runtimes: readonly string[];
   /** Called when a function's workloads have changed. Without a key, any function may be affected. */
   readonly changed: (key?: string) => void;
-  readonly clock: Clock;
-  readonly random: () => number;
-  readonly log: Log;
 }
 
 interface Watched {

@@ -23,7 +23,6 @@ import type { KnownFunction, Revision } from './table.ts';
 export interface Planning {
   readonly known: KnownFunction;
   readonly spec: FunctionSpec;
-  /** The workloads that the function owns. */
   readonly present: readonly Workload[];
   /** Hands revisions to the autoscaler, and returns their replicas by name. */
   readonly scale: (revisions: readonly ScaledRevision[]) => ReadonlyMap<string, number>;

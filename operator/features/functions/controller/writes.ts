@@ -11,10 +11,7 @@ import { ingressClassAnnotation, type Manifest } from './manifests.ts';
 import { hashLabel, workloadKinds, workloadsPath, type Workload, type WorkloadKind } from './read-workload.ts';
 import type { RevisionStep } from './revisions.ts';
 
-/**
- * The revision label that holds the function's uid. It distinguishes revisions from those of an earlier function with
- * the same name.
- */
+/** The label with the function's uid, which separates revisions from those of an earlier namesake. */
 export const ownerLabel = `${functionKind.group}/function-uid`;
 
 export interface Owner {

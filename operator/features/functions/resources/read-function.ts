@@ -31,10 +31,7 @@ export function readFunction(raw: Stated, name: string): Reading<FunctionSpec> {
   return { value: { ...value, refused: all.some(isError) }, findings: [...all, ...broken] };
 }
 
-/**
- * The revision that the function should have now, or null if it has an error. `referenced` is the text that
- * `source.configMapRef` names, if that exists.
- */
+/** The desired revision, or null if it has an error. `referenced` is the text of `source.configMapRef`. */
 export function templateOf(spec: FunctionSpec, referenced?: string): FunctionTemplate | null {
   if (spec.refused) return null;
   if (spec.runtime !== 'inline') return templateSchema.parse(spec);

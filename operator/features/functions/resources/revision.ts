@@ -5,7 +5,6 @@ import { z } from 'zod';
 import { templateSchema } from './template.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 
-/** Label with the name of the FunctionSpec. */
 export const functionLabel = 'easegress.megaease.com/function';
 /** Label that is `true` once the revision has been ready. It is never removed. */
 export const readyLabel = 'easegress.megaease.com/ready';

@@ -52,10 +52,7 @@ export const meshEntries: Claims<DirectoryEntry> = { name: 'mesh-entries', level
 /** By name, then by age. Key: the namespace. */
 const meshCanaries: Claims<CanaryClaim> = { name: 'mesh-canaries', level: 0, absent: null };
 
-/**
- * Object keys of the routes whose parent is a Service in their namespace, oldest first. Key: the Service's
- * `namespace/name`.
- */
+/** By a Service's `namespace/name`: keys of the routes in its namespace that have it as parent, oldest first. */
 export const meshRoutes: Claims<string> = { name: 'mesh-routes', level: 0, absent: null };
 
 interface MeshClaim {
@@ -104,10 +101,7 @@ export function meshService(read: Reader, namespace: string, name: string): Serv
   return read.get(meshServices, `${namespace}/${name}`)?.first()?.value ?? null;
 }
 
-/**
- * The canaries of a namespace, in the order in which their rules are tried. Canaries beyond the limit are dropped from
- * the end.
- */
+/** The canaries of a namespace, in the order in which their rules are tried, up to the limit. */
 export function canariesOf(read: Reader, namespace: string): CanaryClaim[] {
   const all = Array.from(read.get(meshCanaries, namespace)?.entries() ?? [], ([, claim]) => claim);
   return all

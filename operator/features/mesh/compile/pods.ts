@@ -8,10 +8,7 @@ import { find, serviceSlices } from '#operator/compile/engine/inputs.ts';
 type Labels = Readonly<Record<string, string>>;
 type Endpoint = EndpointSliceSpec['endpoints'][number];
 
-/**
- * The labels of the endpoint's Pod. Null if it is not an instance of the service. An endpoint that is not a Pod has no
- * labels.
- */
+/** The labels of the endpoint's Pod; none if it is not a Pod. Null if it is not an instance of the service. */
 export function podLabels(read: Reader, namespace: string, service: string, { targetRef }: Endpoint): Labels | null {
   if (targetRef?.kind !== 'Pod') return {};
   const labels = find(read, 'Pod', namespace, targetRef.name)?.object?.labels;

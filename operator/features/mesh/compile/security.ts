@@ -15,10 +15,7 @@ export function connectionTo({ service, mode, source }: ServiceClaim): Partial<U
   return { endpointScheme: 'https', tls: meshUpstreamTls(ids) };
 }
 
-/**
- * With `disable` the listener still accepts TLS, because callers may see a mode change before or after the receiver
- * does.
- */
+/** With `disable` the listener still accepts TLS, because callers see a change of mode at other times. */
 export function incomingTls({ mode }: ServiceClaim): Pick<ListenerContent, 'meshTls'> {
   return { meshTls: mode === 'strict' ? 'strict' : 'permissive' };
 }

@@ -27,7 +27,6 @@ type Found = readonly [code: DiagnosticCode, field: string, message: string];
 interface Checking {
   readonly read: Reader;
   readonly namespace: string;
-  /** Name of the ServiceMesh. */
   readonly object: string;
 }
 

@@ -26,10 +26,7 @@ export function meshPipeline(read: Reader, namespace: string, service: string): 
   return read.get(targetCell, `${namespace}/${service}`).pipeline;
 }
 
-/**
- * Key: `namespace/service`. With `namespace/service/subset`, the instances come from the Service `subset`, and
- * everything else from the mesh service.
- */
+/** Key: `namespace/service`, or `namespace/service/subset` to take the instances from the Service `subset`. */
 export const targetCell: CellKind<Target> = {
   name: 'mesh-target',
   level: levels.pipelines,

@@ -35,10 +35,7 @@ export function signerOf(ring: KeyRing, links: string): Signer {
   return { issuing: ring.issuing, chain: ring.former === '' ? '' : newestLinks(links, 1), roots: bundleOf(ring) };
 }
 
-/**
- * The root is stored in the Secret `<release>-mesh-ca`. It opens in the background, because the gateway does not need
- * it.
- */
+/** The root in the Secret `<release>-mesh-ca`. It opens in the background, as the gateway does not need it. */
 export function clusterMeshRoot(options: ClusterAuthorityOptions, lifetimeMs: number): MeshRoot {
   const closed = new AbortController();
   const opening = openClusterAuthority({

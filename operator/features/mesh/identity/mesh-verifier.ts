@@ -8,15 +8,19 @@
 
 import { isRunner } from '#proxy/common/contract/units/function-unit.ts';
 import { gatewayId, workloadId } from '#proxy/common/contract/mesh-identity.ts';
-import { isSidecar, serviceOfSidecar, sidecarAudience, type MeshServiceName } from '#proxy/common/contract/sidecar.ts';
-import { anyService } from '#proxy/common/contract/sidecar.ts';
+import {
+  anyService,
+  isSidecar,
+  type MeshServiceName,
+  serviceOfSidecar,
+  sidecarAudience,
+} from '#proxy/common/contract/sidecar.ts';
 import { claimsOf } from '#operator/fleet/identity/token-claims.ts';
 import type { IdentityVerifier, VerifiedIdentity } from '#operator/fleet/publish/verifier.ts';
 
 export interface MeshVerifierOptions {
   /** For proxies and runners. */
   readonly others: IdentityVerifier;
-  /** For the tokens of sidecars. */
   readonly sidecars: IdentityVerifier;
   /** Empty if no ServiceMesh lists the service. */
   readonly accountsOf: (service: MeshServiceName) => readonly string[];

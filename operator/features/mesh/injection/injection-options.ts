@@ -1,6 +1,7 @@
 // Reads the settings of a Pod's sidecar from its label, its annotations and its ports.
 
 import { z } from 'zod';
+import { quoted } from '#proxy/common/primitives/text/wording.ts';
 import { meshServiceLabel } from '../resources/pod.ts';
 import { sidecarPorts } from '#proxy/common/contract/sidecar.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
@@ -137,8 +138,4 @@ function annotationField(short: string): string {
 
 function cause(field: string, message: string): Cause {
   return { field, message, reason: 'FieldValueInvalid' };
-}
-
-function quoted(value: string): string {
-  return JSON.stringify(value.slice(0, 80));
 }

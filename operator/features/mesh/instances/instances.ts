@@ -26,7 +26,6 @@ export interface InstancesDeps {
 
 export interface InstanceRow {
   readonly service: MeshServiceName;
-  /** The latest report. */
   readonly report: InstanceReport;
   readonly status: 'UP' | 'OUT_OF_SERVICE';
 }

@@ -5,9 +5,10 @@ import { checkPool, poolSchema, rateLimiterSchema } from '#proxy/filters/schemas
 import {
   type FieldPath,
   type Finding,
+  invalidField,
   isError,
-  splitPath,
   type Reading,
+  splitPath,
 } from '#operator/resources/validation/finding.ts';
 import { isIgnoredField } from '#operator/resources/validation/inspect.ts';
 import { readFields } from '#operator/resources/validation/read-fields.ts';
@@ -35,7 +36,7 @@ function strictInGrants(finding: Finding): Finding {
 function* repeated(entries: readonly { readonly name: string }[], field: string): Generator<Finding> {
   const seen = new Set<string>();
   for (const [index, { name }] of entries.entries()) {
-    if (seen.has(name)) yield invalid(['spec', field, index, 'name'], `two ${field} are called ${name}; keep one`);
+    if (seen.has(name)) yield invalidField(['spec', field, index, 'name'], `two ${field} are called ${name}; keep one`);
     seen.add(name);
   }
 }
@@ -44,19 +45,22 @@ function* serviceFindings(service: MeshService, { mtls }: ServiceMeshSpec, at: F
   const { allow, resilience: { rateLimiter } = {} } = service;
   yield* balancingFindings(service, at);
   for (const [path, message] of rateLimiter === undefined ? [] : (rateLimiterSchema.check?.(rateLimiter) ?? [])) {
-    yield invalid([...at, 'resilience', 'rateLimiter', ...splitPath(path)], message);
+    yield invalidField([...at, 'resilience', 'rateLimiter', ...splitPath(path)], message);
   }
   for (const [index, { scope }] of (rateLimiter?.policies ?? []).entries()) {
     if (scope !== 'fleet') continue;
     const message = 'sidecars do not share their counts; remove `scope`, and set the limit of one instance';
-    yield invalid([...at, 'resilience', 'rateLimiter', 'policies', index, 'scope'], message);
+    yield invalidField([...at, 'resilience', 'rateLimiter', 'policies', index, 'scope'], message);
   }
   const narrow = allow.findIndex(({ methods, pathRegex }) => methods.length > 0 || pathRegex !== undefined);
   if (narrow === -1 || mtls.mode === 'strict') return;
   const path = [...at, 'allow', narrow];
   const remedy = 'set `mtls.mode: strict`';
   if (mtls.mode === 'disable') {
-    yield invalid(path, `without mutual TLS, callers are unknown and cannot be limited to methods or paths; ${remedy}`);
+    yield invalidField(
+      path,
+      `without mutual TLS, callers are unknown and cannot be limited to methods or paths; ${remedy}`,
+    );
   } else {
     const message = `callers without a certificate are not limited to these methods and paths; ${remedy}`;
     yield { code: 'SuspiciousValue', path, message };
@@ -68,23 +72,19 @@ function* balancingFindings({ loadBalance }: MeshService, at: FieldPath): Genera
   const { policy, hashKey = [], headerHashKey = '' } = loadBalance;
   if (policy === 'ipHash' || (policy === 'consistentHash' && hashKey.length === 0 && headerHashKey === '')) {
     const message = `\`${policy}\` hashes the client address, which is the same for all requests to a sidecar; use \`headerHash\`, or \`consistentHash\` with \`hashKey\``;
-    yield invalid([...at, 'loadBalance', 'policy'], message);
+    yield invalidField([...at, 'loadBalance', 'policy'], message);
   }
   const pool = poolSchema.parse({ service: { name: 'any', port: 1 }, loadBalance });
-  for (const [path, message] of checkPool(pool, '')) yield invalid([...at, ...splitPath(path)], message);
+  for (const [path, message] of checkPool(pool, '')) yield invalidField([...at, ...splitPath(path)], message);
 }
 
 function* canaryFindings({ selector, trafficRules }: MeshCanary, at: FieldPath): Generator<Finding> {
   if (Object.keys(selector.matchInstanceLabels).length === 0) {
     const message = '`matchInstanceLabels` is empty and would select every instance; set a label such as `version: v2`';
-    yield invalid([...at, 'selector', 'matchInstanceLabels'], message);
+    yield invalidField([...at, 'selector', 'matchInstanceLabels'], message);
   }
   const { percent } = trafficRules;
   if (Math.abs(percent * 10 - Math.round(percent * 10)) > 1e-6) {
-    yield invalid([...at, 'trafficRules', 'percent'], `\`percent\` is ${percent}; expected a multiple of 0.1`);
+    yield invalidField([...at, 'trafficRules', 'percent'], `\`percent\` is ${percent}; expected a multiple of 0.1`);
   }
-}
-
-function invalid(path: FieldPath, message: string): Finding {
-  return { code: 'InvalidField', path, message };
 }

@@ -24,9 +24,7 @@ import { listenerContent, listenerOf, portSettingsOf } from '#operator/compile/l
 /** MQTTProxies on a port, oldest first. Key: the port number. */
 export const mqttPortClaims: InputKind<Group<Origin> | null> = { name: 'mqtt-port-claims', level: 0, absent: null };
 
-/**
- * The port admits more connections than the broker, so that excess clients can be sent the reason for their refusal.
- */
+/** The port admits more connections than the broker, so that excess clients learn why they are refused. */
 const spareConnections = 1024;
 const maxPortConnections = 1_000_000;
 

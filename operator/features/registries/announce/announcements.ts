@@ -95,7 +95,6 @@ export class Announcements implements AsyncDisposable {
     return failure === undefined ? null : { ok: true, reason: 'Announced', message };
   }
 
-  /** For each ServiceRegistry that allows announcements. */
   counts(): {
     readonly registry: string;
     readonly wanted: number;

@@ -13,10 +13,7 @@ const maxAnnouncements = 10_000;
 
 type Offered = Omit<Announcement, 'id'>;
 
-/**
- * Whether a Service in the namespace may be announced at the address. `isWritten`: the address does not come from
- * Kubernetes.
- */
+/** Whether a namespace's Service may be announced at the address. `isWritten`: it is not from Kubernetes. */
 export type AnnouncePolicy = (namespace: string, address: string, isWritten: boolean) => boolean;
 
 export interface ServiceProblem extends Problem {

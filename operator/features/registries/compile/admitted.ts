@@ -9,9 +9,7 @@ export const maxRegistries = 64;
 /** The names of the ServiceRegistries, oldest first. Key: the namespace. */
 export const registryClaims: InputKind<Group<string> | null> = { name: 'registry-claims', level: 0, absent: null };
 
-/**
- * The names of the admitted registries. A separate cell, so that one more refused object does not recompile all others.
- */
+/** The admitted registries. A separate cell, so that one more refused object recompiles no others. */
 export const admittedRegistries: CellKind<readonly string[]> = {
   name: 'admitted-registries',
   level: levels.lookups,

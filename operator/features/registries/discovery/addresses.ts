@@ -20,7 +20,6 @@ export interface AddressBookOptions {
   readonly log: Log;
 }
 
-/** For one registry. */
 export class AddressBook implements Disposable {
   private readonly options: AddressBookOptions;
   private readonly resolver: Resolver;

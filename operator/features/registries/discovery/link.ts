@@ -148,7 +148,6 @@ export class Link {
     return this.exchange(call, (response) => Promise.resolve(response));
   }
 
-  /** Classifies a socket error. */
   failure(error: unknown): unknown {
     if (error instanceof RegistryError || !(error instanceof Error) || error.name === 'AbortError') return error;
     const code = 'code' in error ? String(error.code) : error.message;

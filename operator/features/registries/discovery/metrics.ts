@@ -1,5 +1,3 @@
-// Metrics of service registries, by `namespace/name` of the ServiceRegistry.
-
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import type { Followed } from './followed.ts';
 import type { Registries } from './registries.ts';

@@ -1,12 +1,7 @@
-// The polling loop for registries that do not push their changes.
-
 import type { Watch } from './driver.ts';
 import type { Link } from './link.ts';
 
-/**
- * Runs `round` now and after each interval, until `signal` aborts. A service that a pool newly names is polled without
- * waiting.
- */
+/** Runs `round` now and after each interval, until `signal` aborts. A newly named service is polled at once. */
 export async function poll(link: Link, watch: Watch, round: () => Promise<void>, signal = link.signal): Promise<void> {
   let changed = new AbortController();
   watch.onServices(() => changed.abort());

@@ -74,7 +74,6 @@ export class Registries implements KindStatus, AsyncDisposable {
     return () => this.listeners.delete(listener);
   }
 
-  /** Sets further conditions of a ServiceRegistry. */
   annotate(key: string, conditions: readonly FurtherCondition[]): void {
     if (conditions.length === 0) this.further.delete(key);
     else this.further.set(key, conditions);

@@ -1,5 +1,3 @@
-// Why a registry cannot be read or written.
-
 /** The reason of the condition `Ready`. */
 export type FailureReason = 'Unreachable' | 'Unauthorized' | 'TLSFailed' | 'BadResponse' | 'AddressRefused' | 'TooMany';
 

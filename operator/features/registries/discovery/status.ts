@@ -43,10 +43,7 @@ const scopes: Readonly<Record<RegistryType, string>> = {
   zookeeper: ' and `zookeeper.prefix`',
 };
 
-/**
- * Why pools of a live registry may respond with 503. The text has no counts, because every change to it causes a status
- * write.
- */
+/** Why pools of a live registry may answer 503. It has no counts, because each change causes a status write. */
 export function remarksOf(type: RegistryType, { empty, dropped, expired }: Counts): string {
   const remarks = [
     empty.length > 0 && `There is no instance of ${listOf(empty)}; check \`serviceName\`${scopes[type]}.`,

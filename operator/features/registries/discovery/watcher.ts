@@ -109,7 +109,6 @@ export class RegistryWatcher implements AsyncDisposable {
     this.clock = options.clock ?? systemClock;
   }
 
-  /** Replaces the set of followed services. */
   want(services: ReadonlySet<string>): void {
     this.wanted = new Set(services);
     for (const [service, known] of this.known) {

@@ -1,5 +1,3 @@
-// Reads a ServiceRegistry, and checks that its fields fit its type.
-
 import { type Finding, isError, type Reading } from '#operator/resources/validation/finding.ts';
 import { readFields } from '#operator/resources/validation/read-fields.ts';
 import { registryTypes, serviceRegistrySchema, type ServiceRegistrySpec } from './service-registry.ts';
@@ -10,10 +8,7 @@ export function readRegistry(stated: Readonly<Record<string, unknown>>): Reading
   return { value: value === null || all.some(isError) ? null : withNacosDefaults(value), findings: all };
 }
 
-/**
- * The Nacos 2 console shows an empty ID for the namespace `public`, but its gRPC API treats an empty ID as a different
- * namespace.
- */
+/** The console of Nacos 2 shows an empty ID for `public`, but its gRPC API treats that as another namespace. */
 function withNacosDefaults(spec: ServiceRegistrySpec): ServiceRegistrySpec {
   const { namespace, group } = spec.nacos;
   return { ...spec, nacos: { ...spec.nacos, namespace: namespace || 'public', group: group || 'DEFAULT_GROUP' } };

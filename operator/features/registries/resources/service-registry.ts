@@ -8,14 +8,64 @@ import { flag, integer, list, requiredText, text } from '#proxy/common/primitive
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { defaultClassName } from '#operator/resources/class-name.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
-import { announcerIdSetting, announceSettings } from './announce-settings.ts';
-import { consulSettings, eurekaSettings, nacosSettings } from './http-settings.ts';
-import { etcdSettings, zookeeperSettings } from './key-value-settings.ts';
+
+const etcdSettings = z.strictObject({
+  prefix: text('Prefix of the keys, which continue with `<service>/<instance>`.').default('/services/'),
+});
+
+const zookeeperSettings = z.strictObject({
+  prefix: text('Path of the node that has a child for each service.').default('/services'),
+});
+
+const consulSettings = z.strictObject({
+  datacenter: text('Datacenter. Default: that of the agent.', 253).optional(),
+  namespace: text('Namespace in Consul Enterprise.', 253).optional(),
+  partition: text('Admin partition in Consul Enterprise.', 253).optional(),
+  includeWarning: flag('Also uses instances with a check in the state `warning`.').default(false),
+  maxWatches: integer(
+    'Services that get a blocking query, and so a connection, of their own. The others share three queries.',
+    0,
+    10_000,
+  ).default(48),
+  serviceTags: list(requiredText('A tag.', 256), 64, 'Uses only instances that have all of these tags.').default([]),
+});
+
+const eurekaSettings = z.strictObject({
+  preferIpAddress: flag('Connects to the IP address of an instance instead of its host name.').default(true),
+});
+
+const nacosSettings = z.strictObject({
+  namespace: text('ID of the namespace in Nacos.', 253).default('public'),
+  group: text('Group of services whose name does not start with `<group>@@`.', 253).default('DEFAULT_GROUP'),
+  clusters: list(
+    requiredText('A cluster.', 253),
+    64,
+    'Uses only instances in these clusters, and announces in the first. Empty uses all.',
+  ).default([]),
+  grpcPort: integer('Port of the gRPC API. Default: the port of the endpoint plus 1000.', 1, 65_535).optional(),
+});
+
+const announceSettings = list(
+  z.strictObject({
+    namespace: requiredText('Namespace of the Services.', 63),
+    names: list(
+      requiredText('A name in the registry. A `*` at the end matches any rest.', 255),
+      256,
+      'Names that Services of this namespace may take.',
+    ),
+  }),
+  256,
+  'Which namespaces may announce Services in this registry, and under which names. Empty allows none.',
+);
+
+const announcerIdSetting = requiredText(
+  'Marks the entries that this object writes. It withdraws all others with the same mark. Default: its uid and its name.',
+  253,
+);
 
 export const registryTypes = ['consul', 'etcd', 'eureka', 'nacos', 'zookeeper'] as const;
 export type RegistryType = (typeof registryTypes)[number];
 
-/** One server of a registry. */
 export interface RegistryEndpoint {
   readonly secure: boolean;
   /** A name, or an address without brackets. */

@@ -2,8 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { FakeSink } from '#test/support/harness/fake-sink.ts';
 import { PushClient } from '#test/support/clients/push-client.ts';
 import { silent, sourceFor, startPushOperator, tokens } from '#test/support/gateway/push-operator.ts';
-import { compiled, delta, listenerUnit, ownerUnit, pipelineUnit, ruleUnit } from '#test/support/fixtures/units.ts';
-import { unitHash } from '#proxy/common/contract/units/hash.ts';
+import {
+  compiled,
+  delta,
+  listenerUnit,
+  ownerUnit,
+  pipelineUnit,
+  ruleUnit,
+  unitHash,
+} from '#test/support/fixtures/units.ts';
 import {
   largeUnitsSince,
   maxLargeUnitBytes,

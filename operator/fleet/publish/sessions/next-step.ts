@@ -27,9 +27,7 @@ export interface Position {
 }
 
 export interface ViewNews {
-  /**
-   * The view's changes since versioned and live units were last sent; null = the history does not reach back that far.
-   */
+  /** The view's changes since such units were last sent; null = the history is too short. */
   readonly versioned: ReadonlySet<string> | null;
   readonly live: ReadonlySet<string> | null;
 }

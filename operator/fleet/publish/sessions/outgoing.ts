@@ -83,10 +83,7 @@ export class Outgoing {
     this.piecesOut = null;
   }
 
-  /**
-   * Handles a request for missing content. A proxy requests one at a time, and only content that the change in flight
-   * has announced.
-   */
+  /** A proxy requests missing content one at a time, and only what the change in flight has announced. */
   need(digest: string, from: number): void {
     const unit = this.changing?.large.get(digest);
     if (unit === undefined) return;

@@ -16,8 +16,8 @@ import {
   type ToOperator,
   type ToProxy,
 } from '#proxy/common/contract/messages.ts';
+import { addAll } from '#proxy/common/primitives/collections.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { addAll } from '#proxy/common/primitives/add-all.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { emptyDigest } from '../views/history.ts';
 import type { LargeUnits } from './large-units.ts';
@@ -60,9 +60,7 @@ export interface SessionDeps {
   readonly reported: (topic: string, payload: unknown) => void;
   /** How recent the view's objects are; null = no replica can be ahead of this one. */
   readonly dated: () => Dated | null;
-  /**
-   * Called with the units whose reported state changed; `all` when the session joined, left or is counted differently.
-   */
+  /** Called with the units whose state changed; `all` if the session joined, left or counts differently. */
   readonly changed: (units: readonly string[] | 'all') => void;
 }
 
@@ -207,9 +205,7 @@ export class Session {
     if (message !== null) this.outlet.send(message);
   }
 
-  /**
-   * Sends the merged reports of the proxy's fleet. Skipped while the outlet is full, because newer reports will follow.
-   */
+  /** Sends the merged reports of the proxy's fleet. Skipped while the outlet is full; newer ones follow. */
   tellFleet(topic: string, { values, proxies }: FleetState): void {
     if (this.phase === 'closed' || this.minor < fleetSince || this.outgoing.full) return;
     this.outlet.send({ type: 'fleet', topic, values: { ...values }, proxies });

@@ -54,7 +54,6 @@ export interface SessionRow {
   readonly counts: Readonly<Record<string, number>>;
 }
 
-/** What one proxy answered. */
 export interface AnswerRow {
   readonly session: string;
   readonly identity: string;
@@ -64,7 +63,6 @@ export interface AnswerRow {
   readonly error: string;
 }
 
-/** An additional observer of the sessions (operator/fleet/replicas). */
 export interface SessionsObserver {
   /** Proxies of other replicas, which status counts as well. */
   others(): readonly SessionAcks[];
@@ -105,7 +103,6 @@ export class Sessions {
     this.sidecars = new SidecarSessions({ ...this.options, acked: (units) => this.tell(units) });
   }
 
-  /** The number of proxies. */
   get count(): number {
     return this.of('proxies').length;
   }
@@ -166,7 +163,6 @@ export class Sessions {
     return session;
   }
 
-  /** Publishes the next result of compile. */
   publish(delta: CompileDelta): void {
     const changed = new Set(this.views.update(delta));
     this.observer?.published(delta);

@@ -12,7 +12,6 @@ const sidecarCount = z.object({
   connected: z.number(),
   /** Sidecars that have not acknowledged a change in time. */
   quarantined: z.number(),
-  /** Sidecars that have rejected part of their configuration. */
   rejecting: z.number(),
   /** The first few releases that they run. */
   builds: z.array(z.string()),

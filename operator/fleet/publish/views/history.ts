@@ -15,7 +15,6 @@ interface Step {
 
 const maxSteps = 2048;
 const maxNames = 50_000;
-/** The ViewVersion of an empty view. */
 export const emptyDigest = '0-0';
 
 export class History {

@@ -79,10 +79,7 @@ export function knownUnit({ unit, inputs, bytes, substitute }: CompiledUnit): Kn
   };
 }
 
-/**
- * Decides by name alone, because a proxy's table may list units that no longer exist. A unit's name begins with its
- * kind.
- */
+/** Decides by the kind in the name, because a proxy's table may list units that no longer exist. */
 export function namesLiveUnit(name: string): boolean {
   const kind = name.slice(0, Math.max(0, name.indexOf('/')));
   return Object.hasOwn(unitKinds, kind) && unitKinds[kind as UnitKind].live;

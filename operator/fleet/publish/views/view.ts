@@ -105,7 +105,6 @@ export class View {
     return this.history.stepOf(digest);
   }
 
-  /** What differs from a proxy's table. */
   differs(table: ReadonlyMap<string, string>): Changed {
     const versioned = new Set<string>();
     const live = new Set<string>();

@@ -29,10 +29,7 @@ export class Views {
     };
   }
 
-  /**
-   * The view for these audiences, with the fields that this minor protocol version supports. The caller counts itself
-   * in `view.users`.
-   */
+  /** The view for these audiences and this minor protocol version. The caller counts itself in `view.users`. */
   of(audiences: readonly string[], minor: number = protocolVersion.minor): View {
     const wanted = [...new Set(audiences)].toSorted();
     const fields = fieldsKnownTo(minor);

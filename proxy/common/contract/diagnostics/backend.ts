@@ -1,5 +1,3 @@
-// The part of the catalogue (diagnostics.ts) about the backends of HTTPRoutes and GRPCRoutes.
-
 export const backendDiagnostics = {
   BackendInvalid: {
     severity: 'error',

@@ -1,5 +1,3 @@
-// The part of the catalogue (diagnostics.ts) about the values and the code that filters use.
-
 export const filterDiagnostics = {
   ValueNotFound: {
     severity: 'error',

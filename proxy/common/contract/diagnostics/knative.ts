@@ -1,5 +1,3 @@
-// The part of the catalogue (diagnostics.ts) about the Ingresses of Knative.
-
 export const knativeDiagnostics = {
   DomainConflict: {
     severity: 'error',

@@ -1,5 +1,3 @@
-// The part of the catalogue (diagnostics.ts) about the service mesh.
-
 export const meshDiagnostics = {
   MeshNameTaken: {
     severity: 'error',

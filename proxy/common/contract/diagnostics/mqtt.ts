@@ -1,5 +1,3 @@
-// The part of the catalogue (diagnostics.ts) about MQTT.
-
 export const mqttDiagnostics = {
   MQTTProxyNotFound: {
     severity: 'error',

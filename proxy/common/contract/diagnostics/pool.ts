@@ -1,5 +1,3 @@
-// The part of the catalogue (diagnostics.ts) about load balancing, health checks and registries.
-
 export const poolDiagnostics = {
   PoolSettingIgnored: {
     severity: 'warning',

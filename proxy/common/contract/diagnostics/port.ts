@@ -1,5 +1,3 @@
-// The part of the catalogue (diagnostics.ts) about the ports that objects request.
-
 export const portDiagnostics = {
   PortSettingConflict: {
     severity: 'error',

@@ -1,5 +1,3 @@
-// The part of the catalogue (diagnostics.ts) about resilience policies and candidate pools.
-
 export const resilienceDiagnostics = {
   UnknownPolicy: {
     severity: 'error',

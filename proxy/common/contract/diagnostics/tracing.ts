@@ -1,5 +1,3 @@
-// The part of the catalogue (diagnostics.ts) about tracing.
-
 export const tracingDiagnostics = {
   ExporterUnusable: {
     severity: 'warning',

@@ -1,5 +1,3 @@
-// The part of the catalogue (diagnostics.ts) about values that are accepted but probably mistakes.
-
 export const valueDiagnostics = {
   PastedCharacter: {
     severity: 'warning',

@@ -80,7 +80,6 @@ export interface Explanation {
   /** The objects that the owner came from. */
   readonly origins: readonly string[];
   readonly rule: string | null;
-  /** Position of the path in its rule. */
   readonly path: number | null;
   /** The route's pipeline. A GlobalFilter may add one before and one after it. */
   readonly pipeline: ExplainedPipeline | null;

@@ -110,7 +110,6 @@ export type FleetValues = Readonly<Record<string, unknown>>;
 /** The merged reports of several proxies. */
 export interface FleetState {
   readonly values: FleetValues;
-  /** The number of contributing proxies. */
   readonly proxies: number;
 }
 

@@ -21,9 +21,7 @@ export const demand = z.object({
   waiting: amount,
   /** New requests per second. */
   rps: amount,
-  /**
-   * Time since the last request ended; 0 while a request is active. For `heartbeatKey`: the age of the oldest report.
-   */
+  /** Time since the last request ended; 0 during one. For `heartbeatKey`: the age of the oldest report. */
   idleMs: amount,
 });
 export type Demand = z.infer<typeof demand>;

@@ -1,5 +1,3 @@
-// The percentiles of a histogram of durations.
-
 import { bucketsOf, middleOf, type Histogram } from './histogram.ts';
 
 /** Milliseconds, each within 1 % of the true value. */

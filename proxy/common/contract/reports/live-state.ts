@@ -51,16 +51,13 @@ export const reportedState = z.object({
   /** From the first proxy in `hosts`. */
   reason: text,
   until: z.iso.datetime().nullable(),
-  /** Number of proxies in this state. */
   proxies: z.number().int().positive(),
   /** Host names of the first few of them. */
   hosts: z.array(name).max(maxNamedProxies),
 });
 export type ReportedState = z.infer<typeof reportedState>;
 
-/** The page /debug/states of an operator. */
 export const statesPage = z.object({
-  /** Number of proxies that have reported. */
   proxies: z.number(),
   states: z.array(reportedState),
   /** The list has reached its size limit, so there may be more. */

@@ -13,7 +13,6 @@ export const mqttApiLimits = {
   bodyBytes: 1024 * 1024,
   /** Sessions on a page, and in a request to end them. */
   sessions: 1_000,
-  /** Per listed session. */
   listedSubscriptions: 20,
   /** Requests in progress at one operator, for one MQTTProxy. */
   requests: 256,

@@ -31,9 +31,7 @@ export const shownResponseHeaders = [
 
 /** The length of the console's list, and of each list of a thread. */
 export const shownFailures = 100;
-/** The length of a sample. */
 export const shownSamples = 50;
-/** Units in the scope of one sample. */
 export const maxScopeUnits = 2_000;
 
 /** `error`: the gateway or a server failed. `refusal`: the gateway refused the request, or the client left. */
@@ -46,10 +44,7 @@ const seenRequest = z.object({
   id: z.string(),
   /** When the request began, by the proxy's clock, in milliseconds since 1970. */
   time: z.number(),
-  /**
-   * Time since the request ended, by a monotonic clock. Lists are ordered by it, so that a wrong clock cannot reorder
-   * them.
-   */
+  /** Monotonic time since the request ended. Lists are ordered by it, so a wrong clock does no harm. */
   ageMs: z.number(),
   /** Names of units. Empty if the request did not get that far. */
   listener: z.string(),
@@ -83,9 +78,7 @@ const seenRequest = z.object({
       detail: z.string(),
     })
     .nullable(),
-  /** The last filters that ran. */
   steps: z.array(z.object({ pipeline: z.string(), filter: z.string(), result: z.string(), durationMs: z.number() })),
-  /** The last upstream attempts. */
   attempts: z.array(
     z.object({
       upstream: z.string(),

@@ -109,7 +109,6 @@ export const dataQuestion = z.object({
 });
 export type DataQuestion = z.infer<typeof dataQuestion>;
 
-/** The page /debug/data of a proxy. */
 export const dataPage = z.union([
   z.object({ data: z.record(z.string(), z.string()) }),
   z.object({ error: z.string() }),

@@ -17,7 +17,6 @@ import {
   type TrafficRow,
 } from './traffic.ts';
 
-/** Returns one answer for each source. */
 export type AskSources = (query: FullQuery) => Promise<readonly TrafficAnswer[]>;
 
 /** This many rows fit into one answer, even with wide histograms and a history. */

@@ -69,9 +69,7 @@ export const brokerContent = z.strictObject({
   service: brokerService.nullable(),
 });
 
-/**
- * Makes a listener pass its connections to a broker. The listener's `protocol` then only indicates whether it uses TLS.
- */
+/** The listener passes its connections to a broker. Its `protocol` then only says whether it uses TLS. */
 export const listenerMqtt = z.strictObject({ broker: unitName, certificates: z.array(unitName) });
 
 export function brokerUnitName(namespace: string, name: string): string {

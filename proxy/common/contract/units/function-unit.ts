@@ -10,10 +10,7 @@ const count = z.number().int().min(0);
 const eventTrigger = z.strictObject({
   /** The path as the function sees it; `` = any. */
   path: z.string(),
-  /**
-   * Attribute → value; a trailing `*` matches any suffix. An event must match all attributes of one filter. Empty =
-   * every event.
-   */
+  /** Attribute → value; a trailing `*` matches any suffix. One filter must match fully. Empty = every event. */
   filters: z.array(z.record(z.string(), z.string())),
 });
 export type EventTrigger = z.infer<typeof eventTrigger>;
@@ -21,7 +18,6 @@ export type EventTrigger = z.infer<typeof eventTrigger>;
 /** Name: `functionUnitName()`. */
 export const functionContent = z.strictObject({
   namespace: z.string(),
-  /** Name of the FunctionSpec. */
   name: z.string(),
   /** `hello-00001`. */
   revision: z.string(),
@@ -63,7 +59,6 @@ export function functionUnitName(namespace: string, revision: string): string {
 
 const audiencePrefix = 'functions/';
 
-/** The audience of a namespace's runner. */
 export function runnerAudience(namespace: string): string {
   return `${audiencePrefix}${namespace}`;
 }

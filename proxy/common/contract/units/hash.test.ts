@@ -1,6 +1,7 @@
+import { unitHash } from '#test/support/fixtures/units.ts';
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
-import { measureUnit, unitHash, ViewVersion } from './hash.ts';
+import { measureUnit, ViewVersion } from './hash.ts';
 
 function versionOf(entries: readonly (readonly [string, string])[]): string {
   const version = new ViewVersion();

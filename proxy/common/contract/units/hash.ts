@@ -7,12 +7,7 @@ import { sha256Hex, shortDigest } from '#proxy/common/primitives/crypto/digest.t
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import type { Origin, UnitKind } from './units.ts';
 
-/** Hex, 128 bits: enough to distinguish everything that one operator ever compiles. */
-export function unitHash(kind: UnitKind, name: string, content: unknown, origins: readonly Origin[]): string {
-  return measureUnit(kind, name, content, origins).hash;
-}
-
-/** Also returns the unit's JSON size in bytes: the length of the hashed text, apart from names and the hash. */
+/** The hash has 128 bits, in hex. `bytes` is the unit's size as JSON. */
 export function measureUnit(...parts: [kind: UnitKind, name: string, content: unknown, origins: readonly Origin[]]): {
   readonly hash: string;
   readonly bytes: number;

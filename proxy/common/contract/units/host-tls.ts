@@ -2,9 +2,7 @@
 
 import { z } from 'zod';
 
-/**
- * The handshake requests a client certificate and verifies it. Pipelines decide what the result means for a request.
- */
+/** The handshake requests and verifies a client certificate. Pipelines decide what the result means. */
 const clientPolicy = z.strictObject({
   /** Digest of the other fields. */
   id: z.string().min(1),

@@ -14,10 +14,7 @@ const fieldVersions = [...new Set(Object.values(unitKinds).flatMap(({ content })
   (a, b) => a - b,
 );
 
-/**
- * The oldest version with the same fields as `minor`, so that proxies that differ only in their messages share their
- * units. Null = all fields are known.
- */
+/** The oldest version with the same fields, so that such proxies share units. Null = all fields are known. */
 export function fieldsKnownTo(minor: number): number | null {
   const next = fieldVersions.findIndex((version) => version > minor);
   return next === -1 ? null : (fieldVersions[next - 1] ?? 0);

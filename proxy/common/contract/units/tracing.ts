@@ -46,7 +46,6 @@ export interface ProxyTracing extends TracingContent {
 export const pathTracing = z.strictObject({
   enabled: z.boolean().optional(),
   trustIncoming: z.boolean().optional(),
-  /** The name of the request's span. */
   spanName: z.string().optional(),
   /** The object that defines the path, if several objects share its rule: `HTTPRoute/shop/items`. */
   route: z.string().optional().meta({ since: 16 }),

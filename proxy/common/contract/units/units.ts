@@ -111,10 +111,7 @@ const ownerContent = z.strictObject({
    */
   semantics: z.enum(['ordered', 'radix', 'longest']),
   rules: z.array(unitName),
-  /**
-   * The paths serve ACME challenges (RFC 8555 8.3). They are tried before those of the host's owner, and never
-   * otherwise.
-   */
+  /** The paths serve ACME challenges (RFC 8555 8.3), ahead of the host's owner, and nothing else. */
   challenges: z.literal(true).optional(),
   /** As in nginx, a path that leads above the root is refused, and a rewrite starts from the normalised path. */
   normalizesPaths: z.literal(true).optional().meta({ since: 12, protects: true }),
@@ -122,19 +119,13 @@ const ownerContent = z.strictObject({
   matchesAsSent: z.literal(true).optional().meta({ since: 16 }),
   /** gRPC calls that match no rule get NOT_FOUND instead of UNIMPLEMENTED. */
   grpcNotFound: z.literal(true).optional().meta({ since: 16 }),
-  /**
-   * The owner does not hold its hosts exclusively. Its paths compete with those of other owners
-   * (router/merged-routes.ts).
-   */
+  /** The owner shares its hosts. Its paths compete with those of other owners (router/merged-routes.ts). */
   merged: z.literal(true).optional().meta({ since: 14, protects: true }),
-  /**
-   * For a merged owner: unmatched requests for its hosts do not fall through to a catch-all owner, which may belong to
-   * another tenant.
-   */
+  /** For a merged owner: unmatched requests do not fall through to a catch-all, which may be another tenant's. */
   keepsHosts: z.literal(true).optional().meta({ since: 14, protects: true }),
   /** For a merged owner: a listener without an exact hostname supplies certificates for its hosts only from these namespaces. */
   certificateNamespaces: strings.optional().meta({ since: 16 }),
-  /** Hostnames of a Gateway's listeners on this TLS port: `a.io`, `*.a.io` or `` (router/hosts/server-names.ts). */
+  /** Hostnames of a Gateway's listeners on this TLS port: `a.io`, `*.a.io` or `` (router/hosts/host-table.ts). */
   serverNames: strings.optional().meta({ since: 14 }),
   /** Live units; set only on an https listener. */
   certificates: z.array(unitName).optional(),
@@ -187,10 +178,7 @@ export const pathContent = z.strictObject({
   queries: z.array(valueCondition),
   matchAllQuery: z.boolean(),
   callers: meshFields.callers,
-  /**
-   * The path gets `weight` of every `weight + rest` matching requests, at random. The others fall through to later
-   * paths.
-   */
+  /** The path gets `weight` of every `weight + rest` requests, at random. The rest go to later paths. */
   share: z
     .strictObject({ weight: z.number().int().min(1), rest: z.number().int().min(0) })
     .optional()
@@ -200,9 +188,7 @@ export const pathContent = z.strictObject({
   rewriteTarget: z.string(),
   /** null = the route stays in the table and responds with 503 (fail closed). */
   pipeline: unitName.nullable(),
-  /**
-   * Pipelines that run first, in order. A request continues only if it reaches the end of each one without a response.
-   */
+  /** Pipelines that run first, in order. A request continues only if none of them responds. */
   through: z.array(unitName).optional().meta({ since: 14, protects: true }),
   /** Takes precedence over the pipeline. */
   redirect: redirectContent.optional(),
@@ -292,10 +278,7 @@ export const pipelineContent = z.strictObject({
   data: z.record(z.string(), z.unknown()),
 });
 
-/**
- * A long value that filters reference. Name: `value/<kind>/<namespace>/<object>/<key>/<digest>`, so that a name always
- * has the same content.
- */
+/** A long value of filters, named by its content: `value/<kind>/<namespace>/<object>/<key>/<digest>`. */
 const valueContent = z.strictObject({ base64: z.string().meta({ secret: true }) });
 
 // ── upstream and endpoints ──────────────────────────────────────────────────────────────────────────────────────
@@ -325,10 +308,7 @@ const upstreamServer = z.strictObject({
 
 const upstreamTls = z.strictObject({
   verify: z.boolean(),
-  /**
-   * PEM; `` = the system's roots. All three fields count as secret, because they may come from Secrets with any
-   * content.
-   */
+  /** PEM; `` = the system's roots. All three fields are secret, because Secrets may have any content. */
   ca: z.string().meta({ secret: true }),
   certificate: z.string().meta({ secret: true }),
   key: z.string().meta({ secret: true }),
@@ -380,7 +360,6 @@ export const upstreamContent = z.strictObject({
   slowStart: ms.min(1).optional().meta({ since: 12 }),
   outliers: outliersContent.optional().meta({ since: 12 }),
   health: healthContent.optional().meta({ since: 12 }),
-  /** The maximum number of concurrent requests per proxy. */
   maxConcurrent: z.number().int().min(1).optional().meta({ since: 12 }),
   connectTimeout: ms.min(1).optional().meta({ since: 12 }),
   /** Replaces `--upstream-idle`, and also applies to gRPC streams and tunnels. 0 disables it. */
@@ -400,7 +379,6 @@ export const upstreamContent = z.strictObject({
   proxyProtocol: z.enum(['v1', 'v2']).optional(),
   /** If absent, a request is retried once, and only if it was certainly not processed. */
   retry: upstreamRetry.optional().meta({ since: 10 }),
-  /** Maximum number of redirects to follow. */
   redirects: z.number().int().min(1).optional().meta({ since: 12 }),
   /** Absent = all requests are sent. */
   breaker: upstreamBreaker.optional().meta({ since: 11 }),
@@ -416,10 +394,7 @@ export const upstreamContent = z.strictObject({
 
 /** Live. Name: `certificate/<namespace>/<object>/<label>`. */
 const certificateContent = z.strictObject({
-  /**
-   * PEM: the leaf certificate, then its chain. `` = the configured certificate is unusable, and a proxy keeps its
-   * current one until that expires.
-   */
+  /** PEM, leaf first. `` = the certificate is unusable, and a proxy keeps its current one until it expires. */
   certificate: z.string(),
   /** PEM. */
   key: z.string().meta({ secret: true }),

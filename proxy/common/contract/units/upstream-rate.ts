@@ -3,7 +3,6 @@
 import { z } from 'zod';
 
 export const upstreamRate = z.strictObject({
-  /** The name of the policy. */
   name: z.string(),
   /** The maximum wait for a permit. */
   timeout: z.number().min(0),

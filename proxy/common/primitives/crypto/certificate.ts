@@ -79,7 +79,6 @@ export function issueWorkload(
   return certify(authority, authorityName, { ...leaf, publicKey: publicKey.export({ type: 'spki', format: 'der' }) });
 }
 
-/** Issues a server certificate for these names and addresses. */
 export function issueServer(
   authority: KeyedCertificate,
   authorityName: string,
@@ -90,7 +89,6 @@ export function issueServer(
   return issue(authority, authorityName, { subject, validity, usages: [oid.serverAuth], names });
 }
 
-/** Issues a certificate for client authentication. */
 export function issueClient(
   authority: KeyedCertificate,
   authorityName: string,

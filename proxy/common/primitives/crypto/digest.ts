@@ -1,5 +1,3 @@
-// SHA-256 hash functions.
-
 import { hash } from 'node:crypto';
 
 const scratch = Buffer.alloc(32);

@@ -91,10 +91,7 @@ function readChain(text: string): readonly [X509Certificate, ...X509Certificate[
 /** Clients do not follow longer chains, and searching many certificates for each issuer is slow. */
 const maxChainLength = 10;
 
-/**
- * RFC 5246 7.4.2: the sender's certificate first, then each certificate's issuer. The rest follow in their original
- * order.
- */
+/** RFC 5246 7.4.2: the sender's certificate, then each one's issuer, then the rest in their original order. */
 function inOrder(leaf: X509Certificate, chain: readonly X509Certificate[]): readonly X509Certificate[] {
   const sorted = [leaf];
   const rest = new Set(chain);
@@ -119,10 +116,7 @@ function mismatch(chain: readonly [X509Certificate, ...X509Certificate[]]): stri
   return `has ${chain.length} certificates (${shown.join(', ')}${more}), and none belongs to the private key; add the certificate of the server`;
 }
 
-/**
- * True if the chain is strong and the text contains nothing else. OpenSSL accepts such a chain, so its check, the
- * slowest part of reading a pair, can be skipped.
- */
+/** True for a strong chain with no other text. OpenSSL accepts it, so its slow check can be skipped. */
 function isPlain(text: string, chain: readonly X509Certificate[]): boolean {
   return text.split('-----BEGIN ').length === chain.length + 1 && chain.every(isStrong);
 }

@@ -62,10 +62,7 @@ export class TicketSecrets {
     return true;
   }
 
-  /**
-   * The secret for the epoch of `now` (milliseconds since 1970). If the clock goes back, the latest secret stays in
-   * use; an earlier one never returns.
-   */
+  /** The secret for the epoch of `now` (wall clock). If the clock goes back, the latest secret stays in use. */
   at(now: number): TicketSecret {
     const epoch = epochAt(now);
     while (this.current.epoch < epoch) this.current = next(this.current);

@@ -22,3 +22,9 @@ export function splitHostPort(text: string): Address {
   const colon = text.lastIndexOf(':');
   return { host: unbracketed(text.slice(0, colon)), port: Number(text.slice(colon + 1)) };
 }
+
+/** `usual` is the default port, used if the authority has none. */
+export function serverOf(authority: string, usual: number): Address {
+  const [, host = '', port = ''] = /^(.*?)(?::(\d*))?$/.exec(authority.toLowerCase()) ?? [];
+  return { host: unbracketed(host), port: port === '' ? usual : Number(port) };
+}

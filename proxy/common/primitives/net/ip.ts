@@ -2,21 +2,18 @@
 // everywhere here, so that `::ffff:10.0.0.1` cannot slip past a rule for 10.0.0.0/8. Parsing writes into one scratch
 // value and allocates nothing, because filters parse per request.
 
+import { hexDigit } from '../paths/decoded-path.ts';
+
 export type IpVersion = 4 | 6;
 
-/**
- * The most recently parsed address: version and four words, most significant first. An IPv4 address is in the last
- * word.
- */
+/** The last parsed address: version and four words, most significant first. IPv4 is in the last word. */
 const words = new Uint32Array(4);
 /** The 16-bit groups of an IPv6 address while it is parsed. */
 const groups = new Uint16Array(8);
 let parsedText = '';
 let parsedVersion: IpVersion | 0 = 0;
 
-/**
- * Returns 4 or 6, or 0 if the text is not an address. A zone (`fe80::1%eth0`) is ignored. Leading zeros are refused.
- */
+/** Returns 4 or 6, or 0 for other text. A zone (`fe80::1%eth0`) is ignored. Leading zeros are refused. */
 export function ipVersion(text: string): IpVersion | 0 {
   if (text === parsedText) return parsedVersion;
   parsedText = text;
@@ -74,10 +71,7 @@ export class CidrError extends Error {
   }
 }
 
-/**
- * A set of addresses and networks as sorted, merged ranges: a look-up is a binary search, whether there is one entry
- * or 10,000.
- */
+/** Addresses and networks as sorted, merged ranges, so that a look-up is a binary search. */
 export class CidrSet {
   static readonly empty: CidrSet = new CidrSet([]);
 
@@ -216,10 +210,7 @@ function parseInto(text: string): IpVersion | 0 {
   return 6;
 }
 
-/**
- * The address as a number, or -1. Requires four decimal octets without leading zeros, which some parsers read as octal
- * (`010.`).
- */
+/** The address as a number, or -1. Refuses leading zeros, which some parsers read as octal (`010.`). */
 function parse4(text: string, from: number, to: number): number {
   let value = 0;
   let octet = -1;
@@ -293,10 +284,4 @@ function parse6(text: string, to: number): boolean {
 function groupAt(k: number, gap: number, missing: number): number {
   if (gap === -1 || k < gap) return groups[k] as number;
   return k < gap + missing ? 0 : (groups[k - missing] as number);
-}
-
-function hexDigit(c: number): number {
-  if (c >= 0x30 && c <= 0x39) return c - 0x30;
-  const lower = c | 0x20;
-  return lower >= 0x61 && lower <= 0x66 ? lower - 0x57 : -1;
 }

@@ -2,10 +2,7 @@
 
 export type Coding = 'zstd' | 'br' | 'gzip';
 
-/**
- * The offered codings that the client accepts, best first: by its weights, then in the order of the offer. Codings that it
- * ranks below `identity` are left out.
- */
+/** The acceptable codings by the client's weights, then in the offered order. None ranks below `identity`. */
 export function negotiate(acceptEncoding: string, offered: readonly Coding[]): Coding[] {
   const weights = new Map<string, number>();
   for (const entry of acceptEncoding.toLowerCase().split(',')) {

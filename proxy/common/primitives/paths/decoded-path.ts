@@ -41,7 +41,7 @@ export function escapeAt(text: string, i: number): number {
 
 const percent = 0x25;
 
-function hexDigit(c: number): number {
+export function hexDigit(c: number): number {
   if (c >= 0x30 && c <= 0x39) return c - 0x30;
   const lower = c | 0x20;
   return lower >= 0x61 && lower <= 0x66 ? lower - 0x57 : -1;

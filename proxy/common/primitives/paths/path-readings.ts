@@ -19,9 +19,7 @@ export class PathError extends Error {
 
 export const aboveRoot = 'the path leads above the root';
 
-/**
- * The path of a target, if it needs no decoding and certainly has one reading. Most requests take only this fast path.
- */
+/** The path of a target that needs no decoding and has only one interpretation, as most do. */
 export function plainPathOf(target: string): string | null {
   let slash = -2;
   for (let i = 0; i < target.length; i++) {

@@ -8,10 +8,7 @@ import { escapeInPath } from './request-path.ts';
 
 export const leavesPrefix = 'the rewritten path would leave its prefix';
 
-/**
- * Joins escaped pieces. Pieces at even indexes come from the rewrite, the others from the request. Returns null if a
- * piece from the request escapes its prefix.
- */
+/** Even pieces come from the rewrite, odd ones from the request. Null if one of those escapes its prefix. */
 export function joinedPath(pieces: readonly string[]): string | null {
   let path = '';
   for (const piece of pieces) path += piece;
@@ -27,19 +24,13 @@ export function replacedPath(path: string, regexp: Regexp, replacement: string):
   return pieces.join('') === source ? path : joinedPath(pieces.map(escapeInPath));
 }
 
-/**
- * Decodes the path, using surrogates that escapeInPath() turns back into `%2F` and `%3B`. Positions match the decoded
- * path.
- */
+/** Decodes the path, with a surrogate for each `%2F` and `%3B`, which escapeInPath() restores. */
 export function withMarkedEscapes(path: string): string {
   const parts = path.split(/%(2f|3b)/i);
   return parts.map((part, at) => (at % 2 === 0 ? decodedPathOf(part) : part[0] === '2' ? '\udc2f' : '\udc3b')).join('');
 }
 
-/**
- * Collapses leading slashes that rewriting `path` exposed. Without its prefix, `/api//a/admin` would begin with `//`,
- * and Node's URL would read it as `/admin` on the host `a`.
- */
+/** Without its prefix, `/api//a/admin` would begin with `//`, which Node's URL reads as `/admin` on host `a`. */
 export function withoutHost(rewritten: string, path: string): string {
   const second = rewritten.charCodeAt(1);
   if ((second !== 0x2f && second !== 0x5c) || rewritten === path || !/\/\/|\\/.test(path)) return rewritten;

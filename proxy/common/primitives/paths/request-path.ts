@@ -2,7 +2,6 @@
 
 import { decodeEscapes, decodeStrict, escapeAt } from './decoded-path.ts';
 
-/** Path part of a target, raw. */
 export function rawPathOf(target: string): string {
   const question = target.indexOf('?');
   return question === -1 ? target : target.slice(0, question);
@@ -36,9 +35,7 @@ export function escapeInPath(text: string): string {
   return escapeAllBut(text, isPathChar);
 }
 
-/**
- * Percent-encodes characters that are invalid in a URL and keeps reserved characters. The result is printable ASCII.
- */
+/** Percent-encodes what is invalid in a URL and keeps reserved characters. The result is printable ASCII. */
 export function escapeUrl(url: string): string {
   return escapeAllBut(url, isUrlChar);
 }

@@ -58,7 +58,6 @@ export function formatDuration(ms: number): string {
   return `${hours > 0 ? `${hours}h` : ''}${hours > 0 || minutes > 0 ? `${minutes}m` : ''}${seconds}s`;
 }
 
-/** Field that holds a duration of zero or more. */
 export function durationField(description: string) {
   return z
     .string()

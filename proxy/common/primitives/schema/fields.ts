@@ -15,12 +15,10 @@ import { z } from 'zod';
 import { CidrError, CidrSet } from '../net/ip.ts';
 import { compile, maxPatternLength, RegexpError } from '../text/regexp.ts';
 
-/** A text of at most `max` characters. */
 export function text(description: string, max = 1024) {
   return z.string().max(max).meta({ description });
 }
 
-/** A text with at least one character. */
 export function requiredText(description: string, max = 1024) {
   return z.string().min(1).max(max).meta({ description });
 }

@@ -19,10 +19,7 @@ export function withoutSecrets(text: string): string {
   return text.replace(loginInUrl, `//${redactedText}@`).replace(loginBeforeHost, `${redactedText}@`);
 }
 
-/**
- * Users paste passwords with `/`, `?` or `#` unencoded. They are recognised because the text after the colon is not a
- * port.
- */
+/** Users paste passwords with `/`, `?` or `#` unencoded. Then the text after the colon is not a port. */
 const loginInUrl = /\/\/(?:[^/?#\s:[]{0,256}:(?!\d+[/?])\S{1,512}|[^/?#\s]*)@/g;
 /** `user:password@host:port`, without a scheme. */
 const loginBeforeHost = /^[\w.-]+:(?!\/\/)\S{1,512}@(?=[\w.-]+:\d{1,5}(?:\/|$))/;

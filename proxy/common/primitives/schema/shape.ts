@@ -92,7 +92,6 @@ function deriveMeta(schema: z.ZodType): FieldMeta {
   };
 }
 
-/** Whether a value is optional, and its default. */
 export function absenceOf(schema: z.ZodType): { optional: boolean; fallback: unknown } {
   let current: z.ZodType | null = schema;
   while (current !== null) {

@@ -7,6 +7,7 @@
 // read Secrets, so text that is visible to clients or servers cannot come from a Secret.
 
 import { z } from 'zod';
+import { getOrInsert } from '../collections.ts';
 import { requiredText, text } from './fields.ts';
 import { metaOf, shapeOf, unwrap } from './shape.ts';
 
@@ -98,12 +99,11 @@ const withSources = new WeakMap<z.ZodType, boolean>();
 
 /** Most schemas have no sources, and in the others most branches have none. */
 function hasSources(schema: z.ZodType): boolean {
-  let known = withSources.get(schema);
-  if (known === undefined) {
-    known = isSourced(schema) || naming.has(unwrap(schema)) || branches(schema).some(hasSources);
-    withSources.set(schema, known);
-  }
-  return known;
+  return getOrInsert(
+    withSources,
+    schema,
+    () => isSourced(schema) || naming.has(unwrap(schema)) || branches(schema).some(hasSources),
+  );
 }
 
 function branches(schema: z.ZodType): readonly z.ZodType[] {

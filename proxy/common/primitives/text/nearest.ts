@@ -4,9 +4,7 @@
 /** Longer names are not compared, because the time is quadratic in the length. */
 const maxNameLength = 64;
 
-/**
- * The nearest of `known`, or null if none is close enough to be a typo. Case, character width and `-`/`_` are ignored.
- */
+/** The nearest of `known`, or null if none is close. Case, character width and `-`/`_` are ignored. */
 export function nearest(name: string, known: Iterable<string>): string | null {
   if (name.length > maxNameLength) return null;
   const wanted = fold(name);

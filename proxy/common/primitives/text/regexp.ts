@@ -13,10 +13,7 @@ import { abridged } from './wording.ts';
 /** Longer patterns are refused: the automaton grows with them. */
 export const maxPatternLength = 4096;
 
-/**
- * In characters and classes. The engine expands counted repetitions (`(abc){1000}` is a thousand copies), so 4 KB of
- * them would produce an automaton of hundreds of megabytes.
- */
+/** In characters and classes. Counted repetitions are expanded, so 4 KB could take hundreds of megabytes. */
 const maxWrittenOut = 20_000;
 
 const maxCached = 2048;
@@ -63,10 +60,7 @@ export function beginEffort(milliseconds = 0): void {
   deadline = 0;
 }
 
-/**
- * Runs `ask` under a single budget, for a decision that is evaluated several times. Calls to beginEffort() inside it
- * have no effect.
- */
+/** Runs `ask` under one budget, for a decision with several evaluations. Inside, beginEffort() does nothing. */
 export function inOneAccount<T>(ask: () => T): T {
   beginEffort();
   isAccountShared = true;
@@ -91,7 +85,6 @@ export interface Regexp {
   readonly pattern: string;
   /** True when some part of `text` matches. */
   test(text: string): boolean;
-  /** True when the whole of `text` matches. */
   testWhole(text: string): boolean;
   /** Replaces every match, with Go's template syntax: `$1`, `$name`, `${name}`, `$$`. Unknown groups are empty. */
   replaceAll(text: string, replacement: string): string;
@@ -107,7 +100,6 @@ export interface Regexp {
   /** The first match, followed by its groups; null without a match. */
   groups(text: string): readonly (string | undefined)[] | null;
   readonly groupCount: number;
-  /** The numbers of named groups. */
   readonly groupNames: Readonly<Record<string, number>>;
 }
 
@@ -169,7 +161,6 @@ export function anchoredLiteral(pattern: string): string {
   return literal;
 }
 
-/** A pattern that matches `text`. */
 export function quoteRegexp(text: string): string {
   return text.replaceAll(/[\\^$.|?*+()[\]{}]/g, String.raw`\$&`);
 }
@@ -181,10 +172,7 @@ const optional = '?*{';
 
 class LinearRegexp implements Regexp {
   readonly pattern: string;
-  /**
-   * In characters, with counted repetitions expanded. The time of a match is at most proportional to this times the
-   * text length.
-   */
+  /** Characters, with counted repetitions expanded. A match takes at most this times the text length. */
   private readonly size: number;
   private readonly re2: RE2JS;
   private readonly simple: RegExp | null;
@@ -318,7 +306,6 @@ class LinearRegexp implements Regexp {
     return this.re2.namedGroups();
   }
 
-  /** The engine for scanning this many characters. */
   private engine(characters: number): RE2JS {
     spend(characters * this.size);
     if (!this.isBounded) {
@@ -331,7 +318,6 @@ class LinearRegexp implements Regexp {
   }
 }
 
-/** Text, or the number of a group. */
 type TemplatePart = string | number;
 
 /** Go's Regexp.Expand: `$name` takes the longest run of letters, digits and `_`, so `$1x` is the group called `1x`. */

@@ -29,3 +29,8 @@ export function someOf(items: readonly string[], max: number): string[] {
 export function compareText(a: string, b: string): number {
   return a < b ? -1 : Number(a > b);
 }
+
+/** The start of a user's text, in quotes. */
+export function quoted(text: string): string {
+  return JSON.stringify(text.slice(0, 80));
+}

@@ -9,7 +9,6 @@ import { setImmediate } from 'node:timers/promises';
 import { familyHead, labelText, numberText, toOpenMetrics, type Format, type MetricHelp } from './exposition.ts';
 import type { Log } from '../log.ts';
 
-/** Label values and a number. */
 export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
 /** Yields whole families, header lines included, in short pieces. Work without output yields empty pieces. */

@@ -2,11 +2,10 @@
 // family has a label for the name and at most one more from a closed set, so the number of series grows only with the
 // number of names. Names beyond the cap are counted in the sink slot, and a metric reports how many there are.
 
-import type { Exemplar } from './exemplars.ts';
+import { type Exemplar, ExemplarTable } from './exemplars.ts';
 import type { Format } from './exposition.ts';
 import { eventsText, familyText, requestsOf, type EventFamily, type Row, type SeriesFamily } from './series-text.ts';
-import { cell, errorSlot, firstSlot, threadSlot } from './series.ts';
-import { SlotMemory } from './slot-memory.ts';
+import { cell, errorSlot, firstPageBytes, firstSlot, pageBytes, slotsPerPage, threadSlot } from './series.ts';
 
 /** A family whose owner decides what the cells mean, and renders them from `rows()`. */
 export interface CustomFamily {
@@ -44,7 +43,6 @@ class Slot implements Row {
 
 export interface SeriesTableOptions {
   readonly families: readonly SeriesFamily[];
-  /** Maximum number of slots. */
   readonly cap: number;
   /** A separate maximum for the slots of filters, which do not count against `cap`. Default: 10,000. */
   readonly eventCap?: number;
@@ -82,10 +80,7 @@ export class SeriesTable {
     return this.memory.pages[thread] ?? [];
   }
 
-  /**
-   * Returns the name's slot, or null if the cap is reached. A name that returns before its slot expires keeps its
-   * counts.
-   */
+  /** Returns the name's slot, or null at the cap. A name that returns before expiry keeps its counts. */
   assign(name: string, family: Family, labelValue: string): number | null {
     const known = this.slots.get(name);
     if (known !== undefined) {
@@ -109,7 +104,6 @@ export class SeriesTable {
     return index;
   }
 
-  /** Registers the name of an additional event of a filter. */
   nameEvent(name: string, event: number, text: string): void {
     const slot = this.slots.get(name);
     if (slot === undefined || !('events' in slot.family) || slot.family.events[event] === text) return;
@@ -127,10 +121,7 @@ export class SeriesTable {
     this.removed.add(slot);
   }
 
-  /**
-   * Frees the slots of names that were removed long enough ago and returns the names. Threads must be notified before a
-   * slot is reused.
-   */
+  /** Frees and returns names removed long enough ago. Threads must be notified before a slot is reused. */
   expire(): string[] {
     const before = this.options.now() - this.options.keepMs;
     const names: string[] = [];
@@ -202,5 +193,47 @@ export class SeriesTable {
     const slots = [...this.slots.values()];
     yield* eventsText('filter', slots, format);
     yield* eventsText('upstream', slots, format);
+  }
+}
+
+// The shared memory behind the request counters, as the main thread sees it: the pages and exemplars of every thread.
+class SlotMemory {
+  /** [thread][page] */
+  readonly pages: readonly SharedArrayBuffer[][];
+  /** [page][thread] */
+  private readonly cells: (readonly Float64Array[])[];
+  private readonly exemplars: readonly ExemplarTable[];
+
+  constructor(threads: number) {
+    const first = Array.from({ length: threads }, () => new SharedArrayBuffer(firstPageBytes));
+    this.pages = first.map((page) => [page]);
+    this.cells = [first.map((page) => new Float64Array(page))];
+    this.exemplars = first.map((page) => new ExemplarTable(page, pageBytes));
+  }
+
+  /** Makes a slot ready for a new name. */
+  prepare(slot: number): void {
+    const page = (slot / slotsPerPage) | 0;
+    const base = (slot % slotsPerPage) * cell.perSlot;
+    this.cells[page] ??= this.pages.map((pages) => new Float64Array((pages[page] = new SharedArrayBuffer(pageBytes))));
+    for (const cells of this.cells[page]) cells.fill(0, base, base + cell.perSlot);
+    for (const table of this.exemplars) table.forget(slot);
+  }
+
+  /** One cell of a slot, over all threads. */
+  sum(slot: number, index: number): number {
+    const at = (slot % slotsPerPage) * cell.perSlot + index;
+    let total = 0;
+    for (const cells of this.cells[(slot / slotsPerPage) | 0] ?? []) total += cells[at] as number;
+    return total;
+  }
+
+  newestExemplar(slot: number, bucket: number): Exemplar | null {
+    let newest: Exemplar | null = null;
+    for (const table of this.exemplars) {
+      const exemplar = table.read(slot, bucket);
+      if (exemplar !== null && (newest === null || exemplar.time > newest.time)) newest = exemplar;
+    }
+    return newest;
   }
 }

@@ -8,7 +8,6 @@ import { cell, durationBuckets } from './series.ts';
 export interface SeriesFamily {
   /** `easegress_route`: every name of the family begins with it. */
   readonly prefix: string;
-  /** Name of the label. */
   readonly label: string;
   /** What is counted, for the help text: `answered by the route`. */
   readonly what: string;
@@ -16,10 +15,7 @@ export interface SeriesFamily {
   readonly bytes: boolean;
   /** The failure reasons that are counted, in cell order; at most 11. */
   readonly failures?: readonly string[];
-  /**
-   * Additional counters, in the cells after the failures; at most 19 including the failures. `labels` is preformatted
-   * text.
-   */
+  /** Counters in the cells after the failures; at most 19 with those. `labels` is preformatted. */
   readonly counters?: readonly { readonly name: string; readonly help: string; readonly labels?: string }[];
 }
 

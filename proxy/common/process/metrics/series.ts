@@ -100,7 +100,6 @@ export function count(handle: SeriesHandle, measured: Measured): void {
   cells[bucket] = (cells[bucket] as number) + 1;
 }
 
-/** Adds to one cell of a slot. */
 export function addOne({ cells, base }: SeriesHandle, index: number): void {
   cells[base + index] = (cells[base + index] as number) + 1;
 }

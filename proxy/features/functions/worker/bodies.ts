@@ -13,10 +13,7 @@ interface Outgoing {
   readonly ended: (error: unknown) => void;
 }
 
-/**
- * The reason given when a body is cancelled. Code that still writes to the body fails with this value, which does not
- * count as its fault.
- */
+/** The reason for a cancelled body. Code that still writes to it fails with this, which is not its fault. */
 export const unread = new DOMException('nobody reads the rest of the body', 'AbortError');
 
 export class Bodies {

@@ -183,9 +183,6 @@ class Context {
     return (work) => this.#call.waitUntil(work);
   }
 
-  /**
-   * Code written for Cloudflare Workers calls this. A function has no origin server behind it, so an error still
-   * results in 500.
-   */
+  /** Code for Cloudflare Workers calls this. A function has no origin behind it, so an error still gives 500. */
   passThroughOnException(): void {}
 }

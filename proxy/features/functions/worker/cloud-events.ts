@@ -146,7 +146,6 @@ function essenceOf(type: string): string {
   return (type.split(';')[0] ?? '').trim().toLowerCase();
 }
 
-/** The canonical string of an attribute's value. */
 function textOf(value: unknown): string | undefined {
   if (value instanceof Date) return value.toISOString();
   if (value instanceof URL) return value.href;

@@ -32,10 +32,7 @@ export class Fetches {
   private readonly post: Post;
   private readonly bodies: Bodies;
   private readonly waiting = new Map<number, (outcome: Outcome) => void>();
-  /**
-   * A request's signal follows the caller's signal only while the request is alive, so the response body retains the
-   * request.
-   */
+  /** The response body retains its request, whose signal follows the caller's only while it is alive. */
   private readonly requests = new WeakMap<object, Request>();
   private lastId = 0;
 

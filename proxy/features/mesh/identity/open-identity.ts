@@ -1,5 +1,3 @@
-// Connects the keeper of the mesh certificate to a proxy or a sidecar.
-
 import { IdentityKeeper, type KeeperOptions } from './identity-keeper.ts';
 import type { MainPart, MainContext } from '#proxy/runtime/feature.ts';
 

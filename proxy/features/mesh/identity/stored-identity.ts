@@ -21,9 +21,7 @@ export type StoredIdentity = z.infer<typeof storedIdentity>;
 
 const fileName = 'mesh-identity.json';
 
-/**
- * Null if there is no stored identity, or if it is damaged or has another owner. The process then requests a new one.
- */
+/** Null if the identity is missing, damaged or has another owner. The process then requests a new one. */
 export async function loadIdentity(dir: string, owner: string): Promise<StoredIdentity | null> {
   if (dir === '') return null;
   try {

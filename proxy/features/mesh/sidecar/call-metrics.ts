@@ -17,7 +17,6 @@ const unknown = { namespace: '', name: 'unknown' };
 const other = { namespace: '', name: 'other' };
 const bounds = [...durationBuckets.map(String), '+Inf'];
 
-/** The calls to or from one other service. */
 class Calls {
   readonly labels: string;
   readonly byStatus = new Map<number, number>();

@@ -4,9 +4,13 @@
 //   operator ═ view of the service ═▶ own units ─▶ runtime          alive probe ─▶ announcement ═▶ operator
 
 import { once } from 'node:events';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { instanceTopic, sidecarListener, type SidecarSide } from '#proxy/common/contract/sidecar.ts';
 import { openIdentity } from '#proxy/features/mesh/identity/open-identity.ts';
+import type { Body, Exchange, ExchangeHandler } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { TcpTunnel } from '#proxy/upstream/tcp-tunnel.ts';
 import { IdentityKeeper } from '../identity/identity-keeper.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { logFaults } from '#proxy/common/process/faults.ts';
@@ -20,13 +24,12 @@ import { startProxyWith, type Proxy } from '#proxy/runtime/start-proxy.ts';
 import { compileWhenBusy, keepHeapsSmall } from '#proxy/runtime/threads/engine-flags.ts';
 import { Announcer } from './announcer.ts';
 import { CallMetrics } from './call-metrics.ts';
-import { withConnect } from './connect.ts';
 import { incomingFailures, outgoingFailures } from './failures.ts';
+import { readdress } from './redirects.ts';
 import { Registration, unlessWithdrawn, withdrawals } from './registration.ts';
 import { openRegistry } from './registry/open.ts';
 import { byServicePort } from './registry/ports.ts';
 import type { Relayed } from './registry/service-port.ts';
-import { byServiceHeader, withoutServiceHeader } from './service-header.ts';
 import type { SidecarSettings } from './settings.ts';
 import { SidecarSink } from './sink.ts';
 
@@ -189,4 +192,55 @@ function unitsFolder({
 }: SidecarSettings): string {
   const flags = JSON.stringify([namespace, service, incoming, outgoing, applicationHost, port]);
   return stateDir === '' ? '' : join(stateDir, `units-${sha256(flags).toString('hex', 0, 6)}`);
+}
+
+// gRPC and WebSocket clients send CONNECT to their HTTP proxy, even for cleartext. The tunnel leads back to the
+// outgoing listener, so each request in it is routed, balanced and counted like any other.
+
+/** `next` refuses a CONNECT to anything but a service. */
+function withConnect(isService: (authority: string) => boolean, next: ExchangeHandler): ExchangeHandler {
+  return (exchange) => {
+    const { head, tunnel } = exchange;
+    if (head.method === 'CONNECT' && tunnel !== null && isService(head.authority)) loopBack(exchange, tunnel);
+    else next(exchange);
+  };
+}
+
+function loopBack(exchange: Exchange, client: Body): void {
+  const { localAddress: host, localPort: port } = exchange.peer;
+  const inner = connect({ host, port, noDelay: true, allowHalfOpen: true });
+  const failed = (): void => exchange.respond({ status: 503, reason: '', headers: new HeaderList() }, null);
+  exchange.onAbort = () => inner.destroy();
+  inner.once('error', failed).once('connect', () => {
+    inner.off('error', failed);
+    // The timeouts of the inner connection apply, because the tunnel ends with it.
+    new TcpTunnel(inner, client).open({
+      head: (head, body) => exchange.respond({ ...head, hasIdleTimeout: true }, body),
+    });
+  });
+}
+
+const serviceHeader = 'x-mesh-rpc-service';
+const hostName = /^[\w.-]{1,253}$/;
+
+// As with EaseMesh, an application may name the called service in a header instead of the host. The header is removed,
+// because an application that passes on all headers would otherwise send its own calls to the wrong service.
+function byServiceHeader(next: ExchangeHandler): ExchangeHandler {
+  return (exchange) => {
+    const { head } = exchange;
+    const named = head.headers.get(serviceHeader);
+    if (named !== undefined) {
+      head.headers.delete(serviceHeader);
+      if (named !== '') readdress(exchange, hostName.test(named) ? named.toLowerCase() : 'invalid.invalid');
+    }
+    next(exchange);
+  };
+}
+
+/** For incoming calls. If an application passes on all headers, a client of the gateway could otherwise redirect its calls. */
+function withoutServiceHeader(next: ExchangeHandler): ExchangeHandler {
+  return (exchange) => {
+    exchange.head.headers.delete(serviceHeader);
+    next(exchange);
+  };
 }

@@ -19,10 +19,7 @@ type Withdrawal = keyof typeof withdrawals;
 export class Registration {
   /** Null while the application is in service. */
   withdrawal: Withdrawal | null = null;
-  /**
-   * Consul names instances by ID only. Undefined before any registration; null while only other services have been
-   * registered.
-   */
+  /** Consul names instances by ID only. Undefined before any registration; null if all were of other services. */
   consulId: string | null | undefined;
   onChange: () => void = () => {};
   private readonly service: string;

@@ -8,8 +8,14 @@ import { sidecarPorts } from '#proxy/common/contract/sidecar.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { readSettings, SettingsError } from '#proxy/common/process/flags.ts';
 import { accessLogFlags } from '#proxy/telemetry/access-log/access-log-settings.ts';
-import { addressField, listField, numberField, proxySettingsSchema, readProxySettings } from '#proxy/settings.ts';
-import type { ProxySettings } from '#proxy/settings.ts';
+import {
+  addressField,
+  listField,
+  numberField,
+  type ProxySettings,
+  proxySettingsSchema,
+  readProxySettings,
+} from '#proxy/settings.ts';
 import { tracingFlags } from '#proxy/telemetry/tracing/settings.ts';
 
 /** Nacos clients add this to their configured port. */

@@ -1,8 +1,11 @@
 // The sink of a sidecar's push stream: the runtime, with the instance's own units and without a fleet. Sidecars do not
 // share stats or limits, so their only report is the announcement of their instance.
 
+import type { WireUnit } from '#proxy/common/contract/messages.ts';
+import { applicationHost, sidecarListener } from '#proxy/common/contract/sidecar.ts';
+import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import type { FleetMember, UnitSink } from '#proxy/runtime/sources/source.ts';
-import { ownUnit, type Instance } from './own-units.ts';
+import type { SidecarSettings } from './settings.ts';
 
 export class SidecarSink {
   readonly fleet: FleetMember = {
@@ -47,4 +50,32 @@ export class SidecarSink {
   private changed(): void {
     for (const listener of this.listeners) listener();
   }
+}
+
+// Fills in the instance-specific parts of units (contract/sidecar.ts), between the push stream and the runtime. Hashes
+// are unchanged, so the operator sees the view that it sent.
+type Instance = Pick<SidecarSettings, 'namespace' | 'service' | 'incoming' | 'outgoing' | 'applicationHost' | 'port'>;
+
+/** A unit that cannot be read is returned as it is, for the runtime to reject. */
+function ownUnit(unit: WireUnit, instance: Instance): WireUnit {
+  if (unit.kind === 'listener') return ownListener(unit, instance);
+  return unit.kind === 'upstream' ? ownUpstream(unit, instance) : unit;
+}
+
+function ownListener(unit: WireUnit, instance: Instance): WireUnit {
+  const service = { namespace: instance.namespace, name: instance.service };
+  const side = (['incoming', 'outgoing'] as const).find((one) => sidecarListener(service, one) === unit.name);
+  const content = unitKinds.listener.content.safeParse(unit.content).data;
+  if (side === undefined || content === undefined) return unit;
+  return { ...unit, content: { ...content, address: instance[side].host, port: instance[side].port } };
+}
+
+function ownUpstream(unit: WireUnit, { applicationHost: host, port }: Instance): WireUnit {
+  const content = unitKinds.upstream.content.safeParse(unit.content).data;
+  if (content?.servers.some((server) => server.host === applicationHost) !== true) return unit;
+  const servers = content.servers.flatMap(({ outside, ...server }) => {
+    if (server.host !== applicationHost) return [outside === undefined ? server : { ...server, outside }];
+    return port === 0 ? [] : [{ ...server, host, port }];
+  });
+  return { ...unit, content: { ...content, servers } };
 }

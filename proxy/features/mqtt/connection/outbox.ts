@@ -131,7 +131,6 @@ function sizeOf(piece: Piece): number {
   return typeof piece === 'number' ? 2 : piece.length;
 }
 
-/** Fills `into` with the pieces that start at `from`. */
 function join(pieces: readonly Piece[], from: number, into: Buffer): Buffer {
   for (let index = from, at = 0; at < into.length; index++) {
     const piece = pieces[index] ?? 0;

@@ -22,7 +22,6 @@ export class FilterTree<T extends object> {
     if (this.#values.delete(filter) && hasWildcard(filter)) this.nodes -= prune(this.#root, filter.split('/'), 0);
   }
 
-  /** The value of each matching filter, once. */
   match(topic: string): T[] {
     const exact = this.#values.get(topic);
     const found = exact ? [exact] : [];

@@ -1,5 +1,3 @@
-// A tree with one node for each level of a topic or filter.
-
 export interface Node<T> {
   children: Map<string, Node<T>> | undefined;
   value: T | undefined;

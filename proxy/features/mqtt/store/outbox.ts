@@ -183,7 +183,6 @@ export class Outbox {
     if (length > 0) this.#scope.onDrop('expired', length);
   }
 
-  /** Removes and returns the waiting messages that `select` chooses. */
   takeWaiting(select: (entry: Entry) => boolean): Entry[] {
     const taken: Entry[] = [];
     const left: Entry[] = [];

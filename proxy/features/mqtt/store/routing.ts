@@ -70,9 +70,7 @@ export class Routing {
     return result;
   }
 
-  /**
-   * Called when a client disconnects but its session stays. Connected members take over its waiting shared messages.
-   */
+  /** The client has left but its session stays. Connected members take over its waiting shared messages. */
   suspend(session: SessionState): void {
     this.subscriptions.setConnected(session, false);
     const { length } = session.outbox.takeWaiting((entry) => qosOf(entry) === 0);
@@ -104,9 +102,7 @@ export class Routing {
     if (lost > 0) this.#scope.onDrop('sessionEnded', lost);
   }
 
-  /**
-   * Applies `whenQueueFull`. Removes the entries of `targets` that lose the message, and returns the sessions to end.
-   */
+  /** Applies `whenQueueFull`. Removes the `targets` that lose the message, and returns the sessions to end. */
   #admit(targets: Target[], message: Message, bytes: number): SessionState[] | 'quotaExceeded' | undefined {
     const { account, onFullQueue } = this.#scope;
     const full = targets.filter(({ qos, session }) => qos > 0 && !session.outbox.fits(bytes, message.qos));

@@ -83,10 +83,7 @@ export interface Receiver {
 export interface OpenRequest {
   readonly clientId: string;
   readonly username?: string | undefined;
-  /**
-   * The name that the user logged in with, if it differs from `username`. A session stored under this name is theirs
-   * too.
-   */
+  /** The login name, if it differs from `username`. A session stored under it is this user's too. */
   readonly alias?: string | undefined;
   /** From the client's verified certificate. */
   readonly commonName?: string | undefined;
@@ -119,10 +116,7 @@ export interface Session {
   subscribe(subscription: Subscription): Answer<boolean>;
   /** False if there was no such subscription. */
   unsubscribe(filter: string): Answer<boolean>;
-  /**
-   * With QoS 2, pass the packet identifier. It is remembered together with the message until `release`,
-   * and a repeated publish is accepted without being routed again.
-   */
+  /** With QoS 2, pass the packet identifier. Until `release`, a repeat is accepted without being routed again. */
   publish(message: Message, packetId?: number): Answer<PublishResult>;
   /** Whether a QoS 2 message with this identifier awaits its PUBREL. A duplicate must not run a pipeline again. */
   awaitsRelease(packetId: number): boolean;

@@ -13,7 +13,6 @@ export interface Subscriber<S> extends Terms {
   readonly noLocal: boolean;
 }
 
-/** The subscribers of one filter. */
 interface Audience<S> {
   readonly own: Set<Subscriber<S>>;
   groups: Map<string, Group<Subscriber<S>>> | undefined;
@@ -91,12 +90,10 @@ export class Subscriptions<S extends { readonly subscriptions: Map<string, Subsc
     return found;
   }
 
-  /** The member of a shared subscription whose turn it is. */
   member(share: string, rank: Rank<Subscriber<S>>): Subscriber<S> | undefined {
     return this.#group(share)?.choose(rank);
   }
 
-  /** Notifies the groups of a session that its client has connected or disconnected. */
   setConnected(session: S, isConnected: boolean): void {
     for (const member of session.subscriptions.values()) {
       if (member.share !== undefined) this.#group(member.share)?.setConnected(member, isConnected);

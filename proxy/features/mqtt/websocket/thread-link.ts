@@ -31,7 +31,6 @@ export class ThreadLink implements Disposable {
     this.send({ type: 'reset' });
   }
 
-  /** Connects `client` to a broker in the other thread. */
   forward(broker: string, client: Duplex, peer: Peer): void {
     const id = ++this.lastId;
     const linked = this.add(id);

@@ -49,10 +49,7 @@ export function decodeVersion(packet: Inbox): Version {
   throw new Violation(code.unsupportedVersion, `Protocol level ${level} is not supported.`);
 }
 
-/**
- * MQTT 3.1 sets DUP on any repeated packet, and does not reserve the other flags. This sets the flags to the values
- * that later versions require.
- */
+/** Sets the flags that later versions require. MQTT 3.1 sets DUP on any repeat and reserves no other flag. */
 export function ignoreFlags(packet: Inbox): void {
   const type = packet.header & 0xf0;
   if (type === header.publish) return;

@@ -5,9 +5,7 @@ import type { Delivery, Message } from '../store/store.ts';
 import { header } from './codes.ts';
 import { encodeSharedProperties, propertyId } from './properties.ts';
 
-/**
- * The packet is `head`, then the packet identifier and `tail` unless the QoS is 0, then `payload` if it is separate.
- */
+/** The packet is `head`, then its identifier and `tail` unless the QoS is 0, then a separate `payload`. */
 export interface EncodedPublish {
   readonly size: number;
   readonly head: Buffer;

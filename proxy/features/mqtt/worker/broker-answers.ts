@@ -19,10 +19,7 @@ const maxListBytes = maxAnswerBytes - 4096;
 /** Clients choose these texts, and must not be able to fill a page with them. */
 const maxListedText = 256;
 
-/**
- * `running` is keyed by `namespace/name`. The handlers never reject, and return undefined in a thread that does not run
- * the broker.
- */
+/** `running` is by `namespace/name`. Handlers never reject, and return undefined where the broker does not run. */
 export function brokerAnswers(running: ReadonlyMap<string, { readonly store: Store; readonly shared: boolean }>) {
   return {
     mqttLocate: (object: string): boolean | undefined => running.get(object)?.shared,

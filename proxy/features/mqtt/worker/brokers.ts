@@ -61,7 +61,6 @@ export class Brokers {
     if (name.startsWith(unitPrefix)) this.stop(name.slice(unitPrefix.length));
   }
 
-  /** For a listener that names the unit. */
   serviceOf(name: string): RawService {
     const key = name.slice(unitPrefix.length);
     return {

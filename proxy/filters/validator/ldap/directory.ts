@@ -9,7 +9,6 @@ import type { Client, Entry } from 'ldapts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { baseProblem, explainedLdap, isUserError, resultCode } from './ldap-errors.ts';
-import { escapedForDn, foldedName, nameInDn, nameOfEntry } from './ldap-names.ts';
 import { certificateFault, type LdapSpec } from './ldap-schema.ts';
 
 const timeoutMs = 5000;
@@ -55,10 +54,7 @@ export class Directory {
     };
   }
 
-  /**
-   * Resolves to the user name as the directory stores it. False if the directory rejects the user, null if the result
-   * is unknown.
-   */
+  /** Resolves to the user name as the directory stores it, false if it rejects the user, or null if unknown. */
   async logIn(user: string, password: string): Promise<string | false | null> {
     // A bind without a password would succeed anonymously (RFC 4513 5.1.2).
     if (user === '' || password === '') return false;
@@ -190,10 +186,7 @@ export class Directory {
     }
   }
 
-  /**
-   * Directories respond to a wrong base DN as they do to a wrong password. After a failed bind, the connection is
-   * anonymous.
-   */
+  /** Directories treat a wrong base DN like a wrong password. After a failed bind, we are anonymous. */
   private async checkBase(client: Client, tcp: Socket): Promise<void> {
     if (performance.now() < this.nextBaseCheck || !client.isConnected) return;
     this.nextBaseCheck = performance.now() + baseCheckIntervalMs;
@@ -239,4 +232,40 @@ function unlessOutage(error: unknown): null {
   const code = resultCode(error);
   if (code === null || code === 51 || code === 52) throw error;
   return null;
+}
+
+// User names in LDAP. A directory ignores case, width and extra spaces when it compares names (RFC 4518), so one account
+// has many spellings. Only the one that the directory stores may be passed on.
+
+/** Escapes everything but letters and digits (RFC 4514 2.4), so that a name cannot alter the rest of the DN. */
+function escapedForDn(user: string): string {
+  return Buffer.from(user)
+    .toString('latin1')
+    .replace(/[^a-z0-9]/gi, (byte) => `\\${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
+}
+
+/** The value that names an entry. If `attribute` is given, null if the entry is named by another attribute. */
+function nameInDn(dn: string, attribute?: string): string | null {
+  const [, type, value] = /^([^=]+)=((?:[^,+\\]|\\.)+)/s.exec(Buffer.from(dn).toString('latin1')) ?? [];
+  if (value === undefined || (attribute !== undefined && type?.toLowerCase() !== attribute.toLowerCase())) return null;
+  const bytes = value.replace(/\\([\da-f]{2}|.)/gis, (_, escape: string) =>
+    escape.length === 2 ? String.fromCharCode(Number.parseInt(escape, 16)) : escape,
+  );
+  return Buffer.from(bytes, 'latin1').toString();
+}
+
+/** The user name of an entry fetched with one attribute. Among several values, always picks the same. */
+function nameOfEntry(entry: { readonly dn: string }, attribute: string): string | null {
+  const { dn, ...attributes } = entry;
+  // A directory returns an attribute under its canonical name: `uid` for `userid`.
+  const names = Object.values(attributes)
+    .flat()
+    .filter((value) => typeof value === 'string');
+  return (names.length > 1 ? nameInDn(dn, attribute) : null) ?? names.toSorted()[0] ?? null;
+}
+
+/** A canonical form for all spellings, used if the directory does not reveal the stored spelling. */
+function foldedName(user: string): string {
+  const visible = user.normalize('NFKC').replace(/\p{Default_Ignorable_Code_Point}/gu, '');
+  return visible.toLowerCase().normalize('NFKC').replace(/\s+/g, ' ').trim();
 }

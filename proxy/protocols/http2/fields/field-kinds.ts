@@ -2,6 +2,7 @@
 // to the dynamic table, and when a literal is read. Names and values that RFC 9113 8.2.1 forbids are `malformed`.
 
 import { classes, isToken, isValue } from '#proxy/protocols/http/chars.ts';
+import { isSpace } from '#proxy/protocols/http/fields.ts';
 
 export const fieldKind = {
   malformed: 0,
@@ -66,10 +67,7 @@ function kindOfName(name: string): number {
   }
 }
 
-/**
- * Other pseudo-fields are malformed. That includes `:protocol`, because extended CONNECT is not supported (RFC 9113 8.3, RFC
- * 8441).
- */
+/** Other pseudo-fields are malformed (RFC 9113 8.3), including `:protocol` of extended CONNECT (RFC 8441). */
 function pseudoKind(name: string): number {
   switch (name) {
     case ':method':
@@ -92,9 +90,5 @@ function validFieldValue(value: string): boolean {
   const { length } = value;
   if (length === 0) return true;
   for (let i = 0; i < length; i++) if (((classes[value.charCodeAt(i)] as number) & isValue) === 0) return false;
-  return !isBlank(value.charCodeAt(0)) && !isBlank(value.charCodeAt(length - 1));
-}
-
-function isBlank(code: number): boolean {
-  return code === 0x20 || code === 0x09;
+  return !isSpace(value.charCodeAt(0)) && !isSpace(value.charCodeAt(length - 1));
 }

@@ -22,7 +22,6 @@ export interface OutgoingName {
   readonly use: number;
   /** Index in the static table, or 0. */
   readonly index: number;
-  /** The name in lower case. */
   readonly name: string;
   /** Whether to add repeated values to the dynamic table. */
   readonly repeats: boolean;
@@ -65,10 +64,7 @@ const changing: ReadonlySet<string> = new Set([
 /** Maximum number of cached spellings, because peers can choose them. */
 const maxNames = 2048;
 const names = new Map<string, OutgoingName>();
-/**
- * Recent names, at a position computed from their letters. This is faster than a Map, which would have to hash each name,
- * because the parser creates new strings for every message.
- */
+/** Recent names, placed by their letters. A Map would have to hash the new strings of every message. */
 const recentSlots = 256;
 const recentSpellings: string[] = Array.from({ length: recentSlots }, () => '');
 const recentNames: OutgoingName[] = Array.from({ length: recentSlots }, () => checkName(''));

@@ -71,7 +71,6 @@ export function sendError(sender: Sender, stream: number, status: number): numbe
   return sendOwn(sender, stream, { status, reason: '', headers: noHeaders });
 }
 
-/** Sends a response without a body. */
 export function sendOwn(sender: Sender, stream: number, head: ResponseHead): number {
   return sendHead(sender, stream, head, emptyBody);
 }

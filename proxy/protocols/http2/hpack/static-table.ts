@@ -64,7 +64,6 @@ export const staticFields: readonly (readonly [name: string, value: string])[] =
   ['www-authenticate', ''],
 ];
 
-/** Index of the first row with the name. */
 export const staticNames: ReadonlyMap<string, number> = firstRows();
 
 function firstRows(): Map<string, number> {

@@ -1,5 +1,3 @@
-// Reports a proxy's load and live states to its fleet.
-
 import { trafficQuestion } from '#proxy/common/contract/reports/traffic.ts';
 import { listenerFamily, labelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import type { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';

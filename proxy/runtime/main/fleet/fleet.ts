@@ -104,7 +104,6 @@ export class Fleet implements FleetMember, Disposable {
     this.timers.set(topic, cancel);
   }
 
-  /** Reports the topic now. */
   tell(topic: TopicName): void {
     const values = this.parts.get(topic)?.() ?? null;
     if (values instanceof Promise) void values.then((late: FleetValues) => this.send(topic, late));

@@ -1,5 +1,3 @@
-// Reads the states of circuit breakers for the metrics, from the memory that the data threads share.
-
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { Sample } from '#proxy/common/process/metrics/metrics.ts';

@@ -26,7 +26,6 @@ import { backendFamily, poolFamily, serverFamily, serverOf } from './easegress-s
 import type { Serving } from '../serving.ts';
 import { trafficOf } from '../fleet/traffic.ts';
 
-/** A counter in one cell, or a histogram. */
 type Counted = MetricHelp & ({ readonly cell: number } | CellHistogram);
 
 const { requests, errors } = easegressCell;

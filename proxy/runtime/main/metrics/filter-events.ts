@@ -17,7 +17,6 @@ const meterFamilies = new Map<string, SeriesFamily>(
   [...filterMetrics].map(([kind, metrics]) => [kind, { ...metrics, bytes: false }]),
 );
 
-/** The families of filter kinds that have `metrics`. */
 export const filterFamilies: readonly SeriesFamily[] = [...meterFamilies.values()];
 
 export class FilterEvents {

@@ -54,10 +54,7 @@ export class Flights {
     return (Atomics.load(this.memory.leases, at) & awaited) !== 0;
   }
 
-  /**
-   * Calls `wake` asynchronously when the lease is released or the timeout expires. The returned function cancels the
-   * wait.
-   */
+  /** Calls `wake` asynchronously on release of the lease or timeout. Returns a function that cancels. */
   wait({ at }: Flight, timeoutMs: number, wake: () => void): () => void {
     const group = this.waiting.get(at) ?? new Set();
     group.add(wake);

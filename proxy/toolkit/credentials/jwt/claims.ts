@@ -1,5 +1,3 @@
-// Reads the claims of a token.
-
 import { memberOf } from '#proxy/common/primitives/mapping.ts';
 import type { JwtClaims } from './token.ts';
 

@@ -2,10 +2,7 @@
 
 export const letters = './0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 
-/**
- * `order` lists the bytes of each group of three, highest first; -1 = none. Each group yields four characters, lowest
- * bits first.
- */
+/** `order` lists each group's three bytes, highest first; -1 = none. Characters take the lowest bits first. */
 export function cryptText(digest: Buffer, order: readonly number[]): string {
   let text = '';
   for (let at = 0; at < order.length; at += 3) {

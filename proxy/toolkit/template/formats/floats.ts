@@ -63,7 +63,6 @@ function shortest(value: number): Decimal {
   return { digits: digits.replace('.', ''), point: Number(exponent) + 1 };
 }
 
-/** Rounds to `count` significant digits. */
 function significant(value: number, count: number): Decimal {
   if (value === 0) return { digits: '', point: 0 };
   const wanted = Math.min(count, maxDigits);

@@ -53,7 +53,6 @@ const plainFlags: Flags = {
   precision: -1,
 };
 
-/** One verb of `printf`. */
 function formatted(value: unknown, verb: string, flags: Flags): string {
   return new Printer(flags).print(value, verb, 0);
 }
@@ -281,7 +280,6 @@ function lengthInCharacters(text: string): number {
   return length;
 }
 
-/** Maximum width and precision. */
 const maxWidth = 1_000_000;
 
 /** Go's fmt.Sprintf. */

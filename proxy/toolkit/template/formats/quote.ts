@@ -22,7 +22,6 @@ export function quote(text: string, asciiOnly = false): string {
   return `"${escapeFor(text, '"', asciiOnly)}"`;
 }
 
-/** A character in single quotes. */
 export function quoteCharacter(code: number, asciiOnly = false): string {
   const isCharacter = code >= 0 && code <= 0x10ffff && (code < 0xd800 || code >= 0xe000);
   return `'${escapeFor(isCharacter ? String.fromCodePoint(code) : '\ufffd', "'", asciiOnly)}'`;
@@ -47,7 +46,6 @@ function hex(code: number, digits: number): string {
   return code.toString(16).padStart(digits, '0');
 }
 
-/** True if the string can be written in backquotes without changes. */
 export function canBackquote(text: string): boolean {
   // oxlint-disable-next-line no-control-regex -- they are what must not be there
   return text.isWellFormed() && !/[`\0-\x08\x0a-\x1f\x7f\ufeff]/.test(text);

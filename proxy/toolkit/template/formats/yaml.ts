@@ -160,9 +160,7 @@ const documentEvent = 1;
 const mappingEvent = 3;
 const popEvent = 6;
 
-/**
- * True if a key was printed by an action that did not print its map. `inserted` is a stack with the next value on top.
- */
+/** True if an action printed a key but not its map. `inserted` is a stack with the next value on top. */
 function isForeign(source: string, inserted: Inserted[], { key, map }: { key: number; map: number }): boolean {
   // An empty key, which no template needs.
   if (key === -1) return true;

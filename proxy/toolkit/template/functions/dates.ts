@@ -101,7 +101,6 @@ function timeOf(date: unknown): Time {
   return new Time({ seconds: Math.floor(now / 1000), nanoseconds: Math.round((now % 1000) * 1_000_000), zone });
 }
 
-/** The range of JavaScript dates. */
 function inRange(seconds: bigint): number {
   if (seconds > 8_640_000_000_000n || seconds < -8_640_000_000_000n) throw new Fault('the date is out of range');
   return Number(seconds);

@@ -1,5 +1,3 @@
-// Declares template functions with typed parameters.
-
 import type { Param, Params } from '../values.ts';
 
 export interface Func {

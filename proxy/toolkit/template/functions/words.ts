@@ -22,7 +22,6 @@ export const wordFunctions: Functions = {
   }),
 };
 
-/** Swaps lower and upper case. */
 function swapCase(text: string): string {
   return replaceEach(text, /\p{L}/gu, (letter) =>
     /\p{Ll}/u.test(letter) ? letter.toUpperCase() : letter.toLowerCase(),

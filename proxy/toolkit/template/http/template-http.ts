@@ -234,12 +234,10 @@ function cookiesOf(headers: HeaderList, field: string): CookieObject[] {
   return typedList('[]*http.Cookie', cookies);
 }
 
-/** Base for requests and responses. */
 /** Placeholder for the body of a response that has not been read. Using it throws BodyNeeded. */
 export const unread = Buffer.alloc(0);
 
 export class BodyNeeded extends Error {
-  /** The response headers. */
   readonly headers: HeaderList;
 
   constructor(headers: HeaderList) {

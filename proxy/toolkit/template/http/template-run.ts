@@ -84,10 +84,7 @@ export class FilterTemplate {
     }
   }
 
-  /**
-   * The request retains the output and what `use` parses from it. It is charged for the amount that exceeds the bodies
-   * that were sent.
-   */
+  /** Charges the request, which retains the output, for what exceeds the bodies that were sent. */
   private build(ctx: RequestContext, bodies: Bodies, use: UseOutput): ResultOrToken {
     const output = this.compiled.template.render(new TemplateData(ctx, bodies), hostOf(ctx, this.scope));
     const refusal = refusalToKeep(ctx, output.text.length);

@@ -36,10 +36,7 @@ export function Names({ names, none }: { readonly names: readonly string[]; read
   );
 }
 
-/**
- * Links to the explanation of a request that matches the route. For a regular expression, the user has to complete the
- * URL.
- */
+/** Links to the explanation of a request for the route. The user must complete it for a regular expression. */
 function whyLink({ hosts, listener, path, methods }: RouteRow): string {
   const host = hosts.find((name) => !name.startsWith('~'))?.replaceAll('*', 'www') ?? 'localhost';
   const port = /:\d+/.exec(listener)?.[0] ?? '';

@@ -1,5 +1,3 @@
-// A value that several components share.
-
 import { useLayoutEffect, useState } from 'preact/hooks';
 
 export class Cell<Value> {

@@ -13,9 +13,7 @@ export function headerPairs(text: string): [name: string, value: string][] | str
   return pairs;
 }
 
-/**
- * The URL ends up in the browser's history and gets shared, so headers that look like credentials are left out of it.
- */
+/** Leaves out headers that look like credentials, because URLs are shared and kept in browser history. */
 export function withoutCredentials(text: string): string {
   const isHarmless = (line: string): boolean =>
     line.includes(':') && !/^[^:]*(?:auth|cookie|token|key|secret|session|passw|signature|jwt|credential)/i.test(line);

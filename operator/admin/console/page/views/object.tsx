@@ -3,8 +3,18 @@
 import type { Flow, ObjectDetail, ObjectRef } from '#operator/admin/console/api.ts';
 import { count, qualifiedName } from '../format.ts';
 import { FlowGraph } from '../graph/flow-graph.tsx';
-import { Badge, Card, Facts, Heading, healthNames, Loaded, Notice } from '../parts/basics.tsx';
-import { ObjectLink, Prose, Scroller } from '../parts/basics.tsx';
+import {
+  Badge,
+  Card,
+  Facts,
+  Heading,
+  healthNames,
+  Loaded,
+  Notice,
+  ObjectLink,
+  Prose,
+  Scroller,
+} from '../parts/basics.tsx';
 import { Findings } from '../parts/findings.tsx';
 import { Names, RouteTable } from '../parts/route-table.tsx';
 import { linkTo, useParam } from '../state/address.ts';

@@ -45,10 +45,7 @@ export const clientCertificateCell: CellKind<ClientCertificate | null> = {
   },
 };
 
-/**
- * What backends see of a Gateway: its `namespace/name` if it has a client certificate, else ''. A route needs one set of
- * pipelines for each such value among its parents.
- */
+/** `namespace/name` of a Gateway with a client certificate, else ''. A route needs pipelines for each value. */
 export function backendIdentity(read: Reader, gateway: string): string {
   return read.get(clientCertificateCell, gateway) === null ? '' : gateway;
 }

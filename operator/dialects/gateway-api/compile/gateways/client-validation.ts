@@ -18,7 +18,6 @@ export interface Unresolved {
 
 export interface ClientValidation {
   readonly clientAuth: TlsContent['clientAuth'];
-  /** PEM of the usable CAs. */
   readonly ca: string;
   readonly unresolved: readonly Unresolved[];
 }

@@ -1,6 +1,9 @@
 // The units and facts of a Gateway: its own ports, and for each HTTPS port its certificates and an owner without rules
 // that holds them. Routes bring their own owners.
 
+import { seniority } from '#operator/compile/tenancy/areas.ts';
+import { holderAgainst } from '#operator/compile/tenancy/holders.ts';
+import { hostRefusal, isStrict } from '#operator/compile/tenancy/hosts.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { GatewaySpec } from '#operator/dialects/gateway-api/resources/gateway.ts';
@@ -9,20 +12,20 @@ import { keyOf } from '#operator/resources/object.ts';
 import { emit, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import { type GatewayFacts, isUsable, type ListenerFacts, type WantedService } from '../facts.ts';
-import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
 import { ownerContent } from '#operator/dialects/ingress/compile/hosts.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { objects, type Parsed, portClaims } from '#operator/compile/engine/inputs.ts';
 import { namedDefault } from '#operator/compile/listeners/listeners.ts';
 import { listenerContent, listenerOf } from '#operator/compile/listeners/port-settings.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
+import { hostMatchOf } from '../hostnames.ts';
 import { attachmentCell } from '../routes/attach.ts';
 import { gatewayRoutes } from '../claims.ts';
 import { classOf, missingClassRemedy } from './classes.ts';
 import { clientCertificateCell } from './client-certificate.ts';
 import { allListeners, type GatewayState, gatewayStateCell, isAccepted, type ListenerState } from './gateways.ts';
 import { certificateName, listenerCertificates } from './listener-certificates.ts';
-import { lostHostname } from './listener-tenancy.ts';
 import { findGateway, ownPortSettings, portOfGateways } from './port-settings.ts';
 
 const nothing: Output = { units: [], diagnostics: [] };
@@ -232,3 +235,28 @@ export const gatewayPortCell: CellKind<Output> = {
     return { units: [emit('listener', listenerOf(port, ''), content, [source])], diagnostics: [] };
   },
 };
+
+// With `tenancy: strict`, a shared Gateway must not choose the certificate for a host that another namespace holds,
+// unless the holder is a route that names it.
+/** Null if the listener may serve its certificates. `index`: its position in the spec. */
+function lostHostname(
+  read: Reader,
+  { object: gateway, source: { origin: object } }: Parsed,
+  { served }: ListenerState,
+  index: number,
+): Diagnostic | null {
+  if (!isStrict(read) || served?.placement.kind !== 'shared' || served.hostname === '') return null;
+  const path = `spec.listeners[${index}].hostname`;
+  if (object.kind === 'ListenerSet' && served.hostname.startsWith('*')) {
+    return hostRefusal(read, { object, createdAt: gateway?.createdAt ?? '' }, hostMatchOf(served.hostname), path);
+  }
+  // A Gateway's wildcard claims nothing, so any holder of that wildcard or a wider one counts. No real host has the
+  // label `-`.
+  const name = served.hostname.replace('*', '-');
+  const createdAt = name === served.hostname ? (gateway?.createdAt ?? '') : '9999';
+  const holder = holderAgainst(read, { object, order: seniority(object, createdAt) }, name);
+  if (holder === null) return null;
+  if (read.get(attachmentCell, keyOf(holder)).parents.some(({ parent }) => parent === served.parent)) return null;
+  const found = hostRefusal(read, { object, createdAt }, hostMatchOf(name), path);
+  return found === null ? null : { ...found, message: found.message.replace(name, served.hostname) };
+}

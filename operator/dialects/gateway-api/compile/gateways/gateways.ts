@@ -57,7 +57,6 @@ export interface GatewayState extends Pick<GatewayFacts, 'refused' | 'unserved'>
 
 export type SetState = Pick<GatewayState, 'listeners' | 'diagnostics'>;
 
-/** The Gateway or ListenerSet whose listeners are being validated. */
 interface Holder extends Listeners {
   readonly origin: Origin;
   readonly diagnostics: Diagnostic[];
@@ -193,10 +192,7 @@ function validateAllListeners(
   return { listeners, sets };
 }
 
-/**
- * Finds the conflicts of ListenerSets. `winners`: the listeners that hold their port and hostname, in order of
- * precedence.
- */
+/** Finds the conflicts of ListenerSets. `winners` hold their port and hostname, in order of precedence. */
 function settle(
   { read, spec, placement }: ValidationContext,
   admitted: readonly TypedObject<'ListenerSet'>[],
@@ -207,7 +203,7 @@ function settle(
   const conflicts = new Map<GatewayListener, Conflict | null>();
   const all = admitted.flatMap((set) => set.spec.listeners.map((listener) => [listener, set.namespace] as const));
   for (const [listener, namespace] of all.slice(0, maxSetListeners)) {
-    // Between tenants, the holder of a hostname wins (listener-tenancy.ts), even if its ListenerSet is newer.
+    // Between tenants, the holder of a hostname wins (gateway-units.ts), even if its ListenerSet is newer.
     const earlier = isApart ? winners.filter((other) => (tenants.get(other) ?? namespace) === namespace) : winners;
     const conflict = conflictWithEarlier(listener, { listeners: earlier });
     conflicts.set(listener, conflict);

@@ -6,7 +6,6 @@ import { gatewayGroup } from '#operator/dialects/gateway-api/resources/shared.ts
 import type { Fault, GatewayFacts, ListenerFacts, ListenerRefusal } from '../facts.ts';
 import { covers } from '../hostnames.ts';
 
-/** A fault and the field that causes it. */
 export type FieldFault<Reason extends string> = Fault<Reason> & { readonly field: string };
 
 export interface Listeners {
@@ -85,10 +84,7 @@ export function conflictOf(listener: GatewayListener, spec: Listeners): Conflict
   return { reason: 'HostnameConflict', field: 'hostname', message };
 }
 
-/**
- * A listener of a ListenerSet loses to an earlier listener. The winner's name is not disclosed, because it may belong
- * to another tenant.
- */
+/** A ListenerSet's listener loses to an earlier one, which is not named because it may be another tenant's. */
 export function conflictWithEarlier(listener: GatewayListener, earlier: Listeners): Conflict | null {
   const { port, protocol, hostname } = listener;
   // UDP has ports of its own.

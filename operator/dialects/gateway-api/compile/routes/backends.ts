@@ -32,7 +32,6 @@ export interface BackendReference {
 
 export interface BackendUse {
   readonly route: Origin;
-  /** Path of the reference in the route. */
   readonly path: string;
   /** `namespace/name` of the Gateway whose client certificate applies, or ''. See backendIdentity(). */
   readonly gateway: string;
@@ -42,7 +41,6 @@ export type Backend = { readonly diagnostics: readonly Diagnostic[] } & (
   | {
       readonly type: 'pool';
       readonly title: string;
-      /** Fields of the pool. */
       readonly pool: Fields;
       /** Fields of the filter that has the pool. They belong to this backend alone. */
       readonly proxy: Fields;

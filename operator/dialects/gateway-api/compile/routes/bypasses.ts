@@ -12,7 +12,6 @@ export interface Bypass {
   readonly field: string;
   /** `namespace/name` of the Ingress. */
   readonly ingress: string;
-  /** The path of the Ingress. */
   readonly path: string;
 }
 

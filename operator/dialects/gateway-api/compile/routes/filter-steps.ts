@@ -23,7 +23,6 @@ export interface FilterStep {
   readonly path: string;
 }
 
-/** A listener as its clients see it. */
 export interface PublicListener {
   readonly scheme: 'http' | 'https';
   readonly port: number;
@@ -76,10 +75,7 @@ export function prefixOf({ matches }: HttpRule | GrpcRule): string | null {
   return prefixes.size === 1 && only !== null ? decoded(only) : null;
 }
 
-/**
- * Checks that the schemas do not cover. In a cluster the API server performs most of them too, but a folder has no API
- * server.
- */
+/** Checks beyond the schemas. In a cluster the API server performs most of them, but not for a folder. */
 export function faultOf(filters: readonly RouteFilter[], above: string, prefix: string | null): FilterFault | null {
   for (const [index, { urlRewrite, requestRedirect, requestMirror }] of filters.entries()) {
     const at = `${above}.filters[${index}]`;
@@ -136,10 +132,7 @@ function decoded(path: string): string {
   return path.includes('%') ? decodeEscapes(headerBytes(path)) : path;
 }
 
-/**
- * A standard port is left unspecified, so that the redirect also suits a client whose TLS was terminated at a load
- * balancer.
- */
+/** Omits a standard port, so that the redirect also suits a client whose TLS ended at a load balancer. */
 function redirectOf({ scheme, hostname, port, statusCode }: RedirectFilter, listener: PublicListener): Fields {
   const isStandard = listener.port === (listener.scheme === 'https' ? 443 : 80);
   const stated = { scheme, hostname, port: port ?? (scheme !== undefined || isStandard ? undefined : listener.port) };

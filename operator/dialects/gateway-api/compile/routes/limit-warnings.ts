@@ -2,12 +2,12 @@
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert } from '#proxy/common/primitives/get-or-insert.ts';
 import type { RouteFilter } from '#operator/dialects/gateway-api/resources/route-filters.ts';
 import type { HttpMatch, HttpRule } from '#operator/dialects/gateway-api/resources/routes.ts';
 import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
 import { idleLimits, type Passed, pipelineKeepsPath, type Use } from '#operator/compile/routes/backend-warnings.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { BackendReference } from './backends.ts';
 
 const anything: Passed = { path: '', pathPrefix: '', pathRegexp: '', rewriteTarget: '', methods: [] };

@@ -15,7 +15,6 @@ type Place = Partial<Pick<PathContent, 'path' | 'pathPrefix' | 'pathRegexp' | 'p
 type Conditions = Place & Pick<PathContent, 'methods' | 'headers' | 'queries'>;
 
 export interface Match {
-  /** Position of its rule. */
   readonly rule: number;
   readonly field: string;
   readonly conditions: Conditions;
@@ -23,7 +22,6 @@ export interface Match {
 
 export interface RouteMatches {
   readonly matches: readonly Match[];
-  /** One for each invalid match. */
   readonly diagnostics: readonly Diagnostic[];
 }
 

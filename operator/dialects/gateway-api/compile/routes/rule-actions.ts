@@ -55,7 +55,6 @@ type Rule = HttpRule | GrpcRule;
 /** One of our filters, or the unit of a Pipeline. */
 type Step = FilterStep | string;
 
-/** One rule at one place. */
 interface RuleUse {
   readonly rule: Rule;
   readonly index: number;

@@ -19,7 +19,6 @@ export function works(note = '', traits: Traits = {}): KeyFacts {
   return { support: 'works', note, ...traits };
 }
 
-/** `how` says what is different here. */
 export function differs(how: string, traits: Traits = {}): KeyFacts {
   return { support: 'differs', note: how, ...traits };
 }

@@ -161,10 +161,7 @@ export class Keys {
     return this.parsed(key, parseObjectName, '`name` or `namespace/name`');
   }
 
-  /**
-   * The entries of the object that the key names. If it is not available and not `optional`, the paths respond with
-   * 503, as in ingress-nginx.
-   */
+  /** The entries of the named object. Without it, paths answer 503 as in ingress-nginx, unless it is `optional`. */
   entries(key: string, kind: 'Secret' | 'ConfigMap', { optional = false } = {}): Annotations | undefined {
     const name = this.objectName(key);
     if (name === undefined) return undefined;

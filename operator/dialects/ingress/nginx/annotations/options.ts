@@ -1,5 +1,3 @@
-// Settings of the operator for Ingresses that were written for ingress-nginx.
-
 export interface NginxOptions {
   /** The classes of ingress-nginx whose Ingresses are served too, separated by commas; `` for none. */
   readonly className: string;

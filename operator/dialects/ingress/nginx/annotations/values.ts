@@ -84,7 +84,6 @@ export function regexpProblem(pattern: string): string {
   }
 }
 
-/** For a message. */
 export function quoted(text: string): string {
   return JSON.stringify(abridged(text, 80));
 }

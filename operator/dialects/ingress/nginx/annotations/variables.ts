@@ -16,7 +16,6 @@ export const placeVariables = [
 
 export type PlaceVariable = (typeof placeVariables)[number];
 
-/** The first variable in `text` that neither exists nor is one of `own`. */
 export function unknownVariable(text: string, own: ReadonlySet<string> = new Set()): string | undefined {
   return variablesIn(text).find(
     (name) => !isBuiltIn(name) && !own.has(name) && !placeVariables.some((one) => one === name),
@@ -29,7 +28,6 @@ export function unknownVariableIn(keys: Keys, text: string): string | undefined 
   return unknownVariable(text, new Set(variablesIn(snippets)));
 }
 
-/** A value with variables, on one line. */
 export function textWithVariables(keys: Keys, key: string): string | undefined {
   const text = keys.line(key);
   const unknown = unknownVariableIn(keys, text ?? '');

@@ -17,7 +17,6 @@ import type { ClaimedSetting } from './claims.ts';
 import { memberOrigin } from '#operator/dialects/ingress/compile/member-id.ts';
 import { oldestOf } from '#operator/dialects/ingress/compile/order.ts';
 
-/** A setting of another Ingress. */
 interface ForeignSetting {
   readonly key: string;
   /** `namespace/name`. */
@@ -26,10 +25,7 @@ interface ForeignSetting {
 
 export interface NginxShare {
   readonly regexp: boolean;
-  /**
-   * The host has both protected and open Ingresses, so paths must be normalized to keep `//admin` from reaching an open
-   * Ingress.
-   */
+  /** Only some of the host's Ingresses are protected, so `//admin` must be normalized before routing. */
   readonly partlyProtected: boolean;
   /** The redirect and the snippet of this Ingress also get the requests that no path matches. */
   readonly hasRoot: boolean;
@@ -44,9 +40,7 @@ export interface NginxShare {
   readonly inherited: Annotations;
   /** Settings in which an older Ingress disagrees with this one. */
   readonly overruled: readonly ForeignSetting[];
-  /**
-   * Protections from another namespace, which do not apply to this Ingress. `closes`: they are older than this Ingress.
-   */
+  /** Protections of another namespace, which do not apply here. `closes`: they are older than this Ingress. */
   readonly unreached: readonly (ForeignSetting & { readonly closes: boolean })[];
   /** The Ingress whose `proxy-ssl-secret` ingress-nginx would also use for this one; else ``. */
   readonly backendTlsOf: string;

@@ -1,5 +1,3 @@
-// The Secrets and ConfigMaps that annotations of ingress-nginx name.
-
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import type { Lookup } from '../annotations/keys.ts';
 import { closes } from '#operator/resources/validation/finding.ts';

@@ -46,7 +46,6 @@ export class NginxPipelines {
   private readonly read: Reader;
   private readonly source: Source;
   private readonly spec: IngressSpec;
-  /** Keys of all pipelines of the Ingress. */
   private readonly keys: Set<string>;
   private readonly made = new Map<object, Map<string, string | null>>();
 

@@ -68,10 +68,7 @@ function serviceOf(
 
 type Path = Pick<IngressPath, 'type' | 'path' | 'specific'>;
 
-/**
- * The locations of `path`. If snippets rewrite it, this includes the host's other paths that the rewritten path could
- * match.
- */
+/** The locations of `path`, and of the host's other paths that a snippet's rewrite of it could match. */
 export function pathLocations(
   { snippets, rewriteTarget, publicPaths }: Readonly<Route>,
   path: Path & { readonly backend: unknown },

@@ -21,7 +21,6 @@ export interface Upstream {
 }
 
 export interface Backend extends Upstream {
-  /** The name of its Proxy filter. */
   readonly name: `pass-${number}`;
   /** The annotation and line that name it. */
   readonly key: string;
@@ -41,7 +40,6 @@ export interface Snippets {
   /** Locations of another Ingress's server snippet. They can only refuse. */
   readonly guards: readonly Location[];
   readonly locations: readonly Location[];
-  /** The location of the path itself. */
   readonly main: Pick<Location, 'script' | 'nested'>;
   /** Rewrites of the server, and of locations, after which nginx searches the location again. */
   readonly serverReroutes: boolean;

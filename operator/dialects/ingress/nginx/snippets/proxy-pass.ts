@@ -85,7 +85,6 @@ export class Backends {
   }
 }
 
-/** The assignments in the block and in its `if` blocks. */
 export function assignments(block: Block, variable: string): Directive[] {
   return allDirectives(block.own('set', 'if')).filter(
     ({ name, args }) => name === 'set' && args[0]?.toLowerCase() === variable.toLowerCase(),

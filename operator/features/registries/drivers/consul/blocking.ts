@@ -16,10 +16,7 @@ interface Query {
   readonly signal: AbortSignal;
 }
 
-/**
- * Consul was restored or has lost its data. Failing the session makes the watcher distrust missing instances in the
- * next one.
- */
+/** Consul was restored or lost its data. In the next session, the watcher distrusts missing instances. */
 export class RewoundError extends RegistryError {}
 
 /** Yields the current response, and then a new one after each change or wait. */

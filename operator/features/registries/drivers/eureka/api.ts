@@ -84,10 +84,7 @@ export function instanceOf(link: Link, { id, status, fields, listedAt }: Entry):
 /** Eureka's caches are up to 210 s old, and it looks for expired leases once a minute. */
 const evictionSlackMs = 270_000;
 
-/**
- * In self-preservation Eureka evicts nothing, and its API does not report that mode. Only the age of the leases shows
- * it.
- */
+/** In self-preservation Eureka evicts nothing. Only the age of the leases reveals that mode. */
 function hasExpired(lease: Fields, now: number): boolean {
   const renewedAt = Number(lease['lastRenewalTimestamp']);
   return renewedAt > 0 && renewedAt + Number(lease['durationInSecs']) * 1000 + evictionSlackMs < now;

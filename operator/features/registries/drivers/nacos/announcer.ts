@@ -67,9 +67,7 @@ export const announcer: Announcer = {
   },
 };
 
-/**
- * Nacos identifies an instance by its address. An instance that the application registered itself is left unchanged.
- */
+/** Nacos identifies an instance by its address. One that the application registered is left unchanged. */
 async function isTaken(link: Link, owner: string, { service, address, port }: Announcement): Promise<boolean> {
   const here = (await httpApi(link).hosts(service)).filter((host) => host['ip'] === address && host['port'] === port);
   return here.length > 0 && here.every((host) => ownedBy(owner, host) === null);

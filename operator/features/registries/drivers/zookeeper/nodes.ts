@@ -39,10 +39,7 @@ export async function catchUp(session: Session): Promise<void> {
   await session.request(operations.sync, ['/'], ({ error }) => succeeded(error, noNode, '/'));
 }
 
-/**
- * Creates or replaces a persistent node. Missing parents are created with open access, so that other clients can
- * register too.
- */
+/** Creates or replaces a persistent node. Missing parents get open access, so that others can register. */
 export async function write(session: Session, path: string, data: string, rules: readonly Field[]): Promise<void> {
   const replaced = await session.request(operations.setData, [path, data, anyVersion], ({ error }) =>
     succeeded(error, noNode, path),

@@ -1,5 +1,3 @@
-// Connects the emulated registry to the units and the outgoing listener of a sidecar.
-
 import { join } from 'node:path';
 import { sidecarListener } from '#proxy/common/contract/sidecar.ts';
 import type { Proxy } from '#proxy/runtime/start-proxy.ts';

@@ -1,5 +1,3 @@
-// Lists of client addresses.
-
 import { allAddresses } from '../access.ts';
 import { type Feature, works } from '../feature.ts';
 

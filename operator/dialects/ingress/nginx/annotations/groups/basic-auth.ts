@@ -37,10 +37,7 @@ function linesOf(keys: Keys): string[] {
   return entries['auth']?.split(/\r\n?|\n/) ?? [];
 }
 
-/**
- * As in nginx, a bad line only affects its own user, and a value that is not a hash is never treated as a cleartext
- * password.
- */
+/** As in nginx, a bad line only affects its own user, and a value is never taken as a cleartext password. */
 function usableUsers(keys: Keys, lines: readonly string[]): string[] {
   const users: string[] = [];
   const seen = new Set<string>();

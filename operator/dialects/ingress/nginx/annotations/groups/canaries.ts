@@ -56,7 +56,6 @@ export function canaryChoice({ affinity }: Readonly<Route>, { canary }: Readonly
   ];
 }
 
-/** Fields of the canary's pool. */
 export function canaryPool(stable: Readonly<Route>, canary: Readonly<Route>): Fields {
   const { loadBalance } = canary.pool;
   return loadBalance === undefined ? stable.pool : { ...stable.pool, loadBalance };

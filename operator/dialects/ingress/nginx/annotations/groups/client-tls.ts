@@ -11,7 +11,6 @@ const protects = { protects: true } as const;
 /** A flag of the controller, which is an option here. */
 export const passthroughOption = 'enable-ssl-passthrough';
 
-/** The keys that name the groups of host settings. */
 export const hostTlsKeys: ReadonlySet<string> = new Set([
   'auth-tls-secret',
   'ssl-passthrough',

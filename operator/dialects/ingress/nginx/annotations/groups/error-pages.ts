@@ -49,10 +49,7 @@ const keepChallenge: Step['do'] = [
   responseHeader('WWW-Authenticate', '${auth-challenge}'),
 ];
 
-/**
- * Yields `result0` for responses that are not replaced. Without a default backend, these steps replace the other
- * responses themselves.
- */
+/** Yields `result0` for responses that stay. Without a default backend, these steps replace the others. */
 export function errorChoice({ errorCodes }: Readonly<Route>, hasBackend: boolean): Step[] {
   if (hasBackend) return [{ when: [{ ...isListed(errorCodes), not: true }], do: [{ result: 'result0' }] }];
   return errorCodes.map((status) => ({

@@ -1,5 +1,3 @@
-// Logs and traces.
-
 import type { PathTracing } from '#proxy/common/contract/units/tracing.ts';
 import { type Feature, meaningless, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';

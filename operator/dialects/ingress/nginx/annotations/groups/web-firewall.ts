@@ -74,10 +74,7 @@ function directivesOf(text = ''): string[] {
   return joined.split('\n').filter((line) => line !== '');
 }
 
-/**
- * Whether the line may turn the engine on, load rules that do, or end the quoted text and continue as nginx
- * configuration.
- */
+/** Whether the line may turn the engine on, load rules that do, or escape into nginx's configuration. */
 function isDoubtful(line: string): boolean {
   if (engine.test(line) || shippedFile.test(line)) return false;
   const rest = line.replaceAll(/ctl:ruleEngine=(?:Off|DetectionOnly)\b/gi, '');

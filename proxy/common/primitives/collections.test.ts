@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ManyMap } from './many-map.ts';
+import { addAll, ManyMap } from './collections.ts';
 import { shareTexts, SharedTexts, SharedValues } from './text/shared-texts.ts';
 
 describe('a multimap', () => {
@@ -48,4 +48,14 @@ describe('interning', () => {
     const texts = new SharedTexts(1);
     expect([texts.shared('a'), texts.shared('b'), texts.shared('a')]).toEqual(['a', 'b', 'a']);
   });
+});
+
+it('adds more items than fit on the stack, in order', () => {
+  const list = [0];
+  addAll(
+    list,
+    Array.from({ length: 500_000 }, (_, i) => i + 1),
+  );
+  expect(list.length).toBe(500_001);
+  expect([list[0], list[1], list.at(-1)]).toEqual([0, 1, 500_000]);
 });

@@ -1,6 +1,24 @@
-// A map from strings to sets of strings. Most sets have one member, which is stored directly, because a Set is eight
-// times the size of its table entry.
+// Additions to the built-in lists and maps.
 
+/** For lists as long as users want. `list.push(...more)` overflows the stack at about 120,000 entries. */
+export function addAll<T>(list: T[], more: Iterable<T>): void {
+  for (const one of more) list.push(one);
+}
+
+/** Like `Map.prototype.getOrInsertComputed`, which Node 24 lacks. Values must not be undefined. */
+export function getOrInsert<K, V>(
+  map: { get(key: K): V | undefined; set(key: K, value: V): unknown },
+  key: K,
+  compute: () => NoInfer<V>,
+): V {
+  const known = map.get(key);
+  if (known !== undefined) return known;
+  const value = compute();
+  map.set(key, value);
+  return value;
+}
+
+/** A map from strings to sets of strings. A single member is stored directly, because a Set is eight times as large. */
 export class ManyMap {
   private readonly sets = new Map<string, string | Set<string>>();
 
