@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FakeSink } from '#test/support/harness/fake-sink.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { silent, sourceFor } from '#test/support/gateway/push-operator.ts';
-import { ScriptedApi } from '#test/support/kubernetes/scripted-api.ts';
+import { ScriptedApi } from '#test/support/kubernetes/fakes/scripted-api.ts';
 import { base64 } from '#test/support/fixtures/tls-manifests.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { statusCommand } from '#operator/commands/status/status.ts';

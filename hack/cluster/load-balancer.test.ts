@@ -1,7 +1,7 @@
 import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { createApiClient } from '#operator/kubernetes/client/client.ts';
-import { ScriptedApi, type ScriptStep } from '#test/support/kubernetes/scripted-api.ts';
+import { ScriptedApi, type ScriptStep } from '#test/support/kubernetes/fakes/scripted-api.ts';
 import { balanceServices } from './load-balancer.ts';
 
 const service = (name: string, type: string, ...ingress: object[]): object => ({

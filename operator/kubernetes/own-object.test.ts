@@ -2,7 +2,13 @@ import type { ServerResponse } from 'node:http';
 import { expect, it } from 'vitest';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import { logTo } from '#proxy/common/process/log.ts';
-import { apiObject, listOf, ScriptedApi, watchOf, type ScriptStep } from '#test/support/kubernetes/scripted-api.ts';
+import {
+  apiObject,
+  listOf,
+  ScriptedApi,
+  watchOf,
+  type ScriptStep,
+} from '#test/support/kubernetes/fakes/scripted-api.ts';
 import { type ApiClient, createApiClient } from './client/client.ts';
 import { OwnObject } from './own-object.ts';
 

@@ -9,29 +9,29 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { saveBenchResults } from '#test/support/bench-results.ts';
-import { checkBars, looseFactor, peersOfShortRun, type Measured } from './bars.ts';
-import { makeCertificates } from './certificates.ts';
-import { runRow, type RowResult } from './contest.ts';
+import { checkBars, looseFactor, peersOfShortRun, type Measured } from './compare/bars.ts';
+import { makeCertificates } from './compare/certificates.ts';
+import { runRow, type RowResult } from './compare/contest.ts';
 import { measureAggregation } from './aggregation.ts';
-import { measureFilterMemory } from './filter-memory.ts';
-import { measureFilters } from './filters.ts';
+import { measureFilterMemory } from './in-process/filter-memory.ts';
+import { measureFilters } from './in-process/filters.ts';
 import { measureFunctions } from './functions.ts';
 import { idleKinds, idleMemory, type IdleMemory } from './idle-memory.ts';
 import { measureKafka } from './kafka.ts';
-import { measureLookups } from './lookup.ts';
+import { measureLookups } from './in-process/lookup.ts';
 import { measureManySidecars } from './many-sidecars.ts';
-import { measureMemory } from './memory.ts';
-import { measureObserver } from './observer.ts';
-import { startOrigin, type Origin } from './origin.ts';
+import { measureMemory } from './compare/memory.ts';
+import { measureObserver } from './in-process/observer.ts';
+import { startOrigin, type Origin } from './compare/origin.ts';
 import type { Peer } from './peers/peer.ts';
 import { measureRegistries } from './registries.ts';
-import { measureRest } from './rest.ts';
-import { rows, type Row } from './rows.ts';
+import { measureRest } from './compare/rest.ts';
+import { rows, type Row } from './compare/rows.ts';
 import { measureScrape } from './scrape.ts';
 import { measureSidecars } from './sidecars.ts';
-import { renderSections, verdictLines } from './table.ts';
-import { versionsOf } from './versions.ts';
-import { measureTracing } from './tracing.ts';
+import { renderSections, verdictLines } from './compare/table.ts';
+import { versionsOf } from './compare/versions.ts';
+import { measureTracing } from './in-process/tracing.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -64,7 +64,7 @@ const ownTables: Readonly<Record<string, (dir: string) => Promise<{ text: string
 const further = ['idle', 'rest', 'memory', 'lookup', 'kafka', 'filters', ...Object.keys(ownTables)];
 
 if (positionals[0] === 'propagation') {
-  const { runPropagation } = await import('./propagation.ts');
+  const { runPropagation } = await import('./propagation/propagation.ts');
   process.exitCode = await runPropagation({ short, check: values.check, write: values.write });
 } else {
   process.exitCode = await main();

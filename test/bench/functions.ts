@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import { revisionHeader } from '#proxy/common/contract/units/function-unit.ts';
 import { measuredOn } from '#test/support/bench-results.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { parseWrk, type LoadResult } from './load.ts';
+import { parseWrk, type LoadResult } from './compare/load.ts';
 import { cpuMicros, startPinned } from './processes.ts';
 
 const hi = "export default () => { return new Response('hi'); }";

@@ -10,12 +10,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { measuredOn } from '#test/support/bench-results.ts';
 import { manifest, object, route } from '#test/support/fixtures/manifests.ts';
-import { startContestant } from './contestant.ts';
-import { load } from './load.ts';
-import { startOrigin } from './origin.ts';
+import { startContestant } from './compare/contestant.ts';
+import { load } from './compare/load.ts';
+import { startOrigin } from './compare/origin.ts';
 import { easegress } from './peers/easegress.ts';
 import { hostNames, plainTask, type Peer } from './peers/peer.ts';
-import { rows } from './rows.ts';
+import { rows } from './compare/rows.ts';
 
 const routes = 10_000;
 const roundSeconds = 5;

@@ -10,8 +10,8 @@ import { measuredOn } from '#test/support/bench-results.ts';
 import { Fleet, until } from '#test/support/gateway/fleet.ts';
 import { callPort } from '#test/support/gateway/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { parseH2load, parseWrk, type LoadResult } from './load.ts';
-import { startOrigin } from './origin.ts';
+import { parseH2load, parseWrk, type LoadResult } from './compare/load.ts';
+import { startOrigin } from './compare/origin.ts';
 import { startNginxHops, type Hops } from './peers/nginx-hops.ts';
 import { cpuMicros, residentMb } from './processes.ts';
 

@@ -9,7 +9,13 @@ import type { ResourceKind } from '#operator/resources/kind.ts';
 import { referenceGrantKind } from '#operator/resources/builtin/reference-grant.ts';
 import { openSourceOf } from '#test/support/kubernetes/cluster-source.ts';
 import { ObjectWitness } from '#test/support/suites/object-source-contract.ts';
-import { apiObject, listOf, refuses, ScriptedApi, type ScriptStep } from '#test/support/kubernetes/scripted-api.ts';
+import {
+  apiObject,
+  listOf,
+  refuses,
+  ScriptedApi,
+  type ScriptStep,
+} from '#test/support/kubernetes/fakes/scripted-api.ts';
 
 const listed = listOf('7', [apiObject('a', '1', { spec: {} })]);
 

@@ -4,7 +4,7 @@ import { createApiClient } from '#operator/kubernetes/client/client.ts';
 import { soleLeadership } from '#operator/kubernetes/election/leadership.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import { logTo } from '#proxy/common/process/log.ts';
-import { ScriptedApi, type ScriptStep } from '#test/support/kubernetes/scripted-api.ts';
+import { ScriptedApi, type ScriptStep } from '#test/support/kubernetes/fakes/scripted-api.ts';
 import { openClusterAuthority, type ClusterAuthority } from './cluster-authority.ts';
 
 const yearMs = 365 * 86_400_000;

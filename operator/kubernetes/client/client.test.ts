@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http';
 import { describe, expect, it } from 'vitest';
 import { logTo } from '#proxy/common/process/log.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { refuses, ScriptedApi, type ScriptStep } from '#test/support/kubernetes/scripted-api.ts';
+import { refuses, ScriptedApi, type ScriptStep } from '#test/support/kubernetes/fakes/scripted-api.ts';
 import { AnswerError, createApiClient, SilentError, type ApiClient } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import { youngMs } from './flights.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { LeaseApi } from '#test/support/kubernetes/lease-api.ts';
+import { LeaseApi } from '#test/support/kubernetes/fakes/lease-api.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import { ApiError } from '../client/client.ts';
 import { joinElection, type Election } from './election.ts';

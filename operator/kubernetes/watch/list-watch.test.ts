@@ -6,7 +6,7 @@ import {
   ScriptedApi,
   watchOf,
   type ScriptStep,
-} from '#test/support/kubernetes/scripted-api.ts';
+} from '#test/support/kubernetes/fakes/scripted-api.ts';
 import { createApiClient, type ApiClient } from '../client/client.ts';
 import { ListWatch, type Change } from './list-watch.ts';
 import { stallMs } from './silence.ts';

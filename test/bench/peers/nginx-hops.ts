@@ -3,7 +3,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { reservePort } from '#test/support/ports.ts';
-import { makeCertificates } from '../certificates.ts';
+import { makeCertificates } from '../compare/certificates.ts';
 import { startPinned } from '../processes.ts';
 
 export interface Hops {

@@ -9,7 +9,7 @@ import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { until } from '#test/support/gateway/fleet.ts';
-import { PodServer } from '#test/support/kubernetes/pod-server.ts';
+import { PodServer } from '#test/support/kubernetes/fakes/pod-server.ts';
 import { applyEndpoints, applyService } from '#test/support/fixtures/shop.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
 import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';

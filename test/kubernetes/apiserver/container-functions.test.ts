@@ -1,5 +1,5 @@
 // Functions with an image, with a real operator, proxy and API server. The operator has the rights that the chart gives it.
-// test/support/kubernetes/function-pods.ts stands in for Pods, and the test itself for Knative's controller.
+// test/support/kubernetes/fakes/function-pods.ts stands in for Pods, and the test itself for Knative's controller.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { functionRules } from '#operator/features/functions/rbac.ts';
@@ -7,7 +7,7 @@ import { ask } from '#test/support/clients/answers.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { accessRules } from '#test/support/extensions.ts';
 import { until, type Member } from '#test/support/gateway/fleet.ts';
-import { FunctionPods } from '#test/support/kubernetes/function-pods.ts';
+import { FunctionPods } from '#test/support/kubernetes/fakes/function-pods.ts';
 import type { ClusterObject } from '#test/support/kubernetes/test-namespace.ts';
 import { conditionOf } from '#test/support/kubernetes/written-status.ts';
 

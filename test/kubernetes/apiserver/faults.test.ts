@@ -3,7 +3,7 @@
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, inject, it } from 'vitest';
-import { ApiRelay } from '#test/support/kubernetes/api-relay.ts';
+import { ApiRelay } from '#test/support/kubernetes/fakes/api-relay.ts';
 import { openSource, type OpenedSource } from '#test/support/kubernetes/cluster-source.ts';
 import { ObjectWitness } from '#test/support/suites/object-source-contract.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';

@@ -10,7 +10,7 @@ import { ClusterFleet, pushAudience } from '#test/support/kubernetes/cluster-fle
 import { startCountingRelay } from '#test/support/servers/counting-relay.ts';
 import { debugPage, until, type Member } from '#test/support/gateway/fleet.ts';
 import { isHere, maxDisconnectedMs, sessionOf } from '#test/support/gateway/operator-sessions.ts';
-import { PodServer } from '#test/support/kubernetes/pod-server.ts';
+import { PodServer } from '#test/support/kubernetes/fakes/pod-server.ts';
 import { PushClient } from '#test/support/clients/push-client.ts';
 import { badAnswers } from '#test/support/clients/steady-client.ts';
 import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';

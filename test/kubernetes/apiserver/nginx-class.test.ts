@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { until } from '#test/support/gateway/fleet.ts';
-import { PodServer } from '#test/support/kubernetes/pod-server.ts';
+import { PodServer } from '#test/support/kubernetes/fakes/pod-server.ts';
 import { applyEndpoints, applyIngress, applyService } from '#test/support/fixtures/shop.ts';
 import {
   addressesOf,

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { describe, expect, inject, it } from 'vitest';
 import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
 import { kinds } from '#operator/startup/extensions.ts';
-import { ApiRelay } from '#test/support/kubernetes/api-relay.ts';
+import { ApiRelay } from '#test/support/kubernetes/fakes/api-relay.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { openSource, type OpenedSource } from '#test/support/kubernetes/cluster-source.ts';
 import { debugPage, until } from '#test/support/gateway/fleet.ts';

@@ -9,7 +9,7 @@ import { Gateway } from './cluster-gateway.ts';
 import { accessRules, knativeRules } from '../extensions.ts';
 import { type Member, until } from '../gateway/fleet.ts';
 import { knativeIngress } from '../fixtures/knative-manifests.ts';
-import { KnativePod, type Seen } from './knative-pod.ts';
+import { KnativePod, type Seen } from './fakes/knative-pod.ts';
 import { reservePort } from '../ports.ts';
 import type { TestNamespace } from './test-namespace.ts';
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { createApiClient } from '#operator/kubernetes/client/client.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { listOf, ScriptedApi, watchOf } from '#test/support/kubernetes/scripted-api.ts';
+import { listOf, ScriptedApi, watchOf } from '#test/support/kubernetes/fakes/scripted-api.ts';
 import { addressSource, type PublishSettings } from './address-source.ts';
 
 const settings: PublishSettings = {

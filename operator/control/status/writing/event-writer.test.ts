@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
-import { WriterWorld } from '#test/support/kubernetes/writer-world.ts';
+import { WriterWorld } from '#test/support/kubernetes/fakes/writer-world.ts';
 import { verdictBurst } from './finding-events.ts';
 
 function ingress(name: string, annotations: Readonly<Record<string, string>>): RawObject {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
-import { WriterWorld } from '#test/support/kubernetes/writer-world.ts';
+import { WriterWorld } from '#test/support/kubernetes/fakes/writer-world.ts';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 
 const web = (change: Partial<RawObject> = {}, more: Readonly<Record<string, unknown>> = {}): RawObject =>

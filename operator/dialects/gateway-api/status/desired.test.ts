@@ -4,7 +4,7 @@ import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { ingressController } from '#operator/dialects/ingress/resources/class.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
-import { WriterWorld } from '#test/support/kubernetes/writer-world.ts';
+import { WriterWorld } from '#test/support/kubernetes/fakes/writer-world.ts';
 
 const http = { name: 'http', protocol: 'HTTP', port: 8080 };
 const gatewayClass = rawObject('GatewayClass', 'easegress', { controllerName: ingressController }, { namespace: '' });

@@ -5,7 +5,7 @@
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { hostNames } from './peers/peer.ts';
+import { hostNames } from '../peers/peer.ts';
 import type { Row } from './rows.ts';
 
 export interface LoadResult {

@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { reservePort } from '#test/support/ports.ts';
 import { grpcMessage } from './load.ts';
-import { startPinned } from './processes.ts';
+import { startPinned } from '../processes.ts';
 import type { Row } from './rows.ts';
 
 /** The bodies that the origin serves. The bench compares responses with them. */

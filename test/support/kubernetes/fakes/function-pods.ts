@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type Server } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterObject, TestNamespace } from './test-namespace.ts';
+import type { ClusterObject, TestNamespace } from '../test-namespace.ts';
 
 export interface Deployment extends ClusterObject {
   readonly spec: {

@@ -2,8 +2,8 @@
 
 import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
-import { caddyBinary } from './peers/caddy.ts';
-import { envoyBinary } from './peers/envoy.ts';
+import { caddyBinary } from '../peers/caddy.ts';
+import { envoyBinary } from '../peers/envoy.ts';
 
 const commands: Readonly<Record<string, readonly [command: string, flag: string, version: RegExp]>> = {
   nginx: ['nginx', '-v', /nginx\/(\S+)/],

@@ -4,7 +4,7 @@
 import { connect, createServer, type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { startContestant } from './contestant.ts';
-import { plainTask, type Peer } from './peers/peer.ts';
+import { plainTask, type Peer } from '../peers/peer.ts';
 
 const sent: readonly (readonly [string, string])[] = [
   ['Host', 'bench.test'],

@@ -8,8 +8,8 @@ import { brokenPromises } from './checks.ts';
 import { startContestant, type Contestant } from './contestant.ts';
 import { load, type LoadResult } from './load.ts';
 import { bodies, type Origin } from './origin.ts';
-import type { Peer, Task } from './peers/peer.ts';
-import { cpuMicros, memoryMb } from './processes.ts';
+import type { Peer, Task } from '../peers/peer.ts';
+import { cpuMicros, memoryMb } from '../processes.ts';
 import type { Row } from './rows.ts';
 
 export interface Round {

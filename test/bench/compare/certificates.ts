@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import type { CertificateFiles } from './peers/peer.ts';
+import type { CertificateFiles } from '../peers/peer.ts';
 
 const keyKinds = {
   ecdsa: ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256'],

@@ -1,13 +1,13 @@
 // The rows of the bench that put load on gateways: what is requested, over how many connections, and from which
 // gateways. Their bars are in bars.ts, and their results come from contest.ts. Memory and lookups have their own files.
 
-import { caddy } from './peers/caddy.ts';
-import { easegress, easegressTwo } from './peers/easegress.ts';
-import { envoy } from './peers/envoy.ts';
-import { haproxy } from './peers/haproxy.ts';
-import { httpProxy } from './peers/http-proxy.ts';
-import { nginx } from './peers/nginx.ts';
-import type { Peer } from './peers/peer.ts';
+import { caddy } from '../peers/caddy.ts';
+import { easegress, easegressTwo } from '../peers/easegress.ts';
+import { envoy } from '../peers/envoy.ts';
+import { haproxy } from '../peers/haproxy.ts';
+import { httpProxy } from '../peers/http-proxy.ts';
+import { nginx } from '../peers/nginx.ts';
+import type { Peer } from '../peers/peer.ts';
 
 /**
  * `requests`: HTTP/1.1 on keep-alive connections. `downloads`: a fixed number of downloads, because a fixed time would

@@ -3,8 +3,8 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { reservePort } from '#test/support/ports.ts';
-import { startPinned } from './processes.ts';
-import type { Peer, Task } from './peers/peer.ts';
+import { startPinned } from '../processes.ts';
+import type { Peer, Task } from '../peers/peer.ts';
 
 export interface Contestant extends AsyncDisposable {
   readonly peer: Peer;

@@ -5,8 +5,8 @@ import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startContestant } from './contestant.ts';
 import { load } from './load.ts';
-import { plainTask, type Peer } from './peers/peer.ts';
-import { memoryMb } from './processes.ts';
+import { plainTask, type Peer } from '../peers/peer.ts';
+import { memoryMb } from '../processes.ts';
 import { rows } from './rows.ts';
 
 export interface MemoryResult {

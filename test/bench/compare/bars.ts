@@ -5,10 +5,10 @@
 // both runs.
 
 import type { Round, RowResult } from './contest.ts';
-import { idleBars, type IdleMemory } from './idle-memory.ts';
-import { filterMemoryBar } from './filter-memory.ts';
-import type { FilterStats } from './filters.ts';
-import type { LookupStats } from './lookup.ts';
+import { idleBars, type IdleMemory } from '../idle-memory.ts';
+import { filterMemoryBar } from '../in-process/filter-memory.ts';
+import type { FilterStats } from '../in-process/filters.ts';
+import type { LookupStats } from '../in-process/lookup.ts';
 import type { RestStats } from './rest.ts';
 
 export interface Verdict {

@@ -5,9 +5,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startContestant } from './contestant.ts';
 import { load } from './load.ts';
-import { easegress } from './peers/easegress.ts';
-import { plainTask } from './peers/peer.ts';
-import { residentMb } from './processes.ts';
+import { easegress } from '../peers/easegress.ts';
+import { plainTask } from '../peers/peer.ts';
+import { residentMb } from '../processes.ts';
 import { rows } from './rows.ts';
 
 export interface RestStats {

@@ -2,9 +2,9 @@
 
 import { cpuRatios, looseFactor, median, type Measured, type Verdict } from './bars.ts';
 import type { Round, RowResult } from './contest.ts';
-import type { FilterStats } from './filters.ts';
-import type { IdleMemory } from './idle-memory.ts';
-import type { LookupStats } from './lookup.ts';
+import type { FilterStats } from '../in-process/filters.ts';
+import type { IdleMemory } from '../idle-memory.ts';
+import type { LookupStats } from '../in-process/lookup.ts';
 import type { MemoryResult } from './memory.ts';
 import type { RestStats } from './rest.ts';
 import { measuredOn } from '#test/support/bench-results.ts';

@@ -17,8 +17,8 @@ import type { PublishedAddress } from '#operator/control/status/writing/addresse
 import { StatusWriter } from '#operator/control/status/writing/status-writer.ts';
 import type { ObjectChange } from '#operator/control/store.ts';
 import { kinds } from '#operator/startup/extensions.ts';
-import { createCompiler, createStatusTable } from '../extensions.ts';
-import { FakeClock } from '../harness/fake-clock.ts';
+import { createCompiler, createStatusTable } from '#test/support/extensions.ts';
+import { FakeClock } from '#test/support/harness/fake-clock.ts';
 
 type Mapping = Readonly<Record<string, unknown>>;
 

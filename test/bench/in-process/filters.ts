@@ -51,13 +51,13 @@ export const answering: Upstream = {
   },
 };
 
-const bundle = readFileSync(join(import.meta.dirname, '../../proxy/filters/opa-filter/testdata/bundle.tar.gz'));
+const bundle = readFileSync(join(import.meta.dirname, '../../../proxy/filters/opa-filter/testdata/bundle.tar.gz'));
 /** Looks the user up in the data of the policy. */
 const policy = { kind: 'OPAFilter', includedHeaders: 'X-User', policy: { valueFrom: { file: 'bundle' } } };
 
-const ownModule = join(import.meta.dirname, '../../config/samples/filters/custom.ts');
+const ownModule = join(import.meta.dirname, '../../../config/samples/filters/custom.ts');
 const own = { kind: 'Custom', module: 'own.ts', spec: { oldest: 3 } };
-const headerModule = join(import.meta.dirname, '../../config/samples/cookbook/wasm/headers.wasm');
+const headerModule = join(import.meta.dirname, '../../../config/samples/cookbook/wasm/headers.wasm');
 /** Reads a header and sets two. */
 const wasm = { kind: 'WasmHost', code: 'headers.wasm', parameters: { headerName: 'X-From', headerValue: 'gateway' } };
 const values = {
