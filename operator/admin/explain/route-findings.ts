@@ -1,7 +1,6 @@
 // Selects the findings that concern one request, for `easegress explain` and the console. Once a route is selected,
 // findings about other rules, paths and hosts are dropped. A finding that cannot be attributed is kept.
 
-import { z } from 'zod';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { causesFirst } from '#operator/resources/validation/finding.ts';

@@ -92,7 +92,7 @@ function leaseObject(metadata: Json<V1ObjectMeta>, record: LeaseRecord): Json<V1
 }
 
 function readLease(answer: unknown): StoredLease {
-  const { metadata = {}, spec = {} }: Json<V1Lease> = readApiObject(answer);
+  const { metadata = {}, spec = {} } = readApiObject(answer) as Json<V1Lease>;
   const holder = spec.holderIdentity ?? '';
   const [annotated, pod = ''] = (metadata.annotations?.[podAnnotation] ?? '').split(' ');
   return {

@@ -1,13 +1,14 @@
 // The code that a worker runs. It is passed as text, so that the worker needs no permission to read files.
 
 import { readdirSync, readFileSync } from 'node:fs';
-import { registerHooks, stripTypeScriptTypes } from 'node:module';
+import { stripTypeScriptTypes } from 'node:module';
 import type { Located } from './worker/messages.ts';
 
 /** The folder `worker` as one module. Only the bundle defines it (hack/build/bundle.ts). */
 declare const bundledFunctionWorker: string | undefined;
 
 const bootstrap = `
+import { registerHooks } from 'node:module';
 import { workerData } from 'node:worker_threads';
 registerHooks({
   resolve: (name, context, next) => name.startsWith('./') ? { url: 'runner:' + name.slice(2), shortCircuit: true } : next(name, context),

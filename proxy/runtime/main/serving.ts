@@ -1,7 +1,6 @@
 // Assembles the main thread's side from the settings: counters, resolver, threads, runtime.
 
 import { randomBytes, randomUUID } from 'node:crypto';
-import { lookup } from 'node:dns/promises';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import { runLater } from '#proxy/common/process/clock.ts';
 import { lookUp } from '#proxy/runtime/sources/operator-addresses.ts';

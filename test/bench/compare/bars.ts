@@ -126,7 +126,7 @@ export function checkBars(
   return verdicts;
 }
 
-export function ratios(own: readonly Round[], theirs: readonly Round[], of: (round: Round) => number): number[] {
+function ratios(own: readonly Round[], theirs: readonly Round[], of: (round: Round) => number): number[] {
   return own.flatMap((round, i) => {
     const other = theirs[i];
     return other === undefined ? [] : [of(round) / of(other)];

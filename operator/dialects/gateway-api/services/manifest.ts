@@ -100,7 +100,7 @@ export function hasDrifted({ spec }: Manifest, present: PresentService): boolean
 
 /** `gateway` is empty if the Service does not belong to the Gateway that it names, as with a copy. */
 export function readService(object: ApiObject): PresentService {
-  const { metadata = {}, spec = {} }: Json<V1Service> = object;
+  const { metadata = {}, spec = {} } = object as Json<V1Service>;
   const [namespace = '', name = ''] = (metadata.annotations?.[gatewayAnnotation] ?? '').split('/');
   return {
     gateway: gatewayServiceName(namespace, name) === object.metadata.name ? `Gateway/${namespace}/${name}` : '',
