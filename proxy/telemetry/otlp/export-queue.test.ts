@@ -68,7 +68,7 @@ it('says why it cannot connect to a name with several addresses', async () => {
   const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
   const lookup: Outbound['lookup'] = (_name, _options, done) => void setImmediate(done, null, addresses);
   const url = `http://collector.test:${await reservePort()}`;
-  const outbound = Object.assign(new Outbound(allowAll), { lookup });
+  const outbound: Outbound = Object.assign(new Outbound(allowAll), { lookup, withConnections: () => outbound });
   const client = collectorClient({ protocol: 'http/json', url, headers: {}, gzip: false }, 'traces', outbound);
   await expect(client.send(Buffer.of(), AbortSignal.timeout(10_000))).rejects.toThrow(/ECONNREFUSED 127/);
   client.close();
