@@ -128,6 +128,7 @@ function rejectionOf({ conditions }: ObjectStatus): Verdict | null {
 export function knativeWriter({ statuses, wallClock }: WriterDeps, gateway: KnativeGateway): KindWriter {
   return {
     kinds: ['KnativeIngress'],
+    unreported: ({ diagnostics }) => diagnostics,
     attempt(write) {
       const { key, object, status, present } = write;
       if (knativeClassOf(object.annotations) !== gateway.className) return write.withdraw();
