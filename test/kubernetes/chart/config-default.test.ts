@@ -16,6 +16,6 @@ metadata:
 describe('config/default', () => {
   it('is what the chart renders', async () => {
     const text = await renderText({ crds: { install: false } }, { namespace: 'easegress' });
-    await expect(`${namespace}${text}`).toMatchFileSnapshot('../../config/default/easegress.yaml');
+    await expect(`${namespace}${text}`).toMatchFileSnapshot('../../../config/default/easegress.yaml');
   });
 });
