@@ -13,36 +13,6 @@ import type { UnitSource } from '#proxy/runtime/sources/source.ts';
 import type { Explain } from '#operator/admin/explain/request.ts';
 import type { Terminal } from './commands/terminal.ts';
 
-const usage = `easegress: a service gateway
-
-  easegress run -f PATH [flags]     run operator and proxy in one process, from a folder
-  easegress operator --files PATH   run the control plane: compile objects, push them to proxies
-  easegress operator --kubernetes   run the control plane with the objects of a cluster
-  easegress proxy --operator ADDR   run the data plane: serve traffic
-  easegress runner --operator ADDR  run the inline functions of a namespace
-  easegress sidecar --service NAME  run beside a program, and connect it to the mesh
-  easegress validate -f PATH        list all problems with objects
-  easegress compile -f PATH         print the units that proxies would receive
-  easegress status                  show which objects are served, and which proxies are behind
-  easegress top                     show what fails and what is slow, since when, and why
-  easegress explain HOST/PATH       show which rule would serve a request, and why
-  easegress console                 print a link to the web console
-  easegress purge NAME --url URL    remove cached responses of a Pipeline from all proxies
-  easegress hosts                   list which namespace holds each host; also assign and release
-  easegress get [KIND [NAME]]       list the objects of a gateway with --api-addr; also describe
-  easegress apply -f PATH           create or update its objects; also delete
-  easegress migrate nginx           show which Ingresses of ingress-nginx can move here
-  easegress convert ingress         print Gateways, HTTPRoutes and Pipelines that replace Ingresses
-  easegress compare [flags]         show how the answers of an old and a new gateway differ
-  easegress new filter NAME         create a folder with a filter of your own and its test
-  easegress new wasm NAME           create an AssemblyScript project for a WebAssembly filter
-  easegress wasm list-data P F      show the shared data of a WebAssembly filter; also apply-data and delete-data
-  easegress version                 print the version
-  easegress help [command]          list the flags of a command
-
-Environment variables can replace flags: EASEGRESS_STATE_DIR for --state-dir.
-`;
-
 const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<number>>> = {
   run: runBoth,
   operator: runOperatorCommand,
@@ -66,9 +36,14 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   compare: async (argv) => (await import('./commands/compare/compare.ts')).compareCommand(argv, terminal),
   new: async (argv) => (await import('#operator/commands/new/new.ts')).newCommand(argv, terminal),
   wasm: async (argv) => (await import('./commands/wasm-data.ts')).wasmCommand(argv, terminal),
+  docs: async (argv) => (await import('./commands/docs.ts')).docsCommand(argv, terminal),
+  schema: async (argv) => (await import('./commands/schema.ts')).schemaCommand(argv, terminal),
+  completion: async (argv) => (await import('./commands/help/completion.ts')).completionCommand(argv, terminal),
   version: showVersion,
   help: showHelp,
 };
+
+const reachLocalGateway = ['status', 'top', 'explain', 'console', 'purge'];
 
 const terminal: Terminal = {
   env: process.env,
@@ -85,9 +60,6 @@ const terminal: Terminal = {
 function endOfPipe(error: NodeJS.ErrnoException): void {
   if (error.code !== 'EPIPE') throw error;
 }
-
-/** Settings needed only by a proxy with a remote operator. */
-const remoteSettings = ['operator', 'tokenFile', 'caFile', 'ca', 'units'];
 
 /** Prints the final message before the process exits. */
 let printFatal = (text: string): void => terminal.err(`${text}\n`);
@@ -110,7 +82,9 @@ async function main(argv: readonly string[]): Promise<number> {
   if (command === undefined) return unknownCommand(name);
   if (name !== 'help' && rest.some((argument) => argument === '--help' || argument === '-h')) return showHelp([name]);
   try {
-    return await command(rest);
+    if (!reachLocalGateway.includes(name)) return await command(rest);
+    const { withLocalGateway } = await import('./commands/input/local.ts');
+    return await command(await withLocalGateway(name, rest, terminal));
   } catch (error) {
     return faultOf(name, error);
   }
@@ -208,21 +182,23 @@ function missing({ operator, tokenFile, caFile, ca }: ProxySettings): string | n
 
 async function runBoth(argv: readonly string[]): Promise<number> {
   const { files, rest, more } = takeFiles(argv);
-  if (files === '') return complain('easegress run: set the folder or file with manifests, as in -f config/samples', 2);
-  if (more) return complain('easegress run: -f can only be used once; put the files into one folder', 2);
+  if (files === '') return complain('easegress run: set the folder or file with manifests, as in: easegress run gateway.yaml', 2);
+  if (more) return complain('easegress run: -f can only be used once, and so can a path; put the files into one folder', 2);
   const { takeSettings } = await import('#proxy/common/process/flags.ts');
   const { besideProxySettings, openBesideProxy } = await import('#operator/commands/run/open-beside-proxy.ts');
-  const { settings: own, rest: ofProxy } = takeSettings(besideProxySettings, rest, process.env);
+  const { runEnvironment } = await import('#operator/commands/run/run-environment.ts');
+  const env = runEnvironment(process.env, process.stderr);
+  const { settings: own, rest: ofProxy } = takeSettings(besideProxySettings, rest, env);
   const useless = await remoteFlag(ofProxy);
   if (useless !== undefined)
     return complain(`easegress run: ${useless} is only for \`easegress proxy\`; run includes its operator`, 2);
   const { readProxySettings } = await import('#proxy/settings.ts');
-  const { runEnvironment } = await import('#operator/commands/run/run-environment.ts');
-  const settings = readProxySettings(ofProxy, runEnvironment(process.env, process.stderr));
+  const settings = readProxySettings(ofProxy, env);
   await useJsonLog(settings);
   const { runProxy } = await import('#proxy/main.ts');
   const { localSource } = await import('#operator/commands/run/local-source.ts');
-  const operator = await openBesideProxy({ settings: { ...own, files }, loadRouter, proxy: settings });
+  const started = { argv: rest, env, isTerminal: process.stderr.isTTY };
+  const operator = await openBesideProxy({ settings: { ...own, files }, loadRouter, proxy: settings, ...started });
   try {
     const { control, log, pages } = operator;
     const source = (): UnitSource => localSource(control.sessions, settings.name, log);
@@ -236,11 +212,12 @@ async function runBoth(argv: readonly string[]): Promise<number> {
 /** A flag without effect is rejected. An environment variable is not: it may be meant for another command. */
 async function remoteFlag(argv: readonly string[]): Promise<string | undefined> {
   const { flagOf } = await import('#proxy/common/process/flags.ts');
+  const { remoteSettings } = await import('#operator/commands/run/run-environment.ts');
   const flags = remoteSettings.map(flagOf);
   return argv.find((argument) => flags.includes(argument.split('=')[0] ?? ''));
 }
 
-/** Extracts `-f PATH`, `--files PATH` and `--files=PATH`. All other arguments belong to the proxy. */
+/** Extracts `PATH`, `-f PATH`, `--files PATH` and `--files=PATH`. All other arguments are flags and their values. */
 function takeFiles(argv: readonly string[]): { files: string; rest: string[]; more: boolean } {
   const rest: string[] = [];
   const named: string[] = [];
@@ -248,7 +225,8 @@ function takeFiles(argv: readonly string[]): { files: string; rest: string[]; mo
     const argument = longFlag(argv[i] ?? '');
     if (argument === '--files') named.push(argv[++i] ?? '');
     else if (argument.startsWith('--files=')) named.push(argument.slice('--files='.length));
-    else rest.push(argument);
+    else if (argument.startsWith('-') || /^--[^=]+$/.test(argv[i - 1] ?? '')) rest.push(argument);
+    else named.push(argument);
   }
   return { files: named[0] ?? process.env['EASEGRESS_FILES'] ?? '', rest, more: named.length > 1 };
 }
@@ -263,29 +241,11 @@ async function showVersion(): Promise<number> {
   return 0;
 }
 
-async function showHelp(argv: readonly string[]): Promise<number> {
-  const { describeFlags } = await import('#proxy/common/process/flags.ts');
-  const { operatorSettingsSchema } = await import('#operator/startup/settings/settings.ts');
-  const { besideProxySettings } = await import('#operator/commands/run/open-beside-proxy.ts');
-  const { proxySettingsSchema } = await import('#proxy/settings.ts');
-  const { runnerSettingsSchema } = await import('#proxy/features/functions/settings.ts');
-  const { sidecarSettingsSchema } = await import('#proxy/features/mesh/sidecar/settings.ts');
-  const { commandHelp } = await import('./commands/help.ts');
-  const { atTerminal } = await import('#operator/commands/run/run-environment.ts');
-  const flags: Readonly<Record<string, string>> = {
-    operator: describeFlags(operatorSettingsSchema()),
-    proxy: describeFlags(proxySettingsSchema),
-    runner: describeFlags(runnerSettingsSchema),
-    sidecar: describeFlags(sidecarSettingsSchema),
-    run: `${describeFlags(besideProxySettings.safeExtend(proxySettingsSchema.shape), {
-      without: remoteSettings,
-      first: [['-f, --files PATH', 'folder or file with manifests']],
-    })}\n${atTerminal}\n`,
-  };
-  const [name = ''] = argv;
+async function showHelp([name = '']: readonly string[]): Promise<number> {
   if (name !== '' && !Object.hasOwn(commands, name)) return unknownCommand(name);
-  const of = flags[name];
-  process.stdout.write(commandHelp[name] ?? (of === undefined ? usage : `easegress ${name} [flags]\n\n${of}`));
+  const { helpText, usage } = await import('./commands/help/help.ts');
+  const page = name === '' ? undefined : (await import('./commands/help/catalog.ts')).catalog[name];
+  terminal.out(page === undefined ? usage : helpText(page));
   return 0;
 }
 

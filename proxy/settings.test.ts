@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SettingsError, describeFlags } from '#proxy/common/process/flags.ts';
+import { SettingsError, flagLines } from '#proxy/common/process/flags.ts';
 import { proxySettingsSchema, readProxySettings, usualThreads } from './settings.ts';
 
 function read(line: string, env: Record<string, string> = {}): ReturnType<typeof readProxySettings> {
@@ -97,7 +97,7 @@ describe('the proxy configuration', () => {
   });
 
   it('describes every flag', () => {
-    const lines = describeFlags(proxySettingsSchema).trimEnd().split('\n');
+    const lines = flagLines(proxySettingsSchema).map(([flag, text]) => `  ${flag}  ${text}`);
     expect(lines.length).toBe(Object.keys(proxySettingsSchema.shape).length);
     for (const line of lines) expect(line).toMatch(/^ {2}--[a-z-]+ {2,}\S/);
     expect(lines.find((line) => line.includes('--memory-budget'))).toContain('(default 0)');

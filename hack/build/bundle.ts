@@ -8,10 +8,11 @@
 // the admin API or the webhook. Whitespace is removed, because V8 keeps the source text in memory. Together these reduce an idle
 // proxy with `--threads 0` from 96 to 78 MB. Names are not minified, so stack traces in logs stay readable.
 
-import { chmodSync, copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, copyFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { build, type BuildOptions, type Metafile } from 'esbuild';
 import { buildPage } from '#operator/admin/console/page-build.ts';
+import { manifestSchemaText } from '#operator/commands/schema.ts';
 import { filterModuleText } from '#proxy/filters/custom/load-module.ts';
 import { usedBuiltins, usedZod } from './bundle-imports.ts';
 
@@ -59,6 +60,9 @@ async function writeBundle(dist: string): Promise<void> {
   // `easegress/filter`, which authors of filters import. The file with its types contains only declarations.
   writeFileSync(path.join(dist, 'filter.js'), filterModuleText);
   copyFileSync(path.join(root, 'proxy/filters/custom/public-types.ts'), path.join(dist, 'filter.d.ts'));
+  writeFileSync(path.join(dist, 'manifests.schema.json'), manifestSchemaText());
+  // For `easegress docs`.
+  cpSync(path.join(root, 'docs'), path.join(dist, 'docs'), { recursive: true, filter: (file) => !file.endsWith('.png') });
 }
 
 /** Returns the lockfile paths of the packages that are bundled into the program and the console's page. */

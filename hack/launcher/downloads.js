@@ -78,7 +78,7 @@ export function builtBundle(root) {
   console.error(`easegress: ${problem}. Building it once, into ${dist}.`);
   inWorkFolder('cannot build the bundle', remedy, (work) => {
     // Node strips no types below node_modules, so the sources are copied.
-    for (const name of ['operator', 'proxy', 'hack', 'tsconfig.json'])
+    for (const name of ['operator', 'proxy', 'hack', 'docs', 'tsconfig.json'])
       fs.cpSync(path.join(root, name), path.join(work, name), { recursive: true });
     // npm packs no package-lock.json. This one lists only what the build needs.
     const lock = fs.readFileSync(path.join(root, 'hack', 'launcher', 'build-lock.json'), 'utf8');

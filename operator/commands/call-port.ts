@@ -1,7 +1,9 @@
 // Requests from commands to a gateway's debug port or admin API.
 
+import { request } from 'node:http';
 import { messageOf, rootCause } from '#proxy/common/primitives/errors.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
+import { responseTo } from '#proxy/common/process/outbound.ts';
 
 interface PortCall {
   /** The flag that gave the address, with an example. Default: `--debug`. */
@@ -21,18 +23,36 @@ export async function callPort(
   call: PortCall,
 ): Promise<{ host: string; response: Response }> {
   const { flag: [flag, example] = ['--debug', '127.0.0.1:9091'], method, query, body = null, timeoutMs } = call;
-  const url = URL.parse(`${path}?${new URLSearchParams(query).toString()}`, debugUrl(address));
-  if (url === null) throw new SettingsError(`${flag} ${address} is invalid; use an address such as ${example}`);
+  const base = debugUrl(address);
+  const host = base.startsWith(socketScheme) ? 'the local gateway' : URL.parse(base)?.host;
+  if (host === undefined) throw new SettingsError(`${flag} ${address} is invalid; use an address such as ${example}`);
   try {
-    return { host: url.host, response: await fetch(url, { method, body, signal: AbortSignal.timeout(timeoutMs) }) };
+    const target = `${path}?${new URLSearchParams(query).toString()}`;
+    const origin = base.startsWith(socketScheme) ? base : new URL(base).origin;
+    return { host, response: await fetchFrom(origin, target, { method, body, signal: AbortSignal.timeout(timeoutMs) }) };
   } catch (cause) {
-    throw new Error(`${url.host} did not answer (${messageOf(rootCause(cause))}); ${call.remedy}`, { cause });
+    throw new Error(`${host} did not answer (${messageOf(rootCause(cause))}); ${call.remedy}`, { cause });
   }
+}
+
+export const socketScheme = 'unix:';
+
+/** Like `fetch`, but `base` may be `unix:PATH`. */
+export async function fetchFrom(
+  base: string,
+  path: string,
+  init: { readonly method?: string; readonly body?: string | null; readonly signal: AbortSignal },
+): Promise<Response> {
+  if (!base.startsWith(socketScheme)) return fetch(base + path, init);
+  const { method, signal, body } = init;
+  const sent = request({ socketPath: base.slice(socketScheme.length), path, method, signal, agent: false });
+  const response = await responseTo(sent, body ?? undefined);
+  return new Response(ReadableStream.from(response), { status: response.statusCode ?? 500 });
 }
 
 /** A port alone means loopback. In a URL, the number would be read as an IPv4 address. */
 export function debugUrl(address: string): string {
-  return /^https?:\/\//.test(address)
+  return /^(?:https?:\/\/|unix:\/)/.test(address)
     ? address.replace(/\/+$/, '')
     : `http://${address.replace(/^:?(?=\d+$)/, '127.0.0.1:')}`;
 }

@@ -8,7 +8,8 @@ import { hostRule, ingress, service, tlsSecret } from '#test/support/fixtures/in
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { compileCommand } from './compile.ts';
 import { explainCommand } from './explain/explain.ts';
-import { commandHelp } from './help.ts';
+import { catalog } from './help/catalog.ts';
+import { helpText } from './help/help.ts';
 import { statusCommand } from './status/status.ts';
 import type { Terminal } from './terminal.ts';
 import { validate } from './validate.ts';
@@ -471,6 +472,6 @@ it('no command shows a secret', async () => {
 });
 
 it.each(Object.keys(commands))('the help for %s lists its flags', (command) => {
-  expect(commandHelp[command]).toContain(`easegress ${command}`);
-  expect(commandHelp[command]).toContain('--kubeconfig');
+  expect(helpText(catalog[command] ?? expect.unreachable())).toContain(`easegress ${command}`);
+  expect(helpText(catalog[command] ?? expect.unreachable())).toContain('--kubeconfig');
 });

@@ -11,6 +11,7 @@ import type { Cluster } from '#operator/kubernetes/client/cluster.ts';
 export interface OpenConsole extends AsyncDisposable {
   /** The URL to open. Outside a cluster it signs in one browser. */
   readonly link: string;
+  newLink(): string;
   /** Registers the console's metrics, and the action with which `easegress console` gets a new link. */
   register(admin: Admin, metrics: Metrics): void;
 }
@@ -46,6 +47,7 @@ export async function openConsole(address: Address, { source, cluster, log }: Co
   const opened = run.move();
   return {
     link: newLink(),
+    newLink,
     register(admin, metrics) {
       admin.action('console-link', () => ({ link: newLink() }));
       metrics.counter(

@@ -75,7 +75,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   await using run = new AsyncDisposableStack();
   const log = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
   if (settings.otel?.unused.length) {
-    const remedy = 'docs/tracing.md lists those that are read; most need OTEL_TRACES_EXPORTER=otlp';
+    const remedy = '`easegress docs tracing` lists those that are read; most need OTEL_TRACES_EXPORTER=otlp';
     log.warn({ variables: settings.otel.unused, remedy }, 'variables of OpenTelemetry have no effect');
   }
   for (const reason of settings.otel?.mistakes ?? []) log.warn({ reason }, 'an export of OpenTelemetry is off');

@@ -49,7 +49,7 @@ export function pathPattern({ path, pathPrefix, pathRegexp }: PathContent): stri
 }
 
 /** `GET shop.test/cart* [X-Canary]`. Shows only the keys of conditions, because their values may be secret. */
-function routeName(hosts: readonly HostMatch[], path: PathContent): string {
+export function routeName(hosts: readonly HostMatch[], path: PathContent): string {
   const [host = '', ...others] = hosts.length === 0 ? [] : hostsOf(hosts);
   const keys = [...path.headers.map(({ key }) => key), ...path.queries.map(({ key }) => `?${key}`)];
   const share = path.share === undefined ? [] : [`${path.share.weight}:${path.share.rest}`];

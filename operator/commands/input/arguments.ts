@@ -1,6 +1,7 @@
 // Flags shared by validate, compile, status and explain: which objects to read, how to compile them, and the output
 // format. The Ingress flags are the operator's own, so that the results match.
 
+import { existsSync } from 'node:fs';
 import { z } from 'zod';
 import { flagOf, oneOf, readSettings, SettingsError, unknownFlag, offFlag } from '#proxy/common/process/flags.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
@@ -68,6 +69,7 @@ const short: Readonly<Record<string, string>> = { '-f': '--files', '-o': '--outp
 interface Grammar {
   /** Additional repeatable flags, such as `--header`. */
   readonly several?: readonly string[];
+  /** The number of positional arguments before the paths. */
   readonly words?: number;
 }
 
@@ -78,17 +80,15 @@ export function readArguments<F extends typeof commandFields>(
   { several: repeatable = [], words: maxWords = 0 }: Grammar = {},
 ): CommandArguments<z.infer<z.ZodObject<F>>> {
   const schema = z.strictObject(fields);
-  const { several, words, rest } = sorted(argv, ['--files', ...repeatable], flagsOf(schema));
-  const files = several.get('--files') ?? [];
+  const { several, words: all, rest } = sorted(argv, ['--files', ...repeatable], flagsOf(schema));
+  const words = all.slice(0, maxWords);
+  const files = [...(several.get('--files') ?? []), ...all.slice(maxWords).map(existingPath)];
   const named = rest.some((argument) => /^--(?:kubernetes|kubeconfig|context)(?:=|$)/.test(argument));
   const cluster = files.length === 0 || named;
   // Type-safe because `fields` has the flags of the extensions.
-  const read = (all: readonly string[]) =>
-    readSettings(schema, all, env) as z.infer<typeof schema> & CommandSettings & Settings;
+  const read = (flags: readonly string[]) =>
+    readSettings(schema, flags, env) as z.infer<typeof schema> & CommandSettings & Settings;
   const settings = read(rest);
-  if (words.length > maxWords) {
-    throw new SettingsError(`unexpected argument ${words[maxWords] ?? ''}; use -f for files and folders`);
-  }
   const adopt = (flags: readonly string[], operator = usualOperator) => {
     const adopted = read([...flags, ...rest]);
     const shared = withDefaults({ ...(adopted as CommandSettings), kubernetes: cluster, ...operator });
@@ -97,6 +97,12 @@ export function readArguments<F extends typeof commandFields>(
     return { settings: adopted, compiler: compilerOptionsOf(shared) };
   };
   return { files, words, several, settings, cluster, clusterNamed: named, adopt };
+}
+
+/** A word that is no path is more likely a mistake in the command than a missing file. */
+export function existingPath(word: string): string {
+  if (word === '-' || existsSync(word)) return word;
+  throw new SettingsError(`unexpected argument ${word}; there is no such file or folder`);
 }
 
 export function flagsOf(schema: z.ZodObject): ReadonlySet<string> {

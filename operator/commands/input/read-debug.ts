@@ -6,7 +6,7 @@ import { statesPage, type StatesPage } from '#proxy/common/contract/reports/live
 import { messageOf, rootCause } from '#proxy/common/primitives/errors.ts';
 import { tryJson } from '#proxy/common/primitives/mapping.ts';
 import { readAtMost } from '#proxy/common/process/outbound.ts';
-import { debugUrl } from '../call-port.ts';
+import { debugUrl, fetchFrom } from '../call-port.ts';
 
 export const debugAddresses = z
   .string()
@@ -126,7 +126,7 @@ export async function readPage(base: string, name: string, { absent, signal }: P
   const url = `${base}/debug/${name.replace(/\?.*/, '')}`;
   let response: Response;
   try {
-    response = await fetch(`${base}/debug/${name}`, { signal: signal ?? AbortSignal.timeout(timeoutMs) });
+    response = await fetchFrom(base, `/debug/${name}`, { signal: signal ?? AbortSignal.timeout(timeoutMs) });
   } catch (error) {
     const hint =
       'use the --debug-port of an operator; it is on loopback only, so forward it with kubectl port-forward or run this command on the same machine';

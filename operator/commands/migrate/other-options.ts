@@ -52,7 +52,7 @@ const table: readonly (readonly [names: RegExp, facts: KeyFacts, sameIf?: boolea
   ],
   [
     /^(enable-open(telemetry|tracing)$|(opentelemetry|opentracing|otel|otlp|jaeger|zipkin|datadog)-)/,
-    unsupported('set the collector and its options in `proxy.tracing`; see docs/tracing.md'),
+    unsupported('set the collector and its options in `proxy.tracing`; see `easegress docs tracing`'),
     false,
   ],
   [/geoip/, unsupported('there are no GeoIP variables; let a CDN or the backend look up addresses'), false],
@@ -82,7 +82,7 @@ const table: readonly (readonly [names: RegExp, facts: KeyFacts, sameIf?: boolea
   [/^nginx-status-/, meaningless('there is no status page; `networkPolicy.adminFrom` restricts access to metrics')],
   [
     /^(http2-max-|large-client-header-|upstream-keepalive-|keep-alive-requests$|proxy-protocol-header-timeout$)/,
-    differs('the gateway has its own limits; see docs/limits.md'),
+    differs('the gateway has its own limits; see `easegress docs limits`'),
   ],
   [
     /worker-|-hash-(max|bucket)-size$|buffer-size|^(enable-(multi-accept|aio-write|serial-reloads)|reuse-port|lua-shared-dicts|debug-connections|disable-ipv6-dns)$/,

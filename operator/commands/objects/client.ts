@@ -19,6 +19,8 @@ export const objectSettings = z.strictObject({
 
 export interface ObjectArguments extends z.infer<typeof objectSettings> {
   readonly words: readonly string[];
+  /** `words` before `pipeline/web` was split. */
+  readonly typed: readonly string[];
   readonly files: readonly string[];
   readonly all: boolean;
   readonly allNamespaces: boolean;
@@ -73,7 +75,7 @@ export function readObjectArguments(argv: readonly string[], { env }: Terminal):
   }
   // `pipeline/web` stands for `pipeline web`.
   const split = words.length === 1 ? (words[0] ?? '').split('/') : words;
-  return { ...settings, words: split, files: several.get('--files') ?? [], all: argv.includes('--all'), allNamespaces };
+  return { ...settings, words: split, typed: words, files: several.get('--files') ?? [], all: argv.includes('--all'), allNamespaces };
 }
 
 export function selection({ namespace, allNamespaces }: ObjectArguments, kind: string): Record<string, string> {

@@ -12,6 +12,7 @@ import { decodeText } from '#operator/resources/yaml/text.ts';
 import { documentTexts, readYaml, writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
+import { existingPath } from '../input/arguments.ts';
 import { lines } from '../print.ts';
 import type { Terminal } from '../terminal.ts';
 import {
@@ -50,9 +51,9 @@ const listed = z.union([
 ]);
 
 export async function applyCommand(argv: readonly string[], terminal: Terminal): Promise<number> {
-  const { server, namespace, files, words } = readObjectArguments(argv, terminal);
-  if (files.length === 0 || words.length > 0)
-    throw new SettingsError('name the manifests with -f, or -f - for standard input');
+  const { server, namespace, files: named, typed } = readObjectArguments(argv, terminal);
+  const files = [...named, ...typed.map(existingPath)];
+  if (files.length === 0) throw new SettingsError('name the manifests with -f, or -f - for standard input');
   const input = await readInput(files, terminal);
   if (input === null) return 1;
   const { documents, data } = input;

@@ -1,9 +1,14 @@
 // The operator's half of `easegress run`: the control plane for a folder, with its console and admin API, for a proxy
 // in the same process.
 
+import { resolve } from 'node:path';
 import { z } from 'zod';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { ConnectSettings } from '#proxy/common/primitives/net/connect-policy.ts';
+import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
 import type { Admin } from '#proxy/common/process/admin.ts';
+import { flagOf } from '#proxy/common/process/flags.ts';
 import type { Log, LogLevel } from '#proxy/common/process/log.ts';
 import { createLogger, lineOutlet, linePrinter } from '#proxy/common/process/logger.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
@@ -18,7 +23,10 @@ import { registerPages } from '#operator/startup/debug-pages.ts';
 import { extensions } from '#operator/startup/extensions.ts';
 import { startFolderControl } from '#operator/startup/folder-control.ts';
 import { prepareAdminApi } from '#operator/startup/open-admin-api.ts';
-import { announceConsole, openConsole } from '#operator/startup/open-console.ts';
+import { announceConsole, openConsole, type OpenConsole } from '#operator/startup/open-console.ts';
+import type { Terminal } from '../terminal.ts';
+import { ownSocket } from './local-socket.ts';
+import { routeLines } from './route-lines.ts';
 
 /** The flags of `easegress run` that belong to the operator. */
 export const besideProxySettings = z
@@ -31,6 +39,10 @@ export const besideProxySettings = z
 export interface BesideProxyOptions {
   readonly settings: z.infer<typeof besideProxySettings> & { readonly files: string };
   readonly loadRouter: LoadRouter;
+  /** The command's arguments, for other commands that compile the same files. */
+  readonly argv: readonly string[];
+  readonly env: Terminal['env'];
+  readonly isTerminal: boolean;
   readonly proxy: {
     readonly logLevel: LogLevel;
     readonly logFormat: 'json' | 'text';
@@ -62,8 +74,11 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
     log.warn({ files }, 'nothing is served yet: the files contain no usable route, function or MQTTProxy');
   }
   const source = { control, loadRouter, portOffset, now: () => Date.now() };
-  const web =
-    settings.console === null ? null : run.use(await openConsole(settings.console, { source, cluster: null, log }));
+  const consoleAt = (address: Address) => openConsole(address, { source, cluster: null, log });
+  const web = settings.console === null ? null : run.use(await consoleAt(settings.console));
+  if (options.isTerminal && logFormat === 'text') {
+    lineOutlet(2).write(escapeControlsInLines(routeLines(control.compiler.units(), portOffset)));
+  }
   if (web !== null) announceConsole(web.link, logFormat, log);
   const proxyMetrics = Promise.withResolvers<Metrics>();
   run.use(
@@ -81,7 +96,28 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
       web?.register(admin, metrics);
       registerPages(admin, control);
       await started.extended.open({ control, admin, metrics, run: opened, fleet: null });
+      let late: Promise<OpenConsole> | null = null;
+      const lateConsole = async (): Promise<OpenConsole> => opened.use(await consoleAt({ host: '127.0.0.1', port: 0 }));
+      const actions = {
+        gateway: () => ({ pid: process.pid, cwd: process.cwd(), files: resolve(files), flags: compileFlags(options.argv) }),
+        'console-link': async () => ({ link: (web ?? (await (late ??= lateConsole()))).newLink() }),
+      };
+      try {
+        await admin.serveSocket(ownSocket(options.env), actions);
+      } catch (error) {
+        log.warn({ reason: messageOf(error) }, 'cannot open the socket for --local; use --debug-port instead');
+      }
     },
     [Symbol.asyncDispose]: () => opened.disposeAsync(),
   };
+}
+
+/** The arguments that set the flags of dialects and features, or the default certificate. */
+function compileFlags(argv: readonly string[]): string[] {
+  const flags = Object.keys({ ...flagFieldsOf(extensions, 'run'), ...certificateFields }).map(flagOf);
+  return argv.flatMap((argument, index) => {
+    if (!flags.includes(argument.split('=', 1)[0] ?? '')) return [];
+    const next = argv[index + 1] ?? '--';
+    return argument.includes('=') ? [argument] : [`${argument}=${next.startsWith('--') ? 'true' : next}`];
+  });
 }

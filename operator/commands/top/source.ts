@@ -74,7 +74,7 @@ export class TopSource implements Disposable {
 
   private async findOperator(): Promise<ForwardTarget> {
     const { kubeconfig, context, release } = this.settings;
-    const local = 'For a gateway that runs from a folder, set its debug port with --debug';
+    const local = 'For a gateway that runs from a folder, use --local, or set its debug port with --debug';
     using client = await openClient(this.settings, this.terminal).catch((error: unknown) => {
       if (!(error instanceof ClusterError)) throw error;
       throw new SettingsError(`${error.message}. ${local}`, { cause: error });

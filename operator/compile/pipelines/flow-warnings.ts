@@ -2,6 +2,7 @@
 // received it, or that read a namespace that no node uses. The pipeline is served anyway.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { mappingOf, listOf } from '#proxy/common/primitives/mapping.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { facts, type KnownFilter, namesIn, type Visit, walkFlow } from './flow-walk.ts';
 import type { FlowContent } from './flow.ts';
@@ -33,7 +34,7 @@ export function flowWarnings({ flow, names, filters, stage }: Pipeline, { object
     }
     // An `afterPipeline` also sees the namespaces of the routes' pipelines.
     const unknown = stage === 'after' ? [] : unknownNamespaces(filters.get(name), namespaces, { object, path: at });
-    if (!visits.every(isLateGuard)) return unknown;
+    if (!visits.every(isLateGuard)) return [...unknown, ...idleCaches(visits, all, { object, path: at })];
     const remedy = stage === 'after' ? 'move it to `beforePipeline`' : 'run it before the filter that calls the server';
     const message = `${visits[0]?.filter?.schema.kind ?? 'filter'} ${name} can only refuse a request after a server has had it; ${remedy}`;
     return [...unknown, diagnostic('FilterRefusesTooLate', object, at, message)];
@@ -55,6 +56,21 @@ function unknownNamespaces(
 }
 
 const maxUnknown = 4;
+
+/** An `expiration` is for servers that send no `Cache-Control`, but behind a login only `public` responses are stored. */
+function idleCaches([visit]: readonly Visit[], all: readonly Visit[], { object, path }: Place): Diagnostic[] {
+  const login = all.find(({ filter }) => filter?.schema.identifies === true && filter.schema.role === 'guard');
+  if (visit?.filter === undefined || login === undefined) return [];
+  const { schema, spec } = visit.filter;
+  const holders = [{ path: '', pool: spec }, ...(schema.pools?.(spec) ?? [])];
+  return holders.flatMap(({ path: inner, pool }) => {
+    const { expiration, shareAuthenticated, keyHeaders } = mappingOf(pool['memoryCache']);
+    if (expiration === undefined || shareAuthenticated === true) return [];
+    const perUser = listOf(keyHeaders).length > 0 ? '' : ', and list the header that tells them apart in `keyHeaders` if they do not';
+    const message = `behind the filter ${login.name}, this cache only stores responses with \`Cache-Control: public\`; set \`shareAuthenticated: true\` if all users get the same responses${perUser}`;
+    return [diagnostic('SuspiciousValue', object, [path, inner, 'memoryCache'].filter(Boolean).join('.'), message)];
+  });
+}
 
 /** A guard between two servers protects the second. A guard of packets also protects the broker, which acts last. */
 function isLateGuard({ filter, facts: known, serverFollows }: Visit): boolean {

@@ -69,7 +69,7 @@ export const ingressFields = {
     .superRefine((config, context) => {
       const others = Object.keys(config).filter((name) => !configOptions.has(name));
       if (others.length === 0) return;
-      const message = `only options that docs/nginx-annotations.md lists, not ${others.join(', ')}; \`easegress migrate nginx --configmap\` says what replaces them`;
+      const message = `only options that \`easegress docs nginx-annotations\` lists, not ${others.join(', ')}; \`easegress migrate nginx --configmap\` says what replaces them`;
       context.addIssue({ code: 'custom', message });
     })
     .prefault('{}')

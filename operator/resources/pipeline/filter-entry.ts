@@ -1,6 +1,7 @@
 // Checks the fields of a filter with the schema of its kind, from the list that the data plane exports.
 
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { memberOf } from '#proxy/common/primitives/mapping.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { isError, splitPath, type FieldPath, type Finding } from '../validation/finding.ts';
@@ -23,14 +24,7 @@ export function readFilter(kind: unknown, fields: Readonly<Record<string, unknow
   }
   const schema = filterSchemas.get(kind);
   if (schema === undefined) {
-    const near = nearest(kind, filterSchemas.keys());
-    const meant = near === null ? undefined : filterSchemas.get(near);
-    const hint =
-      meant === undefined
-        ? 'proxy/filters/README.md lists all kinds'
-        : meant.status === 'planned'
-          ? `the similar \`${meant.kind}\` is not supported yet; ${insteadOf(meant)}`
-          : `did you mean \`${near}\`?`;
+    const hint = hintFor(kind);
     return refuse('UnknownFilterKind', `there is no filter kind ${JSON.stringify(kind.slice(0, 80))}; ${hint}`);
   }
   if (schema.status === 'planned') {
@@ -38,6 +32,18 @@ export function readFilter(kind: unknown, fields: Readonly<Record<string, unknow
     return refuse('FilterNotYetActive', message);
   }
   return readKnown(schema, fields, at);
+}
+
+function hintFor(unknown: string): string {
+  const guess = unknown.toLowerCase().replaceAll(/[-_ ]/g, '');
+  for (const { kind, guesses } of filterSchemas.values()) {
+    const field = memberOf(guesses, guess);
+    if (typeof field === 'string') return `use \`kind: ${kind}\`${field === '' ? '' : ` with the field \`${field}\``}`;
+  }
+  const meant = filterSchemas.get(nearest(unknown, filterSchemas.keys()) ?? '');
+  if (meant === undefined) return '`easegress docs filters` lists all kinds';
+  if (meant.status !== 'planned') return `did you mean \`${meant.kind}\`?`;
+  return `the similar \`${meant.kind}\` is not supported yet; ${insteadOf(meant)}`;
 }
 
 /** The remedy. Never suggests removing the filter, because it may restrict access. */

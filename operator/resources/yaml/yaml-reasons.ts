@@ -5,6 +5,8 @@
 // ordinary letters to YAML. If they break the structure, the document is rejected. In a value they may be intended, so
 // they are only reported.
 
+import { tryJson } from '#proxy/common/primitives/mapping.ts';
+
 export interface Told {
   /** One-based. */
   readonly line: number;
@@ -211,4 +213,19 @@ function plainValue(line: string): string {
   let end = comment === -1 ? line.length : comment;
   while (line[end - 1] === ' ') end--;
   return line.slice(start.length, end);
+}
+
+/** YAML would read a comment in JSON as part of a key or value, and the field after it would be lost. */
+export function jsonComment(source: string): Told | null {
+  if (!/^(?:---)?\s*(?:[{[]|\/[/*])/.test(source)) return null;
+  let first = -1;
+  const token = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"?|\/\/.*|\/\*[^]*?(?:\*\/|$)/g;
+  const rest = source.replace(token, (text, at: number) => {
+    if (text.startsWith('"')) return text;
+    if (first === -1) first = at;
+    return '';
+  });
+  if (first === -1 || tryJson(rest.replace(/^---/, '')) === undefined) return null;
+  const message = 'JSON has no comments; remove this one, or write YAML, where a comment starts with `#`';
+  return { line: source.slice(0, first).split('\n').length, message };
 }

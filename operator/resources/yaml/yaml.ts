@@ -15,7 +15,7 @@ import {
 } from 'js-yaml';
 import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
-import { pastedInto, toldOf, type Told } from './yaml-reasons.ts';
+import { jsonComment, pastedInto, type Told, toldOf } from './yaml-reasons.ts';
 
 export const maxFileBytes = 8 * 1024 * 1024;
 
@@ -143,6 +143,8 @@ function contentOffset(source: string): number {
 }
 
 function parsePart(source: string): YamlPart {
+  const comment = jsonComment(source);
+  if (comment !== null) return { values: null, problem: { code: 'InvalidYaml', ...comment } };
   let values: unknown[];
   try {
     values = loadAll(source, { schema: CORE_SCHEMA.withTags(mergeTag), maxDepth: 100, maxAliases: 10_000 });

@@ -186,7 +186,7 @@ export const diagnosticCodes = {
     severity: 'error',
     title: 'Unknown filter kind',
     cause: 'There is no filter of this kind.',
-    remedy: 'Use the kind that the message suggests, or a stable kind from the table in `proxy/filters/README.md`.',
+    remedy: 'Use the kind that the message suggests, or a stable kind that `easegress docs filters` lists.',
   },
   FilterNotYetActive: {
     severity: 'error',

@@ -78,6 +78,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly since: string;
   /** It may authenticate clients or tell the server who they are. Caches treat all requests of its routes as personal. */
   readonly identifies?: true;
+  /** Kinds that people guess for this filter, in lower case, each with the field to use or ``. */
+  readonly guesses?: Readonly<Record<string, string>>;
   /** It only works on MQTT packets. */
   readonly forPackets?: true;
   /** Finds the pools of a valid spec. Compile turns each into an upstream unit and removes it from the spec. */

@@ -3,6 +3,7 @@
 //
 // Both are plain node:http, because fastify would add 20 MB of memory to every sidecar.
 
+import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { unescape } from 'node:querystring';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
@@ -38,6 +39,8 @@ export interface Admin extends AsyncDisposable {
   action(name: string, page: DebugPage): void;
   /** Like debug(), but under `<path>/<name>`, where `path` has two segments, such as `/status/objects`. */
   collection(path: string, page: NamedPage): void;
+  /** Also serves the debug pages on a Unix socket, with further actions that only the socket has. */
+  serveSocket(file: string, actions: Readonly<Record<string, DebugPage>>): Promise<void>;
 }
 
 /** Limits, per listener, the file descriptors that admin requests can take from traffic. */
@@ -71,6 +74,11 @@ export async function startAdmin(options: AdminOptions): Promise<Admin> {
     debug: (name, page) => void known.pages.set(name, page),
     action: (name, page) => void known.actions.set(name, page),
     collection: (path, page) => void known.collections.set(path, page),
+    async serveSocket(file, actions) {
+      const own = { get: (name: string) => (Object.hasOwn(actions, name) ? actions[name] : known.actions.get(name)) };
+      const server = pageServer('socket', debugHandler({ ...known, actions: own }), options);
+      await once(servers.adopt(server, closeServer).listen(file), 'listening');
+    },
     [Symbol.asyncDispose]: () => servers.disposeAsync(),
   };
 }
@@ -107,7 +115,9 @@ function adminHandler({ metrics, notReady }: AdminOptions): Handler {
   };
 }
 
-function debugHandler({ pages, actions, collections }: DebugPages): Handler {
+type Actions = Pick<DebugPages['actions'], 'get'>;
+
+function debugHandler({ pages, actions, collections }: Omit<DebugPages, 'actions'> & { readonly actions: Actions }): Handler {
   return async ({ method, url = '', headers }, response, path) => {
     const { host = '', origin, 'sec-fetch-site': site } = headers;
     // A web page on this machine must not read these pages through DNS rebinding, or send requests to them.

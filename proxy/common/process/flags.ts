@@ -65,17 +65,13 @@ export function oneOf<const W extends readonly [string, ...string[]]>(...words: 
   return z.enum(words, `one of ${words.join(', ')}`);
 }
 
-/** One line per flag, for `--help`. `without` names unused settings; `first` lists additional flags. */
-export function describeFlags(
-  schema: z.ZodObject,
-  { without = [], first = [] }: { without?: readonly string[]; first?: readonly (readonly [string, string])[] } = {},
-): string {
-  const described = Object.entries(schema.shape)
+export type FlagLine = readonly [flag: string, description: string];
+
+/** One line per flag, for `--help`. `without` names settings that the command does not use. */
+export function flagLines(schema: z.ZodObject, without: readonly string[] = []): FlagLine[] {
+  return Object.entries(schema.shape)
     .filter(([key]) => !without.includes(key))
-    .map(([key, field]) => [flagOf(key), descriptionOf(field)] as const);
-  const entries = [...first, ...described];
-  const width = Math.max(...entries.map(([flag]) => flag.length)) + 2;
-  return entries.map(([flag, text]) => `  ${flag.padEnd(width)}${text}\n`).join('');
+    .map(([key, field]) => [flagOf(key), descriptionOf(field)]);
 }
 
 /** Names the flag or variable, the value given, and what is expected. */

@@ -56,6 +56,7 @@ export const corsAdaptorSchema = defineFilterSchema({
   answers: ['preflighted'],
   role: 'responder',
   decorates: 'always',
+  guesses: { cors: '' },
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -63,6 +63,7 @@ export const oidcAdaptorSchema = defineFilterSchema({
   spec,
   results: ['oidcFiltered'],
   role: 'guard',
+  guesses: { oidc: '', openidconnect: '' },
   status: 'stable',
   identifies: true,
   untrusted: 'yes',

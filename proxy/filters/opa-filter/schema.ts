@@ -24,6 +24,7 @@ export const opaFilterSchema = defineFilterSchema({
   spec,
   results: ['opaDenied'],
   role: 'guard',
+  guesses: { opa: '', rego: '' },
   status: 'stable',
   identifies: true,
   untrusted: 'yes',

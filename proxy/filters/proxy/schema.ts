@@ -57,6 +57,7 @@ export const proxySchema = defineFilterSchema({
   spec,
   results: ['internalError', 'clientError', 'serverError', 'failureCode', 'timeout', 'shortCircuited'],
   role: 'forwarder',
+  guesses: { reverseproxy: '', upstream: 'pools', retry: 'pools[].retryPolicy', circuitbreaker: 'pools[].circuitBreakerPolicy', gzip: 'compression', compression: 'compression' },
   status: 'stable',
   untrusted: 'yes',
   servesBackendPools: true,

@@ -95,6 +95,7 @@ export const rateLimiterSchema = defineFilterSchema({
   events: ['refused', 'delayed', 'crowded', 'anonymous'],
   role: 'guard',
   selectors: ({ urls }) => urls,
+  guesses: { ratelimit: '', throttle: '' },
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -31,6 +31,7 @@ export const validatorSchema = defineFilterSchema({
   results: ['invalid'],
   events: ['unavailable'],
   role: 'guard',
+  guesses: { jwt: 'jwt', jwtauth: 'jwt', basicauth: 'basicAuth', ldap: 'basicAuth', oauth2: 'oauth2', apikey: 'headers', auth: '' },
   status: 'stable',
   identifies: true,
   untrusted: 'yes',

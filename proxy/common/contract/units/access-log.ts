@@ -102,7 +102,7 @@ export function templateFault(template: string): string | null {
   if (unknown !== undefined) {
     const near = nearest(unknown.name, ['ReqHeader', 'RespHeader', ...plainVariables]);
     const meant = near === null || isPlainVariable(near) ? near : `${near}.NAME`;
-    const hint = meant === null ? 'docs/access-log.md lists the variables' : `did you mean \`{{${meant}}}\`?`;
+    const hint = meant === null ? '`easegress docs access-log` lists the variables' : `did you mean \`{{${meant}}}\`?`;
     return `there is no variable \`{{${unknown.name.slice(0, 64)}}}\`; ${hint}`;
   }
   const broken = [...variables.map(({ before }) => before), rest].find((text) => text.includes('{{'));

@@ -38,7 +38,7 @@ export interface Row {
 const eventMetrics = {
   filter: {
     name: 'easegress_filter_events_total',
-    help: 'Events counted by filters. The README of each filter lists its events.',
+    help: 'Events counted by filters. The manual page of each filter lists its events.',
   },
   upstream: { name: 'easegress_upstream_events_total', help: 'Events of upstream policies, such as retries.' },
 } as const;

@@ -35,7 +35,7 @@ export function textWithVariables(keys: Keys, key: string): string | undefined {
   keys.setVerdict(
     key,
     'unsupported',
-    `there is no variable \`$${unknown.slice(0, 80)}\`; use one that the README of the Rewriter filter lists`,
+    `there is no variable \`$${unknown.slice(0, 80)}\`; use one that \`easegress docs rewriter\` lists`,
   );
   return undefined;
 }

@@ -1,0 +1,239 @@
+// What there is to say about each command. Help, shell completion and the command reference are made from it.
+
+import { z } from 'zod';
+import { type FlagLine, flagLines } from '#proxy/common/process/flags.ts';
+import { compareFields } from '../compare/compare.ts';
+import { consoleSettings } from '../console.ts';
+import { convertFields } from '../convert/convert.ts';
+import { explainFields } from '../explain/explain.ts';
+import { hostsSettings } from '../hosts.ts';
+import { commandFields } from '../input/arguments.ts';
+import { migrateFields } from '../migrate/migrate.ts';
+import { objectSettings } from '../objects/client.ts';
+import { purgeSettings } from '../purge/purge.ts';
+import { atTerminal } from '../run/run-environment.ts';
+import { serverFlags } from '../run/server-flags.ts';
+import { statusFields } from '../status/status.ts';
+import { topSettings } from '../top/top.ts';
+import { wasmSettings } from '../wasm-data.ts';
+
+export interface CommandHelp {
+  /** Like `examples`, without `easegress`. */
+  readonly usage: readonly string[];
+  /** Its first sentence stands alone. */
+  readonly about: string;
+  readonly examples: readonly string[];
+  readonly flags: readonly FlagLine[];
+  /** The words that may follow the command. */
+  readonly words?: readonly string[];
+}
+
+const places = ['-f, --files PATH', 'file, folder, or - for standard input; can be repeated; -f is optional'] as const;
+const headers = ['--header NAME:VALUE', 'header of the request; can be repeated'] as const;
+const everywhere = ['-A, --all-namespaces', 'objects of all namespaces'] as const;
+const local = ['--local', 'use your own `easegress run`; the default if there is no kubeconfig'] as const;
+const of = (fields: z.ZodRawShape): FlagLine[] => flagLines(z.strictObject(fields));
+
+const reads = `Without a path it reads the cluster that kubectl uses. With a path and --kubernetes the result is as if the files had
+been applied to the cluster. Short forms: -o for --output, -n for --namespace.`;
+const usesApi = `It needs a gateway that runs from a folder with --api-addr; in a cluster, use kubectl. For custom data, use
+\`customdatakind [NAME …]\` or \`customdata KIND [ID …]\` in place of a kind. Exit code 1 if the gateway refuses.`;
+
+export const catalog: Readonly<Record<string, CommandHelp>> = {
+  run: {
+    usage: ['run PATH [flags]'],
+    about: `Serves a folder or file of manifests, with operator and proxy in one process. A saved file takes effect at once.
+${atTerminal}`,
+    examples: ['run gateway.yaml', 'run manifests --port-offset 10000 --access-log off'],
+    flags: [['-f, --files PATH', 'folder or file with manifests; -f is optional'], ...serverFlags.run],
+  },
+  operator: {
+    usage: ['operator --files PATH [flags]', 'operator --kubernetes [flags]'],
+    about: 'Runs the control plane, which compiles objects and pushes them to proxies. In a cluster, the chart starts it.',
+    examples: ['operator --files manifests --state-dir state'],
+    flags: serverFlags.operator,
+  },
+  proxy: {
+    usage: ['proxy --operator ADDR [flags]'],
+    about: 'Runs the data plane, which serves what an operator sends. In a cluster, the chart starts it.',
+    examples: ['proxy --operator 127.0.0.1:9443 --ca-file state/ca.pem --token-file state/token'],
+    flags: serverFlags.proxy,
+  },
+  runner: {
+    usage: ['runner --operator ADDR [flags]'],
+    about: 'Runs the inline functions of a namespace. `easegress run` and the chart start it for you.',
+    examples: ['runner --operator 127.0.0.1:9443 --ca-file state/ca.pem --token-file runner-token'],
+    flags: serverFlags.runner,
+  },
+  sidecar: {
+    usage: ['sidecar --service NAME [flags]'],
+    about: 'Runs beside one instance of a program, and connects it to the service mesh.',
+    examples: ['sidecar --service orders --port 3000 --operator 127.0.0.1:9443 --ca-file state/ca.pem --token-file state/token'],
+    flags: serverFlags.sidecar,
+  },
+  validate: {
+    usage: ['validate [PATH …] [flags]'],
+    about: `Lists all problems with the objects and their location. Exit code 1 if there are errors, or if a field that restricts
+is misspelt. ${reads}`,
+    examples: ['validate manifests', 'validate new.yaml --kubernetes'],
+    flags: [places, ...of(commandFields)],
+  },
+  compile: {
+    usage: ['compile [PATH …] [flags]'],
+    about: `Prints the units that proxies would receive, without secrets. Problems go to standard error. Exit code 1 if there
+are errors. ${reads}`,
+    examples: ['compile manifests -o json'],
+    flags: [places, ...of(commandFields)],
+  },
+  status: {
+    usage: ['status [PATH …] [flags]'],
+    about: `Shows which objects are accepted, resolved and served. With --local or --debug it adds which proxies are behind and
+why, and the state of breakers, servers, caches and limits. Exit code 1 if an object is not served as it specifies.
+${reads}`,
+    examples: ['status --local', 'status -n shop'],
+    flags: [places, local, ...of(statusFields)],
+  },
+  top: {
+    usage: ['top [[KIND/]NAME] [flags]'],
+    about: `Shows what fails and what is slow, since when, and which object causes it. Below that is the traffic of all proxies,
+or of the named object. At a terminal it refreshes until you press q. In a cluster it forwards the debug port of the
+operator. Exit code 1 if a proxy is missing from the statistics.`,
+    examples: ['top --local', 'top pipeline/cart -n shop --once'],
+    flags: [local, ...flagLines(topSettings)],
+  },
+  explain: {
+    usage: ['explain HOST[:PORT]/PATH [PATH …] [flags]'],
+    about: `Shows which rule would serve a request, its pipeline and endpoints, and why other rules would not. If nothing serves
+the host, it lists the objects that name the host and why they are not served. Without a port it checks all listeners.
+Exit code 1 if none of them serves the request, or if the gateway itself would answer with an error other than 404.
+${reads}`,
+    examples: ['explain localhost:8080/orders --local', 'explain shop.example/cart manifests --method POST'],
+    flags: [places, local, headers, ...of(explainFields)],
+  },
+  console: {
+    usage: ['console [flags]'],
+    about: `Prints a link to the web console, which signs one browser in. For a cluster it keeps running: it forwards a port to
+the operator, and sends the token of your kubeconfig with each request.`,
+    examples: ['console --local', 'console --release edge/easegress'],
+    flags: [local, ...flagLines(consoleSettings)],
+  },
+  purge: {
+    usage: ['purge [KIND/]NAME [flags]'],
+    about: `Removes cached responses of a Pipeline, or of httpserver/NAME or globalfilter/NAME, from all proxies. In a cluster
+you need permission to get and patch the object and to list events. Exit code 1 if a connected proxy has not confirmed.`,
+    examples: ['purge shop --url https://shop.example/items/7', 'purge shop --all --local'],
+    flags: [
+      ['--url URL', 'one URL with its query, or a path for all hosts; can be repeated'],
+      ['--prefix URL', 'all URLs or paths that start with this; can be repeated'],
+      ['--tag TAG', 'responses with this tag in Cache-Tag or Surrogate-Key; can be repeated'],
+      ['--all', 'all responses of the object'],
+      local,
+      ...flagLines(purgeSettings),
+    ],
+  },
+  hosts: {
+    usage: ['hosts [flags]', 'hosts assign HOST NAMESPACE [flags]', 'hosts release HOST [flags]'],
+    about: `Lists, assigns or releases the recorded holders of hosts under \`tenancy: strict\`. A released host goes to the oldest
+object that claims it. HOST is a name, a wildcard such as '*.example.com', or '*' for rules without a host. In a cluster
+you need permission to get and update ConfigMaps in the namespace of the operator. Exit code 1 if the record cannot be
+read or changed.`,
+    examples: ['hosts assign shop.example.com team-b'],
+    flags: flagLines(hostsSettings),
+    words: ['assign', 'release'],
+  },
+  get: {
+    usage: ['get [KIND [NAME …]] [flags]'],
+    about: `Lists objects with their state and file, or prints them with -o yaml.\n${usesApi}`,
+    examples: ['get pipeline orders -o yaml'],
+    flags: [everywhere, ...flagLines(objectSettings)],
+  },
+  describe: {
+    usage: ['describe KIND [NAME …] [flags]'],
+    about: `Shows the conditions, findings, fields and statistics of objects.\n${usesApi}`,
+    examples: ['describe pipeline orders'],
+    flags: [everywhere, ...flagLines(objectSettings)],
+  },
+  apply: {
+    usage: ['apply PATH … [flags]'],
+    about: `Creates or updates objects, which the gateway saves in its folder.\n${usesApi}`,
+    examples: ['apply orders.yaml'],
+    flags: [places, ...flagLines(objectSettings)],
+  },
+  delete: {
+    usage: ['delete KIND NAME … [flags]'],
+    about: `Deletes objects, and removes them from the gateway's folder.\n${usesApi}`,
+    examples: ['delete pipeline orders'],
+    flags: [
+      ['--all', 'all objects of the kind, instead of names'],
+      ['-f, --files PATH', 'the objects of a file or folder, instead of kind and names'],
+      everywhere,
+      ...flagLines(objectSettings),
+    ],
+  },
+  migrate: {
+    usage: ['migrate nginx [PATH …] [flags]'],
+    about: `Shows which Ingresses of ingress-nginx work here as they are, which differ, and which would answer 503. It changes
+nothing. Exit code 1 unless all of them can move, or if a global option that protects cannot be carried over.
+${reads}`,
+    examples: ['migrate nginx', 'migrate nginx ingresses.yaml'],
+    flags: [places, ...of(migrateFields)],
+    words: ['nginx'],
+  },
+  convert: {
+    usage: ['convert ingress [PATH …] [flags]'],
+    about: `Prints Gateways, HTTPRoutes and Pipelines that answer like the Ingresses. What they cannot express goes to standard
+error. It changes nothing. Exit code 1 unless all Ingresses were converted.
+${reads}`,
+    examples: ['convert ingress -n shop > routes.yaml'],
+    flags: [places, ...of(convertFields)],
+    words: ['ingress'],
+  },
+  compare: {
+    usage: ['compare --old URL --new URL [PATH …] [flags]'],
+    about: `Sends the same requests to two gateways and shows per Ingress what differs in status, headers, body and certificate.
+The requests reach your backends. Certificates are compared, not verified. Exit code 1 if an answer differs.
+${reads}`,
+    examples: ['compare --old http://192.0.2.10 --new http://192.0.2.20'],
+    flags: [places, headers, ...of(compareFields)],
+  },
+  new: {
+    usage: ['new filter NAME', 'new wasm NAME'],
+    about: `Creates the folder NAME with a filter of your own, a manifest that uses it, and a test. A \`filter\` is written in
+TypeScript (\`easegress docs custom\`), a \`wasm\` filter in AssemblyScript (\`easegress docs wasm-host\`).`,
+    examples: ['new filter app-version'],
+    flags: [],
+    words: ['filter', 'wasm'],
+  },
+  wasm: {
+    usage: [
+      'wasm list-data PIPELINE FILTER [flags]',
+      'wasm apply-data PIPELINE FILTER KEY=VALUE … [flags]',
+      'wasm delete-data PIPELINE FILTER [flags]',
+    ],
+    about: `Shows, sets or deletes the shared data of a WasmHost filter through the debug port of one proxy. Changes reach all
+proxies. Exit code 1 if the proxy refuses.`,
+    examples: ['wasm apply-data sale counter stock=100 --debug 9091'],
+    flags: [['-f, --files PATH', 'for apply-data: YAML or JSON file with keys and values'], ...flagLines(wasmSettings)],
+    words: ['list-data', 'apply-data', 'delete-data'],
+  },
+  docs: {
+    usage: ['docs [PAGE]'],
+    about: 'Prints a page of the manual, or its index. A filter has the page of its kind.',
+    examples: ['docs pipelines', 'docs RateLimiter | less'],
+    flags: [],
+  },
+  schema: {
+    usage: ['schema'],
+    about: 'Prints a JSON Schema for manifests, with which editors complete and check fields.',
+    examples: ['schema > easegress.schema.json'],
+    flags: [],
+  },
+  completion: {
+    usage: ['completion bash|zsh|fish'],
+    about: 'Prints a script with which the shell completes commands and flags.',
+    examples: ['completion bash > ~/.local/share/bash-completion/completions/easegress', 'completion zsh > "${fpath[1]}/_easegress"', 'completion fish > ~/.config/fish/completions/easegress.fish'],
+    flags: [],
+    words: ['bash', 'zsh', 'fish'],
+  },
+  version: { usage: ['version'], about: 'Prints the version, and that of Node.js.', examples: ['version'], flags: [] },
+};

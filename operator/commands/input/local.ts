@@ -1,0 +1,71 @@
+// Points a command at the `easegress run` of the same user: with --local, or if it has no other target and there is no
+// kubeconfig. It only rewrites the arguments, to those that name the gateway's socket as a debug address.
+
+import { existsSync, rmSync } from 'node:fs';
+import { homedir } from 'node:os';
+import path from 'node:path';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
+import { fetchFrom, socketScheme } from '../call-port.ts';
+import { allSockets, localGateway, type LocalGateway } from '../run/local-socket.ts';
+import type { Terminal } from '../terminal.ts';
+
+type Found = LocalGateway & { readonly address: string };
+
+const otherTarget = /^(?:-f|--(?:files|debug|kubernetes|kubeconfig|context|release))(?:=|$)/;
+const targetVariables = ['DEBUG', 'KUBECONFIG', 'CONTEXT', 'RELEASE', 'URL'].map((name) => `EASEGRESS_${name}`);
+
+export async function withLocalGateway(command: string, argv: readonly string[], terminal: Terminal): Promise<readonly string[]> {
+  const { env } = terminal;
+  const rest = argv.filter((argument) => argument !== '--local');
+  const other = rest.find((argument) => namesTarget(command, argument));
+  const isStated = rest.length < argv.length;
+  if (isStated && other !== undefined) throw new SettingsError(`--local and ${other} exclude each other; keep one of them`);
+  const isAsked = isStated || env['EASEGRESS_LOCAL'] === 'true';
+  if (other !== undefined || (!isAsked && (hasCluster(env) || targetVariables.some((name) => env[name])))) return rest;
+  const gateway = chosen(await runningGateways(env));
+  if (gateway === undefined && !isAsked) return rest;
+  if (gateway === undefined) throw new Error('no `easegress run` of this user was found; start one, or omit --local');
+  terminal.err(`gateway: ${titleOf(gateway)}\n`);
+  // `explain` compiles the objects itself.
+  const objects = command === 'explain' ? [`--files=${gateway.files}`, ...gateway.flags] : [];
+  return [...objects, ...rest, `--debug=${gateway.address}`];
+}
+
+function namesTarget(command: string, argument: string): boolean {
+  if (command === 'console' && /^--url(?:=|$)/.test(argument)) return true;
+  // A path without -f.
+  const takesPaths = command === 'status' || command === 'explain';
+  return otherTarget.test(argument) || (takesPaths && (argument === '-' || existsSync(argument)));
+}
+
+function hasCluster(env: Terminal['env']): boolean {
+  return Boolean(env['KUBECONFIG'] || env['KUBERNETES_SERVICE_HOST']) || existsSync(path.join(homedir(), '.kube', 'config'));
+}
+
+async function runningGateways(env: Terminal['env']): Promise<Found[]> {
+  const found = allSockets(env).map(async (file) => {
+    const address = socketScheme + file;
+    try {
+      const response = await fetchFrom(address, '/debug/gateway', { method: 'POST', signal: AbortSignal.timeout(5_000) });
+      return [{ ...localGateway.parse(await response.json()), address }];
+    } catch (error) {
+      // Its gateway was killed.
+      if (codeOf(error) === 'ECONNREFUSED') rmSync(file, { force: true });
+      return [];
+    }
+  });
+  return (await Promise.all(found)).flat();
+}
+
+/** Among several, the one that was started in the current folder or serves it. */
+function chosen(all: readonly Found[]): Found | undefined {
+  const here = all.length > 1 ? all.filter(({ cwd, files }) => [cwd, files].includes(process.cwd())) : all;
+  if (here.length === 1 || all.length === 0) return here[0];
+  const lines = all.map((gateway) => `  --debug ${gateway.address}  ${titleOf(gateway)}`);
+  throw new SettingsError(`several gateways run; change to the folder of one, or name it:\n${lines.join('\n')}`);
+}
+
+function titleOf({ files, pid }: LocalGateway): string {
+  return `easegress run ${files} (pid ${pid})`;
+}
