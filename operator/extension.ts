@@ -1,5 +1,5 @@
 // The contract between the operator's core and its dialects and features. The core imports none of them: each exports an
-// Extension, and startup/extensions.ts lists them. Every field is optional. docs/write-a-controller.md has an example.
+// Extension, and startup/extensions.ts lists them. Every field is optional. docs/internals/write-a-controller.md has an example.
 //
 // With `declare module`, an extension also adds its flags to `Settings`, its options to `ReadOptions`, and its kinds to
 // `Specs`.

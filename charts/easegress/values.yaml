@@ -51,7 +51,7 @@ ingressClass:
   annotations: {}
   # Default: megaease.com/ingress-controller, followed by a slash and className unless that is `easegress`.
   controllerValue: ''
-# Ingresses of ingress-nginx, unchanged. See docs/from-ingress-nginx.md.
+# Ingresses of ingress-nginx, unchanged. See docs/start/from-ingress-nginx.md.
 nginxClass:
   # Also serve the Ingresses of this class, whether or not its IngressClass exists.
   enabled: false
@@ -112,13 +112,13 @@ privateGateway:
   port: 8081
   # With proxy.hostNetwork, the port is open on the nodes. Set this once a firewall closes it to outside clients.
   onNodes: false
-# The gateway as the ingress of Knative Serving, in place of Kourier. See docs/knative.md.
+# The gateway as the ingress of Knative Serving, in place of Kourier. See docs/guides/knative.md.
 knative:
   # Serve Knative's Ingresses. The operator may then read them and write their status.
   enabled: false
   # `ingress-class` in Knative's ConfigMap config-network. Default: <name of the IngressClass>.ingress.networking.knative.dev.
   ingressClass: ''
-# Gateways, HTTPRoutes and GRPCRoutes. The chart does not install their CRDs. See docs/gateway-api.md.
+# Gateways, HTTPRoutes and GRPCRoutes. The chart does not install their CRDs. See docs/guides/gateway-api.md.
 gatewayAPI:
   # Serve them. The operator may then read these kinds and write their status, and read ConfigMaps for CA certificates.
   enabled: false
@@ -128,7 +128,7 @@ gatewayAPI:
   easegressClasses: false
   separate:
     # Offer the class <className>-separate, whose Gateways each get a Service in front of the release's proxies. The operator
-    # may then write Services in its own namespace. See docs/gateway-addresses.md.
+    # may then write Services in its own namespace. See docs/guides/gateway-addresses.md.
     enabled: false
   # Classes <className>-<name>, whose Gateways each get a Service in front of proxies that serve only this class. An entry
   # has a name, and may have `proxy` and `service` with values that differ from those of proxy and gatewayAPI.service.
@@ -202,7 +202,7 @@ functions:
     # How Pods spread over nodes and zones. A constraint without labelSelector applies to these Pods.
     topologySpreadConstraints: []
 
-# -- Service mesh (docs/mesh-injection.md) -----------------------------------------------------------------------------
+# -- Service mesh (docs/guides/mesh-injection.md) -----------------------------------------------------------------------------
 
 mesh:
   # Serve ServiceMeshes. The operator may then list Pods, of which it only reads the metadata.
@@ -275,7 +275,7 @@ webhook:
   # Annotations of the ValidatingWebhookConfiguration.
   annotations: {}
 
-# -- HTTP interface for MQTT (docs/mqtt-api.md) ------------------------------------------------------------------------
+# -- HTTP interface for MQTT (docs/reference/mqtt-api.md) ------------------------------------------------------------------------
 
 mqttApi:
   # Let services publish messages, and list and end sessions, through the Service <release>-mqtt-api. They send their own
@@ -284,7 +284,7 @@ mqttApi:
   # Port of the operator for this interface. It speaks plain HTTP.
   port: 9093
 
-# -- Web console (docs/console.md) -------------------------------------------------------------------------------------
+# -- Web console (docs/operations/console.md) -------------------------------------------------------------------------------------
 
 console:
   # Serve the console from the operator, behind the Service <release>-console. People sign in with their own token of the
@@ -463,7 +463,7 @@ proxy:
   accessLog: stdout
   # text or json. Default: logFormat, so that all logs of a Pod have the same format.
   accessLogFormat: ''
-  # Text of a line, with variables such as {{Method}}. It selects text lines. See docs/access-log.md.
+  # Text of a line, with variables such as {{Method}}. It selects text lines. See docs/operations/access-log.md.
   accessLogTemplate: ''
   # More fields for JSON lines, as name: template.
   accessLogFields: {}
@@ -475,7 +475,7 @@ proxy:
   accessLogKeepSlowerThan: ''
   # URL of an OpenTelemetry collector that gets the access log, such as http://collector.monitoring:4318.
   accessLogOtlp: ''
-  # Tracing of all routes, also those of Ingresses. An HTTPServer can replace these settings (docs/tracing.md).
+  # Tracing of all routes, also those of Ingresses. An HTTPServer can replace these settings (docs/operations/tracing.md).
   tracing:
     # URL of the collector, such as http://otel-collector.observability:4318. Empty: no tracing.
     endpoint: ''

@@ -156,7 +156,7 @@ function functionLengths(): string {
 }
 
 function undocumented(): string[] {
-  const page = readFileSync(path.join(root, 'proxy', 'filters', 'README.md'), 'utf8');
+  const page = readFileSync(path.join(root, 'docs/reference/filters.md'), 'utf8');
   return [...filterSchemas.keys()].filter((kind) => !page.includes(kind));
 }
 

@@ -21,4 +21,4 @@ await page.mouse.move(0, 0);
 await page.reload();
 for (const text of ['Percentiles', 'Cause:']) await page.getByText(text).first().waitFor();
 await setTimeout(500);
-await page.screenshot({ path: path.join(import.meta.dirname, '../../docs/console.png') });
+await page.screenshot({ path: path.join(import.meta.dirname, '../../docs/operations/console.png') });

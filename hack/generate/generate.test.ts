@@ -20,6 +20,8 @@ const root = path.join(import.meta.dirname, '..', '..');
 const active = [...filterSchemas.values()].filter((schema) => schema.status !== 'planned');
 const planned = [...filterSchemas.values()].filter((schema) => schema.status === 'planned');
 
+const pageOf = (kind: string): string => path.join(root, 'docs/reference/filters', `${folderOf(kind)}.md`);
+
 async function samples(): Promise<RawObject[]> {
   const objects: RawObject[] = [];
   for (const folder of ['config/samples', 'config/cluster-samples', 'config/mqtt-sample']) {
@@ -67,9 +69,9 @@ describe('the filter folders, lists, documents and samples', () => {
     for (const [kind, { schema }] of filters) expect(filterMetrics.get(kind), kind).toBe(schema.metrics);
   });
 
-  it.each(active.map((schema) => schema.kind))('hold schema, filter, tests and README of %s', async (kind) => {
+  it.each(active.map((schema) => schema.kind))('hold schema, filter and tests of %s', async (kind) => {
     const names = await readdir(path.join(root, 'proxy/filters', folderOf(kind)));
-    expect(names).toEqual(expect.arrayContaining(['README.md', 'filter.ts', 'filter.test.ts', 'schema.ts']));
+    expect(names).toEqual(expect.arrayContaining(['filter.ts', 'filter.test.ts', 'schema.ts']));
   });
 
   it.each(planned.map((schema) => schema.kind))('hold nothing but the schema of %s', async (kind) => {
@@ -77,12 +79,12 @@ describe('the filter folders, lists, documents and samples', () => {
   });
 
   it.each(active)('document every field of $kind', async ({ kind, spec }) => {
-    const readme = await readFile(path.join(root, 'proxy/filters', folderOf(kind), 'README.md'), 'utf8');
+    const readme = await readFile(pageOf(kind), 'utf8');
     for (const field of walkFields(spec)) expect(readme).toContain(`| \`${field.path}\` `);
   });
 
   it.each(active)('show valid examples of $kind', async ({ kind }) => {
-    const readme = await readFile(path.join(root, 'proxy/filters', folderOf(kind), 'README.md'), 'utf8');
+    const readme = await readFile(pageOf(kind), 'utf8');
     const blocks = [...readme.matchAll(/^```yaml\n([^]*?)^```$/gm)].map(([, yaml = '']) => load(yaml));
     // Other blocks show data or values of the chart.
     const shown = blocks

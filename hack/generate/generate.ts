@@ -11,7 +11,7 @@ import { buildLock } from './build-lock.ts';
 import { checkBundle } from './crd-bundle.ts';
 import { crdYaml } from './crd.ts';
 import { dashboardFiles } from './dashboards.ts';
-import { insertFields } from './filter-readme.ts';
+import { insertFields } from './filter-page.ts';
 import { limitsPage } from './limits.ts';
 import { folderOf } from './names.ts';
 import { nginxAnnotationsPage } from './nginx-annotations.ts';
@@ -37,15 +37,15 @@ export async function generateAll(): Promise<ReadonlyMap<string, string>> {
   files.set('charts/easegress/values.schema.json', valuesSchema(await read('charts/easegress/values.yaml')));
   for (const schema of filterSchemas.values()) {
     if (schema.status === 'planned') continue;
-    const file = `proxy/filters/${folderOf(schema.kind)}/README.md`;
+    const file = `docs/reference/filters/${folderOf(schema.kind)}.md`;
     files.set(file, insertFields(schema, await read(file)));
   }
-  files.set('proxy/filters/README.md', filtersPage());
-  files.set('operator/resources/README.md', resourcesPage());
-  files.set('proxy/common/contract/DIAGNOSTICS.md', diagnosticsPage());
+  files.set('docs/reference/filters.md', filtersPage());
+  files.set('docs/reference/objects.md', resourcesPage());
+  files.set('docs/reference/diagnostics.md', diagnosticsPage());
   files.set('hack/launcher/build-lock.json', buildLock(root));
-  files.set('docs/limits.md', limitsPage());
-  files.set('docs/nginx-annotations.md', nginxAnnotationsPage());
+  files.set('docs/reference/limits.md', limitsPage());
+  files.set('docs/reference/nginx-annotations.md', nginxAnnotationsPage());
   files.set('config/monitoring/alerts.yaml', alertRules()).set(`${chartMonitoring}/alerts.yaml`, chartAlertRules());
   for (const [name, text] of dashboardFiles())
     files.set(`config/monitoring/${name}`, text).set(`${chartMonitoring}/${name}`, text);

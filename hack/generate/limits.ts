@@ -94,7 +94,7 @@ ${table(head, consoleRows(size))}
 ## Objects
 
 The conditions of an object report exceeded limits, and \`easegress validate\` reports them beforehand. The last column applies
-to new objects; if an edit in a folder exceeds a limit, the previous version is still served. [The CRDs](../crds) contain
+to new objects; if an edit in a folder exceeds a limit, the previous version is still served. [The CRDs](../../crds) contain
 the limits of other lists, maps and texts, except those nested deeply in filters.
 
 ${table(head, objects())}`;

@@ -25,7 +25,7 @@ export function resourcesPage(): string {
     note('operator/resources') +
     `# Kinds of objects\n\n` +
     `Group \`${ownGroup}\`, namespaced. Files may also use Easegress's own format, with \`name\` and the fields at the top ` +
-    `level. The fields of a filter are set next to its \`kind\`; [proxy/filters](../../proxy/filters/README.md) lists them.\n\n` +
+    `level. The fields of a filter are set next to its \`kind\`; [the filter reference](filters.md) lists them.\n\n` +
     `${sections.join('\n')}\n## Kubernetes objects that the operator reads\n\n${table(['Kind', 'Version', 'Purpose'], read)}`
   );
 }
@@ -34,7 +34,7 @@ export function filtersPage(): string {
   const rows = [...filterSchemas.values()]
     .toSorted((a, b) => (a.kind < b.kind ? -1 : 1))
     .map((schema) => [
-      schema.status === 'planned' ? schema.kind : `[${schema.kind}](${folderOf(schema.kind)}/README.md)`,
+      schema.status === 'planned' ? schema.kind : `[${schema.kind}](filters/${folderOf(schema.kind)}.md)`,
       schema.status,
       schema.results.map((result) => `\`${result}\``).join(', '),
       schema.description,

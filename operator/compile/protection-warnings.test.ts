@@ -352,7 +352,7 @@ it('finds nothing in the samples and in the manual', () => {
   const root = join(import.meta.dirname, '../..');
   const read = (file: string): string => readFileSync(join(root, file), 'utf8');
   const samples = globSync('config/*sample*/**/*.yaml', { cwd: root }).map((file) => [file, read(file)] as const);
-  const pages = globSync(['README.md', 'docs/*.md', 'proxy/filters/*/README.md'], { cwd: root }).flatMap((file) =>
+  const pages = globSync(['README.md', 'docs/**/*.md'], { cwd: root }).flatMap((file) =>
     [...read(file).matchAll(/^```yaml.*\n([^]*?)^```/gm)].map(([, text = '']) => [file, text] as const),
   );
   const found = [...samples, ...pages].flatMap(([file, text]) =>

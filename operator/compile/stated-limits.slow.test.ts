@@ -1,4 +1,4 @@
-// An object at a limit of docs/limits.md must be accepted: no limit of what it is compiled to may be lower.
+// An object at a limit of docs/reference/limits.md must be accepted: no limit of what it is compiled to may be lower.
 
 import { expect, it } from 'vitest';
 import { noNginxClass } from '#operator/dialects/ingress/nginx/annotations/options.ts';

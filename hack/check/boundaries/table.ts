@@ -1,4 +1,4 @@
-// The import rules of the source. docs/architecture.md shows the same tree. Tests and hack/ may import anything.
+// The import rules of the source. docs/internals/architecture.md shows the same tree. Tests and hack/ may import anything.
 
 /** A folder or file may only import those with a lower level, and itself. */
 export const levels: Readonly<Record<string, number>> = {

@@ -1,4 +1,4 @@
-// The rows of docs/limits.md about the Gateway API and Knative's routes.
+// The rows of docs/reference/limits.md about the Gateway API and Knative's routes.
 
 import { maxSetListeners } from '#operator/dialects/gateway-api/compile/gateways/listener-sets.ts';
 import { maxRoutePaths } from '#operator/dialects/gateway-api/compile/routes/routes.ts';
@@ -9,7 +9,7 @@ const count = (value: number): string => value.toLocaleString('en-US');
 
 export const gatewayRows = [
   [
-    'ports of Gateways with [their own address](gateway-addresses.md#ports-on-the-proxies): all; of one namespace',
+    'ports of Gateways with [their own address](../guides/gateway-addresses.md#ports-on-the-proxies): all; of one namespace',
     [podPorts.last - podPorts.first + 1, maxPerNamespace].map(count).join('; '),
     'none',
     '`Programmed=False` with `NoResources`; `easegress_operator_gateway_ports`',

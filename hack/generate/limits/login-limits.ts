@@ -1,4 +1,4 @@
-// The rows of docs/limits.md for filters that log people in.
+// The rows of docs/reference/limits.md for filters that log people in.
 
 import { verdictBytes } from '#proxy/filters/forward-auth/verdict-cache.ts';
 import { maxSealedLength, maxSessionLength } from '#proxy/filters/oidc-adaptor/session-cookies.ts';

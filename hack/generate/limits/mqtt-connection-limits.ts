@@ -1,4 +1,4 @@
-// The rows of docs/limits.md for the connections of an MQTTProxy.
+// The rows of docs/reference/limits.md for the connections of an MQTTProxy.
 
 import { maxHeldBytes } from '#proxy/toolkit/kafka/batches.ts';
 import { defaultBrokerSettings as defaults, fixedLimits as fixed } from '#proxy/features/mqtt/broker-settings.ts';
@@ -24,13 +24,13 @@ export function mqttConnectionRows(count: Format, size: Format): (readonly [stri
       'time of a packet in its pipeline',
       `${maxRunMs / 1000} s`,
       'none',
-      '[the packet is refused](mqtt-pipelines.md#verdicts)',
+      '[the packet is refused](../guides/mqtt-pipelines.md#verdicts)',
     ],
     [
       `packets of one type that wait in their pipeline; each counts ${size(runBytes)} more than its topic and payload`,
       size(maxWaitingBytes),
       'none',
-      '[further packets are refused](mqtt-pipelines.md#verdicts)',
+      '[further packets are refused](../guides/mqtt-pipelines.md#verdicts)',
     ],
     [
       'messages that wait in a Kafka or KafkaMQTT filter',

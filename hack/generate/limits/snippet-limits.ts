@@ -1,4 +1,4 @@
-// The rows of docs/limits.md about snippets of ingress-nginx.
+// The rows of docs/reference/limits.md about snippets of ingress-nginx.
 
 import { snippetLimits } from '#operator/dialects/ingress/nginx/snippets/parser.ts';
 import { maxUnitBytes } from '#proxy/common/contract/messages.ts';

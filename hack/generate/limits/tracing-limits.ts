@@ -1,4 +1,4 @@
-// The rows of docs/limits.md about tracing.
+// The rows of docs/reference/limits.md about tracing.
 
 import { largestBatchLimits, proxyBatchLimits, usualBatchLimits } from '#proxy/common/contract/units/tracing.ts';
 import { maxWaitingSpans } from '#proxy/telemetry/tracing/span-exports.ts';

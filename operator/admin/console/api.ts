@@ -136,7 +136,7 @@ export interface Overview {
   readonly fileFindings: readonly (Finding & { readonly file: string })[];
 }
 
-/** A route or listener that deviates from its own history. docs/figures.md defines the kinds. */
+/** A route or listener that deviates from its own history. docs/operations/statistics.md defines the kinds. */
 export interface ProblemRow {
   readonly id: string;
   readonly kind: 'failing' | 'slower' | 'refusing' | 'slow' | 'recovered';

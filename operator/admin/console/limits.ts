@@ -1,4 +1,4 @@
-// The console's limits, as listed in docs/limits.md.
+// The console's limits, as listed in docs/reference/limits.md.
 
 export const consoleLimits = {
   /** A browser opens up to six. */

@@ -43,7 +43,7 @@ const groups: readonly (readonly [title: string, names: RegExp])[] = [
   ['Between operator and proxies', /^(operator|listen|token-|ca$|ca-|units|proxy-(service|namespace)|fleet|push-|max-sessions)/],
   ['Admin ports and console', /^(admin|debug-port|console|api-addr|webhook)/],
   ['Ingress and certificates', /^(ingress|nginx|default-cert|class-name|external-names)/],
-  ['Gateway API and Knative', /^(gateway|knative)/],
+  ['Gateway API and Knative', /^(gateway|knative|private-|easegress-gateway)/],
   ['Functions, mesh, MQTT and registries', /^(function|mesh|mqtt|registr)/],
   ['Clients', /^(trusted-peers|request-ids|proxy-protocol|max-connections)/],
   ['What objects may reach', /^(tenancy|.*-upstreams|cluster-networks|file-roots|config-?map)/],

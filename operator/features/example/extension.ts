@@ -1,4 +1,4 @@
-// The example of docs/write-a-controller.md. A Website sends all requests for one host to a Pipeline. The product's list of
+// The example of docs/internals/write-a-controller.md. A Website sends all requests for one host to a Pipeline. The product's list of
 // extensions does not include it.
 
 import { z } from 'zod';

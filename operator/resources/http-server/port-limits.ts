@@ -1,4 +1,4 @@
-// The `limits` object of HTTPServer, an addition to Easegress's fields. docs/limits.md lists the defaults. Limits apply to
+// The `limits` object of HTTPServer, an addition to Easegress's fields. docs/reference/limits.md lists the defaults. Limits apply to
 // the whole port, like its address.
 
 import { z } from 'zod';

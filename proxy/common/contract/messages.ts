@@ -22,7 +22,7 @@ import { asOf } from './as-of.ts';
 
 /**
  * A minor version adds things that an older peer is not sent or may ignore. A different major version is refused.
- * docs/push-protocol.md lists what each version added. A version that is on main is never extended, because proxies
+ * docs/internals/push-protocol.md lists what each version added. A version that is on main is never extended, because proxies
  * that use it may be running.
  */
 export const protocolVersion = { major: 1, minor: 16 } as const;

@@ -181,7 +181,7 @@ describe('code from another platform', () => {
   });
 
   it('can use CommonJS, bundled as the manual describes', async () => {
-    const manual = readFileSync(new URL('../../../docs/inline-functions.md', import.meta.url), 'utf8');
+    const manual = readFileSync(new URL('../../../docs/guides/inline-functions.md', import.meta.url), 'utf8');
     const external = Array.from(manual.matchAll(/--external:'?([^\s']+)/g), ([, name = '']) => name);
     const contents = `const digest = require('crypto').hash('md5', require('buffer/').Buffer.from('a'));
       module.exports = () => new Response(require('node:util').format('%s', digest));`;

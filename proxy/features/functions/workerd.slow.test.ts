@@ -1,5 +1,5 @@
 // Runs the same handlers on the runner and on workerd, the runtime of Cloudflare Workers. Clients must get the same responses,
-// and servers the same requests. docs/inline-functions.md lists the differences that are intended.
+// and servers the same requests. docs/guides/inline-functions.md lists the differences that are intended.
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, request as send } from 'node:http';

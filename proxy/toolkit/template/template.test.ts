@@ -110,7 +110,7 @@ describe('a template', () => {
   });
 
   it('has all its functions in the README', () => {
-    const readme = readFileSync(path.join(import.meta.dirname, 'README.md'), 'utf8');
+    const readme = readFileSync(path.join(import.meta.dirname, '../../../docs/reference/templates.md'), 'utf8');
     const named = new Set([...readme.matchAll(/`(\w+)`/g)].map(([, name]) => name));
     const missing = Object.keys(functions).filter((name) => !named.has(name) && !/^must|^must_/.test(name));
     expect(missing).toEqual([]);

@@ -1,4 +1,4 @@
-// Where the gateway differs from ingress-nginx, and why. docs/nginx-differences.md describes those that users can notice.
+// Where the gateway differs from ingress-nginx, and why. docs/reference/nginx-differences.md describes those that users can notice.
 
 export interface Difference {
   /** Matches `host request # field: value of nginx => value of the gateway`. */

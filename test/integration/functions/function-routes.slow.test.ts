@@ -51,7 +51,7 @@ async function create(name: string, text: string, file = `${name}.yaml`): Promis
 
 describe('an inline function', () => {
   it('becomes ready and answers at the URL in its status', async () => {
-    await create('hello', objectsIn('docs/functions.md')[0] ?? '');
+    await create('hello', objectsIn('docs/guides/functions.md')[0] ?? '');
     const { fields } = world.status('FunctionSpec hello');
     expect(fields).toMatchObject({ state: 'active', latestReadyRevision: 'hello-00001' });
     expect(await (await fetch(String(fields?.['url']))).text()).toBe('hi\n');
@@ -117,7 +117,7 @@ describe('an inline function', () => {
   });
 
   it('is only called if its `pipelineRef` lets the request through, even when it is selected by name', async () => {
-    await create('report', objectsIn('docs/functions.md')[1] ?? '');
+    await create('report', objectsIn('docs/guides/functions.md')[1] ?? '');
     expect(await world.get(port, '/report')).toMatchObject({ status: 400 });
     expect(await world.ask(port, get('/', 'a.test', 'X-FaaS-Func-Name: report'))).toMatchObject({ status: 400 });
     expect(await world.ask(port, get('/report', 'a.test', 'X-Api-Key: change-me'))).toMatchObject({

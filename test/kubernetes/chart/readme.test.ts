@@ -26,7 +26,7 @@ describe('the first page', () => {
 });
 
 describe('the upgrade page', () => {
-  const text = readFileSync(path.join(chartFolder, '..', '..', 'docs', 'upgrade.md'), 'utf8');
+  const text = readFileSync(path.join(chartFolder, '..', '..', 'docs/operations/upgrade.md'), 'utf8');
   const command = /^ *helm upgrade .*$/m.exec(text)?.[0] ?? '';
 
   // The default tag is the same for all builds of a version, so it neither replaces Pods nor tells the revisions apart.

@@ -151,7 +151,7 @@ class Call implements RequestParts {
   }
 }
 
-/** The second argument of a function; docs/inline-functions.md describes it. */
+/** The second argument of a function; docs/guides/inline-functions.md describes it. */
 class Context {
   readonly #call: Call;
   readonly request: Request;

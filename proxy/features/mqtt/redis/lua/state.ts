@@ -1,5 +1,5 @@
 // The first part of the store's script: keys, counters, message bodies, and events for proxies.
-// docs/mqtt-cluster.md lists the keys. They are a released format: a change that an older script would misread needs a
+// docs/operations/mqtt-cluster.md lists the keys. They are a released format: a change that an older script would misread needs a
 // new `FORMAT` and a migration.
 
 const FORMAT = '1';
@@ -65,7 +65,7 @@ end
 
 -- What a place in a queue costs besides the body.
 local ENTRY_BYTES = 128
--- The shares of maxSessionBytes that backlogs, and new sessions and subscriptions, may fill (docs/mqtt-sessions.md).
+-- The shares of maxSessionBytes that backlogs, and new sessions and subscriptions, may fill (docs/reference/mqtt-sessions.md).
 local BACKLOG_SHARE, CONNECTED_BACKLOG_SHARE, NEWCOMER_SHARE = 0.75, 0.8, 0.875
 
 local function queuedBytes()

@@ -7,7 +7,7 @@ export const observability: Feature = {
   keys: {
     'enable-access-log': works(),
     'enable-rewrite-log': meaningless('`easegress explain` shows the filters of a request'),
-    'enable-opentelemetry': works('spans go to the collector in `proxy.tracing`; see [tracing](tracing.md)', {
+    'enable-opentelemetry': works('spans go to the collector in `proxy.tracing`; see [tracing](../operations/tracing.md)', {
       global: true,
     }),
     'opentelemetry-trust-incoming-span': works('', { global: true }),
