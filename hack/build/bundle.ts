@@ -62,7 +62,10 @@ async function writeBundle(dist: string): Promise<void> {
   copyFileSync(path.join(root, 'proxy/filters/custom/public-types.ts'), path.join(dist, 'filter.d.ts'));
   writeFileSync(path.join(dist, 'manifests.schema.json'), manifestSchemaText());
   // For `easegress docs`.
-  cpSync(path.join(root, 'docs'), path.join(dist, 'docs'), { recursive: true, filter: (file) => !file.endsWith('.png') });
+  cpSync(path.join(root, 'docs'), path.join(dist, 'docs'), {
+    recursive: true,
+    filter: (file) => !file.endsWith('.png'),
+  });
 }
 
 /** Returns the lockfile paths of the packages that are bundled into the program and the console's page. */

@@ -29,7 +29,10 @@ export async function callPort(
   try {
     const target = `${path}?${new URLSearchParams(query).toString()}`;
     const origin = base.startsWith(socketScheme) ? base : new URL(base).origin;
-    return { host, response: await fetchFrom(origin, target, { method, body, signal: AbortSignal.timeout(timeoutMs) }) };
+    return {
+      host,
+      response: await fetchFrom(origin, target, { method, body, signal: AbortSignal.timeout(timeoutMs) }),
+    };
   } catch (cause) {
     throw new Error(`${host} did not answer (${messageOf(rootCause(cause))}); ${call.remedy}`, { cause });
   }

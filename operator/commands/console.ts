@@ -43,7 +43,9 @@ export async function consoleCommand(
   const exposed = settings.url === '' ? null : exposedUrl(settings.url);
   const cluster = await openCluster(settings.kubeconfig, terminal.env, terminal.now, settings.context).catch(
     (error: Error) => {
-      throw new Error(`${error.message}. For a gateway that runs from a folder, use --local or --debug`, { cause: error });
+      throw new Error(`${error.message}. For a gateway that runs from a folder, use --local or --debug`, {
+        cause: error,
+      });
     },
   );
   await using run = new AsyncDisposableStack();

@@ -13,7 +13,9 @@ const places = ['../docs', '../../docs'];
 export function docsCommand(argv: readonly string[], { out }: Pick<Terminal, 'out'>): number {
   const root = places.map((place) => path.join(import.meta.dirname, place)).find((place) => existsSync(place));
   if (root === undefined) throw new Error('this installation has no manual; install the package again');
-  const pages = globSync('**/*.md', { cwd: root }).map((file) => file.slice(0, -'.md'.length)).toSorted();
+  const pages = globSync('**/*.md', { cwd: root })
+    .map((file) => file.slice(0, -'.md'.length))
+    .toSorted();
   const [asked = 'README', more] = argv;
   if (more !== undefined) throw new SettingsError(`unexpected argument ${more}; name one page`);
   const wanted = simplified(asked.replace(/^docs\/|\.md$/g, ''));
@@ -24,8 +26,13 @@ export function docsCommand(argv: readonly string[], { out }: Pick<Terminal, 'ou
     out(readFileSync(path.join(root, `${page}.md`), 'utf8'));
     return 0;
   }
-  const near = nearest(asked, pages.map((each) => path.basename(each)));
-  throw new SettingsError(`there is no page ${asked}; ${near === null ? '`easegress docs` lists them' : `did you mean ${near}?`}`);
+  const near = nearest(
+    asked,
+    pages.map((each) => path.basename(each)),
+  );
+  throw new SettingsError(
+    `there is no page ${asked}; ${near === null ? '`easegress docs` lists them' : `did you mean ${near}?`}`,
+  );
 }
 
 /** So that `RateLimiter` finds `rate-limiter`. */

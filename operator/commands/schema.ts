@@ -41,10 +41,12 @@ export function manifestSchemaText(): string {
       kind: { type: 'string', examples: [...new Set(kinds.all.map(({ kind, apiKind = kind }) => apiKind))] },
       metadata: { type: 'object', properties: { name: { type: 'string' }, namespace: { type: 'string' } } },
     },
-    allOf: kinds.all.filter(({ body }) => body === 'spec').map((kind) => {
-      const spec = kind.group === ownGroup ? { $ref: `#/definitions/${kind.kind}` } : jsonSchemaOf(kind.schema, true);
-      return when({ apiVersion: apiVersionOf(kind), kind: kind.apiKind ?? kind.kind }, { properties: { spec } });
-    }),
+    allOf: kinds.all
+      .filter(({ body }) => body === 'spec')
+      .map((kind) => {
+        const spec = kind.group === ownGroup ? { $ref: `#/definitions/${kind.kind}` } : jsonSchemaOf(kind.schema, true);
+        return when({ apiVersion: apiVersionOf(kind), kind: kind.apiKind ?? kind.kind }, { properties: { spec } });
+      }),
     definitions,
   };
   return `${JSON.stringify(schema, null, 1)}\n`;

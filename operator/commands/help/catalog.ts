@@ -49,7 +49,8 @@ ${atTerminal}`,
   },
   operator: {
     usage: ['operator --files PATH [flags]', 'operator --kubernetes [flags]'],
-    about: 'Runs the control plane, which compiles objects and pushes them to proxies. In a cluster, the chart starts it.',
+    about:
+      'Runs the control plane, which compiles objects and pushes them to proxies. In a cluster, the chart starts it.',
     examples: ['operator --files manifests --state-dir state'],
     flags: serverFlags.operator,
   },
@@ -68,7 +69,9 @@ ${atTerminal}`,
   sidecar: {
     usage: ['sidecar --service NAME [flags]'],
     about: 'Runs beside one instance of a program, and connects it to the service mesh.',
-    examples: ['sidecar --service orders --port 3000 --operator 127.0.0.1:9443 --ca-file state/ca.pem --token-file state/token'],
+    examples: [
+      'sidecar --service orders --port 3000 --operator 127.0.0.1:9443 --ca-file state/ca.pem --token-file state/token',
+    ],
     flags: serverFlags.sidecar,
   },
   validate: {
@@ -231,7 +234,11 @@ proxies. Exit code 1 if the proxy refuses.`,
   completion: {
     usage: ['completion bash|zsh|fish'],
     about: 'Prints a script with which the shell completes commands and flags.',
-    examples: ['completion bash > ~/.local/share/bash-completion/completions/easegress', 'completion zsh > "${fpath[1]}/_easegress"', 'completion fish > ~/.config/fish/completions/easegress.fish'],
+    examples: [
+      'completion bash > ~/.local/share/bash-completion/completions/easegress',
+      'completion zsh > "${fpath[1]}/_easegress"',
+      'completion fish > ~/.config/fish/completions/easegress.fish',
+    ],
     flags: [],
     words: ['bash', 'zsh', 'fish'],
   },

@@ -5,7 +5,13 @@ import type { Terminal } from '../terminal.ts';
 import { catalog, type CommandHelp } from './catalog.ts';
 import { nameOf } from './help.ts';
 
-const help: CommandHelp = { usage: [], about: 'Shows the help of a command.', examples: [], flags: [], words: Object.keys(catalog) };
+const help: CommandHelp = {
+  usage: [],
+  about: 'Shows the help of a command.',
+  examples: [],
+  flags: [],
+  words: Object.keys(catalog),
+};
 const commands = Object.entries({ ...catalog, help });
 const names = commands.map(([name]) => name).join(' ');
 

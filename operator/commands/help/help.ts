@@ -40,7 +40,10 @@ Exit codes: 0 for success, 1 for a problem, 2 for incorrect usage.
 /** In the order in which they are shown. A flag belongs to the first group that matches, or else to `Flags`. */
 const groups: readonly (readonly [title: string, names: RegExp])[] = [
   ['Cluster', /^(kubernetes|kubeconfig|context|release|namespace|pod-|lease-|leader-|publish-)/],
-  ['Between operator and proxies', /^(operator|listen|token-|ca$|ca-|units|proxy-(service|namespace)|fleet|push-|max-sessions)/],
+  [
+    'Between operator and proxies',
+    /^(operator|listen|token-|ca$|ca-|units|proxy-(service|namespace)|fleet|push-|max-sessions)/,
+  ],
   ['Admin ports and console', /^(admin|debug-port|console|api-addr|webhook)/],
   ['Ingress and certificates', /^(ingress|nginx|default-cert|class-name|external-names)/],
   ['Gateway API and Knative', /^(gateway|knative|private-|easegress-gateway)/],
@@ -75,7 +78,10 @@ export function helpText({ usage: forms, about, examples, flags }: CommandHelp):
     forms.map((form) => `easegress ${form}`),
     [about],
     ['Examples:', ...examples.map((example) => `  easegress ${example}`)],
-    ...groupedFlags(flags).map(([title, lines]) => [`${title}:`, ...lines.map(([flag, text]) => `  ${flag.padEnd(width)}${text}`)]),
+    ...groupedFlags(flags).map(([title, lines]) => [
+      `${title}:`,
+      ...lines.map(([flag, text]) => `  ${flag.padEnd(width)}${text}`),
+    ]),
   ];
   return `${parts.map((lines) => lines.join('\n')).join('\n\n')}\n`;
 }

@@ -15,12 +15,17 @@ type Found = LocalGateway & { readonly address: string };
 const otherTarget = /^(?:-f|--(?:files|debug|kubernetes|kubeconfig|context|release))(?:=|$)/;
 const targetVariables = ['DEBUG', 'KUBECONFIG', 'CONTEXT', 'RELEASE', 'URL'].map((name) => `EASEGRESS_${name}`);
 
-export async function withLocalGateway(command: string, argv: readonly string[], terminal: Terminal): Promise<readonly string[]> {
+export async function withLocalGateway(
+  command: string,
+  argv: readonly string[],
+  terminal: Terminal,
+): Promise<readonly string[]> {
   const { env } = terminal;
   const rest = argv.filter((argument) => argument !== '--local');
   const other = rest.find((argument) => namesTarget(command, argument));
   const isStated = rest.length < argv.length;
-  if (isStated && other !== undefined) throw new SettingsError(`--local and ${other} exclude each other; keep one of them`);
+  if (isStated && other !== undefined)
+    throw new SettingsError(`--local and ${other} exclude each other; keep one of them`);
   const isAsked = isStated || env['EASEGRESS_LOCAL'] === 'true';
   if (other !== undefined || (!isAsked && (hasCluster(env) || targetVariables.some((name) => env[name])))) return rest;
   const gateway = chosen(await runningGateways(env));
@@ -40,14 +45,19 @@ function namesTarget(command: string, argument: string): boolean {
 }
 
 function hasCluster(env: Terminal['env']): boolean {
-  return Boolean(env['KUBECONFIG'] || env['KUBERNETES_SERVICE_HOST']) || existsSync(path.join(homedir(), '.kube', 'config'));
+  return (
+    Boolean(env['KUBECONFIG'] || env['KUBERNETES_SERVICE_HOST']) || existsSync(path.join(homedir(), '.kube', 'config'))
+  );
 }
 
 async function runningGateways(env: Terminal['env']): Promise<Found[]> {
   const found = allSockets(env).map(async (file) => {
     const address = socketScheme + file;
     try {
-      const response = await fetchFrom(address, '/debug/gateway', { method: 'POST', signal: AbortSignal.timeout(5_000) });
+      const response = await fetchFrom(address, '/debug/gateway', {
+        method: 'POST',
+        signal: AbortSignal.timeout(5_000),
+      });
       return [{ ...localGateway.parse(await response.json()), address }];
     } catch (error) {
       // Its gateway was killed.

@@ -75,7 +75,14 @@ export function readObjectArguments(argv: readonly string[], { env }: Terminal):
   }
   // `pipeline/web` stands for `pipeline web`.
   const split = words.length === 1 ? (words[0] ?? '').split('/') : words;
-  return { ...settings, words: split, typed: words, files: several.get('--files') ?? [], all: argv.includes('--all'), allNamespaces };
+  return {
+    ...settings,
+    words: split,
+    typed: words,
+    files: several.get('--files') ?? [],
+    all: argv.includes('--all'),
+    allNamespaces,
+  };
 }
 
 export function selection({ namespace, allNamespaces }: ObjectArguments, kind: string): Record<string, string> {

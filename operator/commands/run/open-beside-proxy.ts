@@ -99,7 +99,12 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
       let late: Promise<OpenConsole> | null = null;
       const lateConsole = async (): Promise<OpenConsole> => opened.use(await consoleAt({ host: '127.0.0.1', port: 0 }));
       const actions = {
-        gateway: () => ({ pid: process.pid, cwd: process.cwd(), files: resolve(files), flags: compileFlags(options.argv) }),
+        gateway: () => ({
+          pid: process.pid,
+          cwd: process.cwd(),
+          files: resolve(files),
+          flags: compileFlags(options.argv),
+        }),
         'console-link': async () => ({ link: (web ?? (await (late ??= lateConsole()))).newLink() }),
       };
       try {

@@ -20,5 +20,7 @@ export function routeLines(units: ReadonlyMap<string, CompiledUnit>, portOffset:
     );
   });
   const lines = rows.length === 0 ? [] : aligned(rows).trimEnd().split('\n');
-  return someOf(lines, maxRoutes).map((line) => `route: ${line}\n`).join('');
+  return someOf(lines, maxRoutes)
+    .map((line) => `route: ${line}\n`)
+    .join('');
 }

@@ -66,7 +66,8 @@ function idleCaches([visit]: readonly Visit[], all: readonly Visit[], { object, 
   return holders.flatMap(({ path: inner, pool }) => {
     const { expiration, shareAuthenticated, keyHeaders } = mappingOf(pool['memoryCache']);
     if (expiration === undefined || shareAuthenticated === true) return [];
-    const perUser = listOf(keyHeaders).length > 0 ? '' : ', and list the header that tells them apart in `keyHeaders` if they do not';
+    const perUser =
+      listOf(keyHeaders).length > 0 ? '' : ', and list the header that tells them apart in `keyHeaders` if they do not';
     const message = `behind the filter ${login.name}, this cache only stores responses with \`Cache-Control: public\`; set \`shareAuthenticated: true\` if all users get the same responses${perUser}`;
     return [diagnostic('SuspiciousValue', object, [path, inner, 'memoryCache'].filter(Boolean).join('.'), message)];
   });

@@ -117,7 +117,11 @@ function adminHandler({ metrics, notReady }: AdminOptions): Handler {
 
 type Actions = Pick<DebugPages['actions'], 'get'>;
 
-function debugHandler({ pages, actions, collections }: Omit<DebugPages, 'actions'> & { readonly actions: Actions }): Handler {
+function debugHandler({
+  pages,
+  actions,
+  collections,
+}: Omit<DebugPages, 'actions'> & { readonly actions: Actions }): Handler {
   return async ({ method, url = '', headers }, response, path) => {
     const { host = '', origin, 'sec-fetch-site': site } = headers;
     // A web page on this machine must not read these pages through DNS rebinding, or send requests to them.

@@ -25,7 +25,10 @@ const keyFields = {
       'Shared secret for HS256, HS384 and HS512, in hex. A value from `valueFrom` is the secret itself, not hex.',
       16_384,
     )
-      .refine((secret) => hex.test(secret), { error: 'the secret in hex, such as `6d7973656372657421`. `printf %s SECRET | xxd -p -c 256` converts it, and `valueFrom` takes it unchanged from a Secret or file' })
+      .refine((secret) => hex.test(secret), {
+        error:
+          'the secret in hex, such as `6d7973656372657421`. `printf %s SECRET | xxd -p -c 256` converts it, and `valueFrom` takes it unchanged from a Secret or file',
+      })
       .meta({ secret: true }),
   ).optional(),
 };

@@ -7,9 +7,12 @@ export const observability: Feature = {
   keys: {
     'enable-access-log': works(),
     'enable-rewrite-log': meaningless('`easegress explain` shows the filters of a request'),
-    'enable-opentelemetry': works('spans go to the collector in `proxy.tracing`; see [tracing](../operations/tracing.md)', {
-      global: true,
-    }),
+    'enable-opentelemetry': works(
+      'spans go to the collector in `proxy.tracing`; see [tracing](../operations/tracing.md)',
+      {
+        global: true,
+      },
+    ),
     'opentelemetry-trust-incoming-span': works('', { global: true }),
     'opentelemetry-operation-name': works('a name with variables is replaced by the method and the route', {
       global: true,
