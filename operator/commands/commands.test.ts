@@ -51,6 +51,11 @@ async function run(
 }
 
 describe('easegress validate', () => {
+  it('takes paths with and without -f', async () => {
+    const file = join(testdata, 'objects.yaml');
+    expect(await run('validate', [file])).toEqual(await run('validate', ['-f', file]));
+  });
+
   it('reads standard input in UTF-16 as in UTF-8', async () => {
     const told = await run('validate', ['-f', '-']);
     expect(told.out).toContain('objects, ');
@@ -152,7 +157,7 @@ describe('easegress validate', () => {
   it.each<[string, string[], RegExp]>([
     ['a flag that is misspelt', ['-f', '-', '--outptu', 'json'], /unknown flag --outptu; did you mean --output\?/],
     ['a form that there is not', ['-f', '-', '-o', 'xml'], /--output: "xml" is invalid; expected one of text/],
-    ['a word too many', ['web.yaml'], /unexpected argument web.yaml; use -f for files and folders/],
+    ['a word too many', ['web.yaml'], /unexpected argument web.yaml; there is no such file or folder/],
     ['a flag unlike any', ['--zzzzzzzz'], /unknown flag --zzzzzzzz; --help lists all flags/],
     ['-f without a path', ['-f'], /-f needs a value/],
     ['-f with a flag in place of a path', ['-f', '-o', 'json'], /-f needs a value/],

@@ -54,6 +54,7 @@ export function manifestSchemaText(): string {
 
 function when(fields: Readonly<Record<string, string>>, then: Mapping): Mapping {
   const properties = Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, { const: value }]));
+  // oxlint-disable-next-line unicorn/no-thenable -- a keyword of JSON Schema, and no function
   return { if: { required: Object.keys(fields), properties }, then };
 }
 

@@ -3,7 +3,7 @@ Pipeline/default/both:
   findings:
     - 'error InvalidField spec.filters[0].rules: `rules` is 7; expected a list'
     - >-
-      error UnknownFilterKind spec.filters[1].kind: there is no filter kind "Nope"; docs/reference/filters.md lists all
+      error UnknownFilterKind spec.filters[1].kind: there is no filter kind "Nope"; `easegress docs filters` lists all
       kinds
     - 'error UnknownResult spec.flow[0].jumpIf.no: a has no result no; possible results: mocked'
     - 'error UnknownFlowFilter spec.flow[1].filter: this pipeline has no filter c; did you mean a?'

@@ -1,0 +1,22 @@
+import { expect, it } from 'vitest';
+import { docsCommand } from './docs.ts';
+
+function printed(...argv: string[]): string {
+  let text = '';
+  docsCommand(argv, { out: (part) => void (text += part) });
+  return text;
+}
+
+it.each([
+  [[], '# Manual'],
+  [['RateLimiter'], '# RateLimiter'],
+  [['cache'], 'Why is it not cached?'],
+  [['docs/reference/filters/cache.md'], 'Fields of Cache'],
+])('prints the page for %j', (argv, part) => {
+  expect(printed(...argv)).toContain(part);
+});
+
+it('suggests a similar page, and reads no other file', () => {
+  expect(() => printed('piplines')).toThrow('did you mean pipelines?');
+  expect(() => printed('../README')).toThrow('there is no page');
+});
