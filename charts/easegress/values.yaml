@@ -303,7 +303,7 @@ operator:
   # Port of /healthz, /readyz and /metrics.
   adminPort: 9091
   # Port of /debug on loopback, such as 9094, for easegress top. Whoever may forward ports of the operator then sees the
-  # objects and figures of all namespaces. 0: off.
+  # objects and statistics of all namespaces. 0: off.
   debugPort: 0
   # Log level: error, warn, info or debug.
   logLevel: info

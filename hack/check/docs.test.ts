@@ -1,20 +1,18 @@
 // Pages name files, metrics and other pages. These tests fail when one of them moves and its page was not updated.
 // Whether generated pages are up to date is checked by `npm run check`.
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { manualPages, shellBlocks } from './readme-run.ts';
+import packageJson from '../../package.json' with { type: 'json' };
+import { docsCommand } from '#operator/commands/docs.ts';
+import { parseObject } from '#test/support/extensions.ts';
+import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
+import { fencedBlocks, manualPages, shellBlocks } from './readme-run.ts';
 
 const root = path.join(import.meta.dirname, '../..');
 const manual = manualPages(root);
-const pages = [
-  ...manual,
-  'operator/README.md',
-  'proxy/README.md',
-  'charts/easegress/README.md',
-  'test/bench/README.md',
-];
+const pages = globSync(['*.md', '{docs,charts,config}/**/*.md', '{operator,proxy,test/*}/README.md'], { cwd: root });
 const place = /(?<![\w./-])((?:operator|proxy|hack|test|config|crds)\/[\w./-]*\w)/g;
 
 describe.each(pages)('%s', (page) => {
@@ -46,13 +44,44 @@ function anchors(file: string): string[] {
   );
 }
 
-describe('the README', () => {
-  it('links to every page in docs', () => {
-    const files = readdirSync(path.join(root, 'docs'))
-      .filter((name) => name.endsWith('.md'))
-      .map((name) => `docs/${name}`);
-    expect(manual.slice(1).toSorted()).toEqual(files.toSorted());
-  });
+const read = (file: string): string => readFileSync(path.join(root, file), 'utf8');
+
+it('links from the index to every page', () => {
+  expect(manual.slice(1).toSorted()).toEqual(globSync('docs/*/*.md', { cwd: root }).toSorted());
+});
+
+it('packs every file that the README and the index link to', () => {
+  const linked = ['README.md', 'docs/README.md'].flatMap((page) =>
+    [...read(page).matchAll(/\]\((?!https?:)([^)#]+)/g)].map(([, target = '']) =>
+      path.join(path.dirname(page), target),
+    ),
+  );
+  const isPacked = (file: string) => packageJson.files.some((entry) => file === entry || file.startsWith(`${entry}/`));
+  expect(linked.filter((file) => !isPacked(file))).toEqual([]);
+});
+
+it('shows only valid objects', () => {
+  const blocks = manual.flatMap((page) => fencedBlocks(read(page)).map(({ text }) => ({ page, text })));
+  // The internals have an example of a further kind.
+  const whole = blocks.filter(
+    ({ page, text }) => !page.includes('internals') && /^(#.*\n)?apiVersion: easegress/.test(text),
+  );
+  const findings = whole.flatMap(({ page, text }) =>
+    objectsFromYaml(text).flatMap((object) =>
+      parseObject(object).diagnostics.map(({ message }) => `${page}: ${message}`),
+    ),
+  );
+  expect(whole.length).toBeGreaterThan(30);
+  expect(findings).toEqual([]);
+});
+
+it('has every page that a message names, and messages name no file of the source', () => {
+  const sources = globSync('{operator,proxy}/**/*.ts', { cwd: root, exclude: ['**/*.test.ts'] }).map(read);
+  const code = sources.join('').replaceAll(/^\s*(\/\/|\/?\*).*$/gm, '');
+  const named = new Set([...code.matchAll(/easegress docs ([a-zA-Z-]+)\\?`/g)].map(([, page = '']) => page));
+  expect(named.size).toBeGreaterThan(5);
+  for (const page of named) expect(docsCommand([page], { out: () => {} }), page).toBe(0);
+  expect(code.match(/(?:docs|proxy|operator)\/[\w/-]+\.md/g)).toBeNull();
 });
 
 describe('metrics that pages and alerts mention', () => {
@@ -92,8 +121,8 @@ describe('the shell blocks of a page', () => {
   it('are found with their flags, while blocks in other languages are ignored', () => {
     const text = 'a\n```sh serve\nx\n```\n```yaml\ny\n```\n```sh\nz\n1\n```\n';
     expect(shellBlocks(text)).toEqual([
-      { line: 2, flags: ['serve'], text: 'x' },
-      { line: 8, flags: [], text: 'z\n1' },
+      { line: 2, language: 'sh', flags: ['serve'], text: 'x' },
+      { line: 8, language: 'sh', flags: [], text: 'z\n1' },
     ]);
   });
 });

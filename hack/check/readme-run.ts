@@ -1,111 +1,134 @@
-// Runs the shell blocks of the README and of the pages in docs/, each with `bash -e` in a fresh clone, so that they stay
-// correct. They run in reading order: the README first, then the pages in the order of its table.
-//   sh          is run and must succeed
-//   sh serve    starts a server, which keeps running for the blocks after it
-//   sh stop     is run, then the server gets Ctrl-C (SIGINT) and must exit cleanly
-//   sh cluster  needs a cluster: test/kubernetes/cluster/readme.test.ts runs it
-//   sh example  needs the reader's own objects or addresses, and is not run
+// Runs the examples of the README and the manual in a fresh clone, in the order of the manual's index, so that they stay
+// correct. Shell blocks run with `bash -e`, and have the `easegress` command.
+//   sh           is run and must succeed
+//   sh serve     starts a gateway, which keeps running for the blocks after it
+//   sh stop      is run, then the gateway gets Ctrl-C (SIGINT) and must exit cleanly
+//   sh cluster   needs a cluster: test/kubernetes/cluster/readme.test.ts runs it
+//   sh example   needs the reader's own objects or addresses, and is not run
+//   text output  follows a shell block, which is repeated until it prints each of these lines
+//   yaml, diff   is saved as, or applied to, the file that its first line names: `# shop/api.yaml`
 // `--ran TEXT` names a block that the caller has already run. It is skipped, but must exist.
 
-import { spawn, type ChildProcess } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 
 export interface Block {
   readonly line: number;
+  readonly language: string;
   readonly flags: readonly string[];
   readonly text: string;
 }
 
-/** The fenced blocks of a Markdown text that a shell would run. */
-export function shellBlocks(markdown: string): Block[] {
-  const blocks: Block[] = [];
-  let open: { line: number; flags: string[]; lines: string[] } | null = null;
-  for (const [index, line] of markdown.split('\n').entries()) {
-    const fence = /^```(.*)$/.exec(line);
-    if (fence === null) {
-      open?.lines.push(line);
-    } else if (open === null) {
-      open = { line: index + 1, flags: (fence[1] ?? '').trim().split(/\s+/), lines: [] };
-    } else {
-      const [language = ''] = open.flags;
-      if (['sh', 'shell', 'bash', 'console'].includes(language)) {
-        blocks.push({ line: open.line, flags: open.flags.slice(1), text: open.lines.join('\n') });
-      }
-      open = null;
-    }
-  }
-  return blocks;
+interface Shell {
+  readonly cwd: string;
+  readonly env: NodeJS.ProcessEnv;
 }
 
-/** The README and the pages of docs/, relative to `root`, in the order of the table in the README. */
+const shells = ['sh', 'shell', 'bash', 'console'];
+const maxRepeatMs = 30_000;
+
+export function fencedBlocks(markdown: string): Block[] {
+  return [...markdown.matchAll(/^```(.*)\n([^]*?)\n```$/gm)].map(({ 1: info = '', 2: text = '', index }) => {
+    const [language = '', ...flags] = info.trim().split(/\s+/);
+    return { line: markdown.slice(0, index).split('\n').length, language, flags, text };
+  });
+}
+
+export function shellBlocks(markdown: string): Block[] {
+  return fencedBlocks(markdown).filter(({ language }) => shells.includes(language));
+}
+
+/** The README and the pages of docs/ that its index links to, relative to `root`. */
 export function manualPages(root: string): string[] {
-  const readme = readFileSync(path.join(root, 'README.md'), 'utf8');
-  return ['README.md', ...[...readme.matchAll(/^\| \[[^\]]+\]\((docs\/[\w-]+\.md)\)/gm)].map(([, page = '']) => page)];
+  const index = readFileSync(path.join(root, 'docs/README.md'), 'utf8');
+  return ['README.md', ...[...index.matchAll(/\]\((\w+\/[\w-]+\.md)\)/g)].map(([, page = '']) => `docs/${page}`)];
 }
 
 async function main(root: string, ran: string | null): Promise<void> {
-  let server: ChildProcess | null = null;
-  let failed = 0;
+  using folder = mkdtempDisposableSync(path.join(tmpdir(), 'manual-'));
+  const shell = shellIn(root, folder.path);
   const blocks = manualPages(root).flatMap((page) =>
-    shellBlocks(readFileSync(path.join(root, page), 'utf8')).map((block) => ({ ...block, page })),
+    fencedBlocks(readFileSync(path.join(root, page), 'utf8')).map((block) => ({ ...block, page })),
   );
   if (ran !== null && !blocks.some(({ text }) => text === ran))
     throw new Error(`no shell block contains exactly: ${ran}`);
-  for (const block of blocks) {
-    const title = `${block.page} line ${block.line}`;
-    if (block.flags.includes('example')) continue;
-    if (block.flags.includes('cluster')) {
-      console.log(`${title}: needs a cluster, skipped here`);
-      continue;
-    }
-    if (block.text === ran) {
-      console.log(`${title}: already run`);
-      continue;
-    }
+  let server: ChildProcess | null = null;
+  let [passed, failed] = [0, 0];
+  for (const [index, block] of blocks.entries()) {
+    const { language, flags, text } = block;
+    const isSkipped = flags.includes('example') || flags.includes('cluster') || text === ran;
+    const file = /^ ?# (shop\/[\w.-]+)\n/.exec(text)?.[1];
+    if (isSkipped || (file === undefined && !shells.includes(language))) continue;
+    const next = blocks[index + 1];
     try {
-      if (block.flags.includes('serve')) server = await startServer(block.text, root);
-      else await runBlock(block.text, root);
-      console.log(`${title}: ok`);
-      if (block.flags.includes('stop') && server !== null) {
-        const ending = server;
-        server = null;
-        await stopServer(ending);
-        console.log(`${title}: the server exited cleanly`);
-      }
+      if (file !== undefined) save(path.join(root, file), block);
+      else if (flags.includes('serve')) server = await startServer(text, shell);
+      else await runBlock(text, next?.flags.includes('output') === true ? next.text.split('\n') : [], shell);
+      if (flags.includes('stop') && server !== null) await stopServer(server).finally(() => (server = null));
+      passed++;
+      console.log(`${block.page} line ${block.line}: ok`);
     } catch (error) {
       failed++;
-      console.log(`${title}: FAILED: ${error instanceof Error ? error.message : String(error)}\n${block.text}`);
+      console.log(`${block.page} line ${block.line}: FAILED\n${text}\n${messageOf(error)}`);
     }
   }
   if (server !== null) await stopServer(server);
-  console.log(`readme: ${blocks.length - failed} passed, ${failed} failed`);
-  process.exitCode = failed === 0 && blocks.length > 0 ? 0 : 1;
+  console.log(`readme: ${passed} passed, ${failed} failed`);
+  process.exitCode = failed === 0 && passed > 0 ? 0 : 1;
 }
 
-function runBlock(text: string, cwd: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const child = spawn('bash', ['-e', '-o', 'pipefail', '-c', text], { cwd, stdio: 'inherit', timeout: 600_000 });
-    child.on('close', (code) => (code === 0 ? resolve() : reject(new Error(`exit code ${code}`))));
-  });
+/** `folder` gets the command, and the socket for `--local`, so that no other gateway on this machine is found. */
+function shellIn(root: string, folder: string): Shell {
+  const command = `#!/bin/sh
+[ -d '${root}/dist' ] || npm --prefix '${root}' run -s build
+exec '${process.execPath}' '${root}/hack/launcher/easegress.js' "$@"
+`;
+  writeFileSync(path.join(folder, 'easegress'), command, { mode: 0o755 });
+  return { cwd: root, env: { ...process.env, PATH: `${folder}:${process.env['PATH']}`, XDG_RUNTIME_DIR: folder } };
 }
 
-/** Starts a server block and waits until it reports that it is ready (its last line explains how to stop it). */
-async function startServer(text: string, cwd: string): Promise<ChildProcess> {
-  const child = spawn('bash', ['-c', text], { cwd, stdio: ['ignore', 'pipe', 'inherit'], detached: true });
+function save(file: string, { language, text }: Block): void {
+  mkdirSync(path.dirname(file), { recursive: true });
+  if (language !== 'diff') return writeFileSync(file, `${text}\n`);
+  const lines = text.split('\n').slice(1);
+  const without = (sign: string): string =>
+    lines.flatMap((line) => (line.startsWith(sign) ? [] : [`${line.slice(1)}\n`])).join('');
+  const parts = readFileSync(file, 'utf8').split(without('+'));
+  if (parts.length !== 2) throw new Error(`the lines around the change occur ${parts.length - 1} times in ${file}`);
+  return writeFileSync(file, parts.join(without('-')));
+}
+
+/** A saved file takes a moment to be served, so a block with expected lines may be repeated. */
+async function runBlock(text: string, expected: readonly string[], shell: Shell): Promise<void> {
+  for (const end = Date.now() + maxRepeatMs; ; await sleep(200)) {
+    const { error, out, err } = await new Promise<{ error: Error | null; out: string; err: string }>((resolve) => {
+      const options = { ...shell, timeout: 600_000, maxBuffer: 2 ** 26 };
+      execFile('bash', ['-e', '-o', 'pipefail', '-c', text], options, (fault, stdout, stderr) =>
+        resolve({ error: fault, out: stdout, err: stderr }),
+      );
+    });
+    const missing = expected.filter((line) => !out.includes(line));
+    if (error === null && missing.length === 0) return;
+    if (expected.length > 0 && Date.now() < end) continue;
+    throw new Error(`${error === null ? `it did not print: ${missing.join(', ')}` : 'it failed'}\n${out}${err}`);
+  }
+}
+
+async function startServer(text: string, shell: Shell): Promise<ChildProcess> {
+  const child = spawn('bash', ['-c', text], { ...shell, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
   let output = '';
-  child.stdout?.on('data', (data: Buffer) => {
-    output += data.toString();
-    process.stdout.write(data);
-  });
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (data: Buffer) => (output += data.toString()));
   for (let tenths = 0; tenths < 3000; tenths++) {
-    if (/^Ctrl-C ends it/m.test(output)) return child;
-    if (child.exitCode !== null) throw new Error(`ended with ${child.exitCode} before it was ready`);
+    if (/^Ctrl-C ends it|proxy has started/m.test(output)) return child;
+    if (child.exitCode !== null) throw new Error(`ended with ${child.exitCode} before it was ready\n${output}`);
     await sleep(100);
   }
-  throw new Error('not ready after 300 s');
+  throw new Error(`not ready after 300 s\n${output}`);
 }
 
 /** Ctrl-C reaches the whole process group, as it does in a terminal. */

@@ -194,7 +194,7 @@ function welcome(operator: Operator, children: readonly Child[], files: string):
     ...(examples.length === 0 ? [] : ['try:', ...examples.map((line) => `  ${line}`), '']),
     `console: ${operator.consoleLink ?? ''}`,
     `  The link works once. For another one: npx --no node operator/cli.ts console --debug 127.0.0.1:${operator.debugPort}`,
-    `figures in a terminal: npx --no node operator/cli.ts top --debug 127.0.0.1:${operator.debugPort}`,
+    `statistics in a terminal: npx --no node operator/cli.ts top --debug 127.0.0.1:${operator.debugPort}`,
     '',
     `operator pages: http://127.0.0.1:${operator.debugPort}/debug`,
     ...children.map(

@@ -1,7 +1,7 @@
 // Inserts the field table between two markers in the page of a filter. The rest of that file is written by hand.
 
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
-import { fieldTable } from './markdown.ts';
+import { describedByProxy, fieldTable } from './markdown.ts';
 
 const start = '<!-- fields:start -->';
 const end = '<!-- fields:end -->';
@@ -27,7 +27,7 @@ function section(schema: FilterSchema): string {
     `Status: ${schema.status}, since ${schema.since}. Safe for untrusted clients: ${schema.untrusted}. Results: ${results}.`,
     '',
     ...(events === '' ? [] : [`Events in the metric \`easegress_filter_events_total\`: ${events}.`, '']),
-    fieldTable(schema.spec),
+    fieldTable(schema.spec, schema.kind === 'Proxy' ? undefined : describedByProxy('proxy.md')),
     '',
   ].join('\n');
 }

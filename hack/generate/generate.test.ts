@@ -80,7 +80,9 @@ describe('the filter folders, lists, documents and samples', () => {
 
   it.each(active)('document every field of $kind', async ({ kind, spec }) => {
     const readme = await readFile(pageOf(kind), 'utf8');
-    for (const field of walkFields(spec)) expect(readme).toContain(`| \`${field.path}\` `);
+    const shared = [...readme.matchAll(/^\| `([^`]+)` .* It has the fields of/gm)].map(([, field = '']) => field);
+    for (const { path: field } of walkFields(spec))
+      if (!shared.some((outer) => field.startsWith(outer))) expect(readme).toContain(`| \`${field}\` `);
   });
 
   it.each(active)('show valid examples of $kind', async ({ kind }) => {

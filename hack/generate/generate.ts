@@ -8,6 +8,7 @@ import { ownGroup } from '#operator/resources/index.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 import { alertRules, chartAlertRules } from './alerts.ts';
 import { buildLock } from './build-lock.ts';
+import { commandsPage } from './commands-page.ts';
 import { checkBundle } from './crd-bundle.ts';
 import { crdYaml } from './crd.ts';
 import { dashboardFiles } from './dashboards.ts';
@@ -43,6 +44,7 @@ export async function generateAll(): Promise<ReadonlyMap<string, string>> {
   files.set('docs/reference/filters.md', filtersPage());
   files.set('docs/reference/objects.md', resourcesPage());
   files.set('docs/reference/diagnostics.md', diagnosticsPage());
+  files.set('docs/reference/commands.md', commandsPage());
   files.set('hack/launcher/build-lock.json', buildLock(root));
   files.set('docs/reference/limits.md', limitsPage());
   files.set('docs/reference/nginx-annotations.md', nginxAnnotationsPage());

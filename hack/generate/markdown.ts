@@ -9,25 +9,46 @@ import {
   walkFields,
   type WalkedField,
 } from '#proxy/common/primitives/schema/shape.ts';
+import { proxySchema } from '#proxy/filters/proxy/schema.ts';
+
+const minSharedFields = 3;
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]): string => `| ${cells.map(escapeCell).join(' | ')} |\n`;
   return line(head) + line(head.map(() => '---')) + rows.map(line).join('');
 }
 
-/** One row per field below the schema. */
-export function fieldTable(schema: z.ZodType): string {
+/** The objects that a table describes, by their fields. The values are Markdown that names them. */
+type Described = Map<string, string>;
+
+/** One row per field below the schema. An object with the same fields as one that is described already refers to that. */
+export function fieldTable(schema: z.ZodType, described: Described = new Map()): string {
+  const all = Array.from(walkFields(schema), (field) => ({
+    path: field.path,
+    cells: [typeOf(field.schema), fallbackOf(field.schema), [field.meta.description, ...marksOf(field)].join(' ')],
+  }));
   const rows: string[][] = [];
-  for (const field of walkFields(schema)) {
-    const marks = marksOf(field);
-    rows.push([
-      `\`${field.path}\``,
-      typeOf(field.schema),
-      fallbackOf(field.schema),
-      [field.meta.description, ...marks].join(' '),
-    ]);
+  for (let index = 0; index < all.length; index++) {
+    const { path, cells } = all[index] as (typeof all)[number];
+    const end = all.findIndex(
+      (row, at) => at > index && ![`${path}.`, `${path}[`].some((to) => row.path.startsWith(to)),
+    );
+    const inner = all.slice(index + 1, end === -1 ? undefined : end);
+    const key = JSON.stringify(inner.map((row) => [row.path.slice(path.length).replace(/^\[\]/, ''), row.cells]));
+    const same = inner.length < minSharedFields ? undefined : described.get(key);
+    if (same === undefined) described.set(key, `\`${path}\``);
+    else index += inner.length;
+    const [type = '', fallback = '', text = ''] = cells;
+    rows.push([`\`${path}\``, type, fallback, same === undefined ? text : `${text} It has the fields of ${same}.`]);
   }
   return table(['Field', 'Type', 'Default', 'Description'], rows);
+}
+
+/** Pools appear in many kinds, and the page of Proxy describes them for all. */
+export function describedByProxy(link: string): Described {
+  const described: Described = new Map();
+  fieldTable(proxySchema.spec, described);
+  return new Map([...described].map(([key, name]) => [key, `${name} of [Proxy](${link}#fields-of-proxy)`]));
 }
 
 function marksOf({ meta }: WalkedField): string[] {

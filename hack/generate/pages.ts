@@ -4,7 +4,7 @@ import { diagnosticCodes } from '#proxy/common/contract/diagnostics.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import { kinds } from '#operator/startup/extensions.ts';
-import { fieldTable, table } from './markdown.ts';
+import { describedByProxy, fieldTable, table } from './markdown.ts';
 import { folderOf } from './names.ts';
 
 const note = (from: string): string =>
@@ -13,7 +13,10 @@ const note = (from: string): string =>
 export function resourcesPage(): string {
   const sections = kinds.all
     .filter((kind) => kind.group === ownGroup)
-    .map((kind) => `## ${kind.kind}\n\n${kind.description}\n\n${fieldTable(kind.schema)}`);
+    .map(
+      (kind) =>
+        `## ${kind.kind}\n\n${kind.description}\n\n${fieldTable(kind.schema, describedByProxy('filters/proxy.md'))}`,
+    );
   const read = kinds.all
     .filter((kind) => kind.group !== ownGroup)
     .map((kind) => [
@@ -49,7 +52,7 @@ export function filtersPage(): string {
 export function diagnosticsPage(): string {
   const sections = Object.entries(diagnosticCodes).map(
     ([code, { severity, title, cause, remedy }]) =>
-      `## ${code}\n\n**${title}** (${severity}). ${cause}\n\nWhat to do: ${remedy}\n`,
+      `## ${code}\n\n**${title}** (${severity}). ${cause} **What to do:** ${remedy}\n`,
   );
   return (
     note('proxy/common/contract/diagnostics.ts') +

@@ -9,13 +9,13 @@ import { maxStatusCodes } from '#proxy/telemetry/traffic/period.ts';
 export function statsLimitRows(size: (bytes: number) => string): (readonly [string, string, string, string])[] {
   return [
     [
-      'memory for the figures of `top` and the console, per data thread',
+      'memory for the statistics of `top` and the console, per data thread',
       `${size(maxStatsBytes)}, or a quarter of the memory for clients if that is less`,
       '`--memory-budget`',
-      'figures of the quietest routes, filters and servers are dropped; `easegress_figures_dropped_total`',
+      'statistics of the quietest routes, filters and servers are dropped; `easegress_figures_dropped_total`',
     ],
     [
-      'different status codes in the figures of a route or server, per minute and data thread',
+      'different status codes in the statistics of a route or server, per minute and data thread',
       String(maxStatusCodes),
       'none',
       'further ones are counted as `other`',

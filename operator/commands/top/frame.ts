@@ -26,7 +26,7 @@ const shortKeys = '←→ view  ↑↓ row  enter focus  esc all  r e f l sort  
 export function frameOf(state: FrameState, width: number, height: number): Line[] {
   const { page, time, error, isPaused, isExpanded } = state;
   const notes = [
-    ...(error === '' ? [] : [labelled('STALE', `no figures since ${timeOf(time, 0)}: ${error}`, 'red')]),
+    ...(error === '' ? [] : [labelled('STALE', `no statistics since ${timeOf(time, 0)}: ${error}`, 'red')]),
     ...(isPaused ? [labelled('PAUSED', 'press space to continue', 'inverse')] : []),
   ];
   const head = [...summaryLines(page, time), ...notes].flatMap((line) => wrapped(line, width));

@@ -121,7 +121,7 @@ it('marks the last page as stale while the operator is unreachable, and then rec
   const { seen, text } = start();
   seen.error = 'connection refused';
   await vi.advanceTimersByTimeAsync(2_000);
-  expect(text()).toMatch(/STALE +no figures since \S+ connection refused.*path0/s);
+  expect(text()).toMatch(/STALE +no statistics since \S+ connection refused.*path0/s);
   seen.error = '';
   await vi.advanceTimersByTimeAsync(2_000);
   expect(text()).not.toContain('STALE');

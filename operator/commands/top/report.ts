@@ -33,12 +33,12 @@ export function summaryLines(page: TopPage, now: number): Line[] {
   const gaps = [
     ...(lacksProxies(page) && missing.length === 0 ? ['no proxy is connected to the operator'] : []),
     ...shortened(
-      missing.map(({ who, reason }) => `${who} is not in the figures: ${reason}`),
+      missing.map(({ who, reason }) => `${who} is not in the statistics: ${reason}`),
       missing.length,
       'did not answer',
     ),
     ...(isPartial
-      ? ['some requests are not in the figures: a data thread is busy, or has no memory left for them']
+      ? ['some requests are not in the statistics: a data thread is busy, or has no memory left for them']
       : []),
   ];
   return [{ text: parts.join('   '), style: 'bold' }, ...gaps.map((text) => labelled('MISSING', text, 'red'))];
@@ -53,7 +53,7 @@ export function problemLines(page: TopPage, now: number): Line[] {
   const { proxies, missing, problems, live, broken } = page;
   const gone = page.gone.map(
     ({ proxy, secondsAgo }) =>
-      `proxy ${proxy} disconnected at ${timeOf(now, secondsAgo)}; its requests are no longer in the figures`,
+      `proxy ${proxy} disconnected at ${timeOf(now, secondsAgo)}; its requests are no longer in the statistics`,
   );
   const brokers = stateLines({ states: page.brokers, proxies: 1, truncated: false }, now);
   const states = stateLines({ ...live, truncated: false }, now);

@@ -45,7 +45,7 @@ export class TopSource implements Disposable {
       throw error;
     });
     if (page === null)
-      throw new Error(`${base} has no figures; use the debug port of an operator, and upgrade it if it is older`);
+      throw new Error(`${base} has no statistics; use the debug port of an operator, and upgrade it if it is older`);
     const { data } = answer.safeParse(page);
     if (data === undefined)
       throw new Error(`${base}/debug did not answer like an operator; does it have the same version?`);
@@ -93,7 +93,7 @@ export class TopSource implements Disposable {
     throw new Error(
       `the operator ${namespace}/${name} has no debug port. Set the chart value operator.debugPort, as in: ` +
         `helm upgrade ${deployment.release} CHART -n ${namespace} --reuse-values --set operator.debugPort=9094. ` +
-        `The proxies keep running, and keep their figures${hasConsole ? '. `easegress console` shows the same problems without an upgrade' : ''}`,
+        `The proxies keep running, and keep their statistics${hasConsole ? '. `easegress console` shows the same problems without an upgrade' : ''}`,
     );
   }
 }

@@ -15,7 +15,8 @@ const needless: Readonly<Record<string, string>> = {
   IngressController: 'Ingresses are served without it, and `--ingress-ports` and `--ingress-class` take its settings',
   GatewayController:
     'Gateways are served without it; a cluster needs `gatewayAPI.enabled` in the chart, and `gatewayAPI.easegressClasses` for the GatewayClass of Easegress',
-  StatusSyncController: '`easegress status` shows the status of objects without it, and `easegress top` their figures',
+  StatusSyncController:
+    '`easegress status` shows the status of objects without it, and `easegress top` their statistics',
   RawConfigTrafficController: 'objects are served without it',
   TrafficController: 'objects are served without it',
   EaseMonitorMetrics:

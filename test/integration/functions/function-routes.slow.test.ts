@@ -17,7 +17,7 @@ const samples = readdirSync(path.join(root, 'config/samples/functions')).map(
 
 /** The YAML blocks of a page that are complete objects. */
 const objectsIn = (page: string): string[] =>
-  [...read(page).matchAll(/^```yaml\n(apiVersion[^]*?)^```$/gm)].map(([, text = '']) => text);
+  [...read(page).matchAll(/^```yaml\n(?:#.*\n)?(apiVersion[^]*?)^```$/gm)].map(([, text = '']) => text);
 
 const echo = 'export default (request) => Response.json({ url: request.url, mark: request.headers.get("x-mark") })';
 const answering = (text: string): string => `export default () => new Response('${text}')`;
@@ -139,19 +139,6 @@ describe('an inline function', () => {
     await has('inner', 'Ready', 'True');
     expect(await world.get(own, '/')).toMatchObject({ status: 200, body: 'inside' });
     expect(await world.get(privatePort, '/fn/default/inner')).toMatchObject({ status: 404 });
-  });
-});
-
-describe('the function in the README', () => {
-  it('has ten lines and returns a greeting', async () => {
-    const [text = ''] = objectsIn('README.md');
-    expect(text.trimEnd().split('\n')).toHaveLength(10);
-    await world.write('hello.yaml', text);
-    await world.untilAnswer(
-      'the new code serves',
-      () => world.get(port, '/hello?name=Ada'),
-      ({ body }) => body === 'Hello, Ada\n',
-    );
   });
 });
 

@@ -668,7 +668,7 @@ spec:
                       name:
                         type: string
                         maxLength: 253
-                        description: Name of the canary, and the colour of its requests.
+                        description: Name of the canary, with which its requests are marked.
                       priority:
                         type: integer
                         description: If the rules of several canaries match, the lowest number wins.
@@ -699,14 +699,14 @@ spec:
                         required:
                           - matchServices
                           - matchInstanceLabels
-                        description: The instances that get requests of this colour, and no others.
+                        description: The instances that get the marked requests, and no others.
                         x-kubernetes-preserve-unknown-fields: true
                       trafficRules:
                         type: object
                         properties:
                           headers:
                             type: object
-                            description: Requests that meet all of these conditions get the colour.
+                            description: Requests that meet all of these conditions are marked.
                             maxProperties: 16
                             additionalProperties:
                               type: object
@@ -733,7 +733,7 @@ spec:
                             minimum: 0
                             maximum: 100
                             description: Share of the other requests to the selected services that get it, in steps of 0.1.
-                        description: Which requests get the colour, unless they have one already.
+                        description: Which requests are marked for this canary, unless they are marked already.
                         x-kubernetes-preserve-unknown-fields: true
                       fallback:
                         type: boolean
@@ -748,7 +748,7 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 1024
-                  description: Header that carries the colour of requests to these services.
+                  description: Header that names the canary of requests to these services.
               x-kubernetes-preserve-unknown-fields: true
               description: Desired state.
             status:

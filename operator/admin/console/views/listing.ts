@@ -46,6 +46,6 @@ interface Answered {
 export function coverageOf({ proxies, missing, isPartial = false }: Answered, rights: Rights): Coverage {
   const hidden = { proxy: 'a proxy', reason: 'it did not answer' };
   const silent = missing.map(({ who, reason }) => (rights.proxies ? { proxy: who, reason } : hidden));
-  const partial = { proxy: 'a proxy', reason: 'its figures leave out some requests' };
+  const partial = { proxy: 'a proxy', reason: 'its statistics leave out some requests' };
   return { answered: proxies, missing: isPartial ? [...silent, partial] : silent };
 }

@@ -1,6 +1,6 @@
 // The pipeline with which a mesh service is called. It exists once, and the views of all callers share it.
 //
-//   colour (MeshAdaptor) ─▶ mock ─▶ proxy ─┬─▶ pool of the request's colour
+//   colour (MeshAdaptor) ─▶ mock ─▶ proxy ─┬─▶ pool of the request's canary
 //                                          └─▶ main pool
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
@@ -63,7 +63,7 @@ export const targetCell: CellKind<Target> = {
 };
 
 /**
- * Header rules apply to calls to any service, because the colour propagates to the services behind it. A share is only
+ * Header rules apply to calls to any service, because the mark propagates to the services behind it. A share is only
  * drawn for the selected services, since every further hop would draw it again.
  */
 function colouring({ service, canaryHeader }: ServiceClaim, canaries: readonly MeshCanary[]): MeshFilter[] {

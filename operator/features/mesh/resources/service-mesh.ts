@@ -130,17 +130,17 @@ const serviceSchema = z.strictObject({
 });
 
 const canarySchema = z.strictObject({
-  name: nameField('Name of the canary, and the colour of its requests.'),
+  name: nameField('Name of the canary, with which its requests are marked.'),
   priority: integer('If the rules of several canaries match, the lowest number wins.', 1, 9).default(5),
   selector: z
     .strictObject({
       matchServices: list(nameField('Name of a service.'), 256, 'Services that have such instances.').min(1),
       matchInstanceLabels: map(text('Value of the label.', 253), 16, 'Labels that an instance must all have.'),
     })
-    .meta({ description: 'The instances that get requests of this colour, and no others.' }),
+    .meta({ description: 'The instances that get the marked requests, and no others.' }),
   trafficRules: z
     .strictObject({
-      headers: map(stringMatcherSchema, 16, 'Requests that meet all of these conditions get the colour.').default({}),
+      headers: map(stringMatcherSchema, 16, 'Requests that meet all of these conditions are marked.').default({}),
       percent: z
         .number()
         .min(0)
@@ -148,7 +148,7 @@ const canarySchema = z.strictObject({
         .meta({ description: 'Share of the other requests to the selected services that get it, in steps of 0.1.' })
         .default(0),
     })
-    .meta({ description: 'Which requests get the colour, unless they have one already.' })
+    .meta({ description: 'Which requests are marked for this canary, unless they are marked already.' })
     .default({ headers: {}, percent: 0 }),
   fallback: flag(
     'Whether ordinary instances get its requests while a selected service has no instance of the canary. If not, they get 503.',
@@ -174,7 +174,7 @@ export const serviceMeshSchema = z.strictObject({
     .meta({ restricts: true }),
   services: list(serviceSchema, meshBounds.services, 'Services in the namespace of this object.').default([]),
   canaries: list(canarySchema, meshBounds.canaries, 'Canaries of services in this namespace.').default([]),
-  canaryHeader: headerName('Header that carries the colour of requests to these services.').default(
+  canaryHeader: headerName('Header that names the canary of requests to these services.').default(
     'X-Mesh-Service-Canary',
   ),
 });

@@ -44,7 +44,7 @@ function outgoingText(own: MeshServiceName, failure: OwnFailure, uncertified: st
   const called = pipelineTitle === '' ? authority : pipelineTitle;
   if (code === 'NoRoute' || code === 'MethodNotImplemented') return unknownHost(own, hostOf(authority) ?? '');
   if (code === 'NoEndpoint') {
-    return `Service ${called} has no ready instance for this request. Check that its applications run and have sidecars. Instances of a canary only get requests of its colour.`;
+    return `Service ${called} has no ready instance for this request. Check that its applications run and have sidecars. Instances of a canary only get requests that are marked for it.`;
   }
   const isUnreachable = code === 'ConnectFailed' || code === 'ConnectTimeout';
   if (uncertified !== null && (isUnreachable || code === 'TlsFailed' || code === 'UpstreamReset')) {

@@ -49,13 +49,13 @@ export function registerMetrics(metrics: Metrics, { runtime, series }: Serving):
     () => runtime.breakers.samples(),
   );
   metrics.gauge(
-    { name: 'easegress_figures_memory_bytes', help: 'Estimated memory for the figures of `top` and the console.' },
+    { name: 'easegress_figures_memory_bytes', help: 'Estimated memory for the statistics of `top` and the console.' },
     () => series.threadTotal(threadCell.statsBytes),
   );
   metrics.counter(
     {
       name: 'easegress_figures_dropped_total',
-      help: 'Times that the figures of a route, filter or server were dropped or not kept for lack of memory.',
+      help: 'Times that the statistics of a route, filter or server were dropped or not kept for lack of memory.',
     },
     () => series.threadTotal(threadCell.statsDropped),
   );

@@ -65,7 +65,7 @@ end
 
 -- What a place in a queue costs besides the body.
 local ENTRY_BYTES = 128
--- The shares of maxSessionBytes that backlogs, and new sessions and subscriptions, may fill (docs/reference/mqtt-sessions.md).
+-- The shares of maxSessionBytes that backlogs, and new sessions and subscriptions, may fill.
 local BACKLOG_SHARE, CONNECTED_BACKLOG_SHARE, NEWCOMER_SHARE = 0.75, 0.8, 0.875
 
 local function queuedBytes()
