@@ -80,7 +80,7 @@ export default defineConfig({
       { test: { name: 'slow', ...slowOptions, include: slowOnes, exclude: slowIsolated, isolate: false } },
       { test: { name: 'slow-isolated', ...slowOptions, include: slowIsolated } },
       // These need third-party programs, so only `.ci/run --all` runs them.
-      ...['observability', 'registries'].map((name) => ({
+      ...['observability', 'registries', 'tools'].map((name) => ({
         test: {
           name,
           ...shared,

@@ -42,6 +42,7 @@ try {
   await checkProcess(first, work);
   await inlineFunction(first);
   for (const bin of bins) await serve(bin, bin === first ? '0' : '2');
+  for (const bin of bins) await manual(bin);
   // The test of a new filter is TypeScript.
   process.env['PATH'] = ownPath;
   await ownFilter(path.join(work, 'tarball'));
@@ -109,6 +110,12 @@ async function ownFilter(folder: string): Promise<void> {
   }
   await closed;
   console.log('easegress/filter: a new filter has types, passes its test, and was edited while it served');
+}
+
+/** The manual, through the name that kubectl looks for. */
+async function manual(bin: string): Promise<void> {
+  const { stdout } = await run(path.join(bin, '../kubectl-easegress'), ['docs', 'pipelines']);
+  if (!stdout.startsWith('# Pipelines')) throw new Error(`${bin} has no manual`);
 }
 
 async function serve(bin: string, threads: string): Promise<void> {

@@ -1,6 +1,6 @@
 # The image of operator and proxy: `easegress operator …` and `easegress proxy …`. From the root of the project:
 #
-#   docker buildx build --platform linux/amd64,linux/arm64 -f hack/image/Dockerfile -t easegress:0.1.0 .
+#   docker buildx build --platform linux/amd64,linux/arm64 -f hack/image/Dockerfile -t easegress:0.2.0 .
 #
 # What it holds is said by hack/image/root.sh. hack/image/image.sh makes the same image where there is no Docker.
 # `--target with-opa` adds Open Policy Agent, with which the operator compiles Rego policies.
@@ -19,6 +19,7 @@ FROM scratch AS gateway
 COPY --from=build /root-of-image /
 # Threads of V8 that come and go leave memory in arenas of their own: a tenth of a proxy of ten thousand hosts.
 ENV PATH=/usr/bin NODE_ENV=production MALLOC_ARENA_MAX=2
+LABEL org.opencontainers.image.title=easegress org.opencontainers.image.licenses=Apache-2.0
 USER 65532:65532
 WORKDIR /var/lib/easegress
 ENTRYPOINT ["/usr/bin/easegress"]

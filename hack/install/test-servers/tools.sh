@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Installs what `npm run test:tools` needs, and prints the folders to add to the PATH. Safe to run again.
+set -euo pipefail
+
+cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/tools-1"
+# Test files call this at the same time.
+mkdir -p "$(dirname "$cache")"
+exec 9>"$cache.lock"
+flock 9
+if ! [ -e "$cache/complete" ]; then
+  command -v micromamba >/dev/null || { echo 'actionlint needs micromamba, which is not installed' >&2; exit 1; }
+  micromamba create -y -q -p "$cache" -c conda-forge actionlint=1.7.12 shellcheck >&2
+  npm install --prefix "$cache" --ignore-scripts --no-audit --no-fund --loglevel=error yaml-language-server@2.0.0 >&2
+  touch "$cache/complete"
+fi
+if ! hash zsh fish buildah 2>/dev/null; then
+  apt-get update -qq >&2
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq zsh fish buildah >&2
+fi
+echo "$cache/bin:$cache/node_modules/.bin"
