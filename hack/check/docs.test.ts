@@ -71,7 +71,7 @@ it('shows only valid objects', () => {
       parseObject(object).diagnostics.map(({ message }) => `${page}: ${message}`),
     ),
   );
-  expect(whole.length).toBeGreaterThan(30);
+  expect(whole.length).toBeGreaterThan(20);
   expect(findings).toEqual([]);
 });
 

@@ -23,8 +23,8 @@ beforeAll(async () => {
   const compress = { name: 'compress', kind: 'ResponseAdaptor', compress: 'gzip' };
   const decompress = adapt({ decompress: 'gzip' });
   const mocked = { name: 'mock', kind: 'Mock', rules: [{ match: { pathPrefix: '/api' }, code: 200 }] };
-  const root = `${import.meta.dirname}/../../../docs`;
-  const files = { name: 'files', kind: 'FileServer', root, index: ['README.md'] };
+  const root = `${import.meta.dirname}/../../../proxy/filters`;
+  const files = { name: 'files', kind: 'FileServer', root, index: ['index.ts', 'schema.ts'] };
   const web = server('web', port, [
     ...['get', 'head', 'post', 'compressed', 'dead'].map((name) => route(`/${name}`, name)),
     route('/decompressed', 'decompressed'),
