@@ -184,8 +184,8 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   const { files, rest, more } = takeFiles(argv);
   if (files === '')
     return complain('easegress run: set the folder or file with manifests, as in: easegress run gateway.yaml', 2);
-  if (more)
-    return complain('easegress run: -f can only be used once, and so can a path; put the files into one folder', 2);
+  const oneOnly = argv.map(longFlag).includes('--files') ? '-f can only be used once' : 'it serves one path';
+  if (more) return complain(`easegress run: ${oneOnly}; put the files into one folder`, 2);
   const { takeSettings } = await import('#proxy/common/process/flags.ts');
   const { besideProxySettings, openBesideProxy } = await import('#operator/commands/run/open-beside-proxy.ts');
   const { runEnvironment } = await import('#operator/commands/run/run-environment.ts');
