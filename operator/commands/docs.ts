@@ -7,11 +7,13 @@ import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import type { Terminal } from './terminal.ts';
 
-/** Beside the bundle's chunks, or at the top of the source. */
+/** Beside the bundle's chunks, or at the top of the source. A package only has the index in the first place. */
 const places = ['../docs', '../../docs'];
 
 export function docsCommand(argv: readonly string[], { out }: Pick<Terminal, 'out'>): number {
-  const root = places.map((place) => path.join(import.meta.dirname, place)).find((place) => existsSync(place));
+  const root = places
+    .map((place) => path.join(import.meta.dirname, place))
+    .find((place) => existsSync(path.join(place, 'reference')));
   if (root === undefined) throw new Error('this installation has no manual; install the package again');
   const pages = globSync('**/*.md', { cwd: root })
     .map((file) => file.slice(0, -'.md'.length))
