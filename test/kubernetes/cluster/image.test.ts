@@ -63,7 +63,7 @@ describe('the image', () => {
       /^\/usr\/bin\/(node|easegress)$/,
       /^\/lib(64)?\/.*\.so\.\d+$/,
       /^\/usr\/lib\/easegress\/(easegress|cli|filter|chunks\/[\w-]+)\.js$/,
-      /^\/usr\/lib\/easegress\/package\.json$/,
+      /^\/usr\/lib\/easegress\/(package\.json|docs\/.*\.md)$/,
       /^\/usr\/share\/easegress\/(sbom\.spdx\.json|LICENSE|LICENSES\.txt)$/,
       /^\/etc\/(passwd|group|nsswitch\.conf)$/,
     ];

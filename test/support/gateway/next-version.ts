@@ -9,7 +9,7 @@ export const nextBuild = '99.0.0';
 
 /** Creates the copy in `tree`, which must not exist yet. */
 export async function makeNextVersion(tree: string): Promise<void> {
-  for (const part of ['operator', 'proxy', 'hack', 'package.json', 'tsconfig.json']) {
+  for (const part of ['operator', 'proxy', 'hack', 'docs', 'package.json', 'tsconfig.json']) {
     await cp(join(root, part), join(tree, part), { recursive: true });
   }
   await symlink(join(root, 'node_modules'), join(tree, 'node_modules'));
