@@ -46,14 +46,15 @@ export const threadCell = {
   shedOfAddress: 11,
   shedGreedy: 12,
   idleConnections: 13,
-  logLinesSampledOut: 24,
-  logRotations: 25,
-  logRecords: 26,
-  logRecordsDropped: 27,
-  statsBytes: 36,
-  statsDropped: 37,
+  // 16 to 29 count TLS (runtime/worker/tls-cells.ts).
   spans: 30,
   spansDropped: 31,
+  logLinesSampledOut: 32,
+  logRotations: 33,
+  logRecords: 34,
+  logRecordsDropped: 35,
+  statsBytes: 36,
+  statsDropped: 37,
 } as const;
 
 /** Why the gateway ended a tunnel. */
