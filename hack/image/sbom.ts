@@ -4,6 +4,7 @@
 
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import quic from '../../proxy/features/http3/quic/build.json' with { type: 'json' };
 
 interface LockedPackage {
   readonly version?: string;
@@ -51,6 +52,13 @@ export function softwareBill(lockfile: Lockfile, { bundled, nodeVersion, librari
   const parts = [
     spdxPackage('SPDXRef-node', `pkg:generic/node@${nodeVersion}`, { license: 'MIT' }),
     ...bundledPackages(lockfile, bundled),
+    ...quic.crates.map((crate) =>
+      spdxPackage(
+        `SPDXRef-cargo-${plain(`${crate.name}-${crate.version}`)}`,
+        `pkg:cargo/${crate.name}@${crate.version}`,
+        crate,
+      ),
+    ),
     ...libraries.map((line) => {
       const [library = '', libraryVersion = ''] = line.split(' ');
       return spdxPackage(`SPDXRef-deb-${plain(library)}`, `pkg:deb/debian/${library}@${libraryVersion}`, {});

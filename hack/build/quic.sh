@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# Rebuilds the QUIC module from proxy/features/http3/quic, with the list of its crates and their licenses. Run it after any
+# change there, and commit the result. It installs its tools with micromamba and apt.
+#
+#   quic.sh          checks the sources with rustfmt and clippy, and builds
+#   quic.sh ARGS …   runs cargo with those tools instead, such as `quic.sh update`
+set -euo pipefail
+root=$(cd "$(dirname "$0")/../.." && pwd)
+cd "$root/proxy/features/http3/quic"
+
+version=1.96.0
+cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}"
+rust="$cache/rust-$version"
+if ! [ -x "$rust/bin/cargo" ]; then
+  micromamba create -y -q -p "$rust" -c conda-forge "rust=$version" "rust-std-wasm32-unknown-unknown=$version" >&2
+fi
+# ring has parts in C.
+if ! hash clang-14 llvm-ar-14 2>/dev/null; then
+  apt-get update -qq >&2
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq clang-14 llvm-14 >&2
+fi
+
+export PATH="$rust/bin:$PATH" CARGO_TARGET_DIR="$cache/quic-target" CARGO_BUILD_TARGET=wasm32-unknown-unknown
+export CC_wasm32_unknown_unknown=clang-14 AR_wasm32_unknown_unknown=llvm-ar-14
+# Addresses stay below 2 GiB, so that JavaScript reads them as positive numbers. The file gets no path of this machine.
+RUSTFLAGS='--cfg getrandom_backend="custom" -C target-feature=+simd128 -C link-arg=--max-memory=2147483648'
+for folder in "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/ "$rust/" "$PWD/"; do RUSTFLAGS+=" --remap-path-prefix=$folder="; done
+export RUSTFLAGS CFLAGS_wasm32_unknown_unknown='-msimd128'
+[ $# -eq 0 ] || exec cargo "$@"
+
+cargo fetch --locked -q
+cargo fmt --check
+cargo clippy --locked --release -q -- -D warnings
+cargo build --locked --release -q
+install -m 644 "$CARGO_TARGET_DIR/$CARGO_BUILD_TARGET/release/easegress_quic.wasm" quic.wasm
+cargo metadata --locked --format-version 1 --filter-platform "$CARGO_BUILD_TARGET" |
+  "$root/node_modules/.bin/node" "$root/hack/build/quic-record.ts"
