@@ -1,7 +1,7 @@
 // `npm run build [-- FOLDER]`: builds plain .js, because Node does not strip types under node_modules. `cli.js` and the
 // chunks beside it contain our sources and every dependency. The launcher and the image start `easegress.js`: any Node
 // can parse it, so an old version reports what it lacks instead of failing at an import. `packages.json` lists the
-// bundled packages by their lockfile paths. `LICENSES.txt` contains their licenses, which must be distributed with the
+// bundled packages by their lockfile paths. `LICENSES.txt` contains their licenses and those of the QUIC module's crates, which must be distributed with the
 // code.
 //
 // The bundle is split into chunks, so that a process loads only the half that it runs, and loads fastify only for
@@ -17,6 +17,7 @@ import { filterModuleText } from '#proxy/filters/custom/load-module.ts';
 import { usedBuiltins, usedZod } from './bundle-imports.ts';
 
 const root = path.join(import.meta.dirname, '../..');
+const quicFolder = path.join(root, 'proxy/features/http3/quic');
 
 const entry = `#!/usr/bin/env node
 var version = process.versions.node.split('.').map(Number);
@@ -53,8 +54,10 @@ const options = {
 async function writeBundle(dist: string): Promise<void> {
   rmSync(dist, { recursive: true, force: true });
   const places = await bundle({ outdir: dist });
+  const crateLicenses = readFileSync(path.join(quicFolder, 'LICENSES.txt'), 'utf8');
   writeFileSync(path.join(dist, 'packages.json'), `${JSON.stringify(places, null, 2)}\n`);
-  writeFileSync(path.join(dist, 'LICENSES.txt'), places.map(licenseOf).join('\n'));
+  writeFileSync(path.join(dist, 'LICENSES.txt'), [...places.map(licenseOf), crateLicenses].join('\n'));
+  copyFileSync(path.join(quicFolder, 'quic.wasm'), path.join(dist, 'chunks/quic.wasm'));
   writeFileSync(path.join(dist, 'easegress.js'), entry);
   chmodSync(path.join(dist, 'easegress.js'), 0o755);
   // `easegress/filter`, which authors of filters import. The file with its types contains only declarations.

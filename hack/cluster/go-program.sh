@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$1"
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/go-programs"
-binary="$cache/$(basename "$PWD")-$(cat main.go go.mod | sha256sum | cut -c1-16)"
+binary="$cache/$(basename "$PWD")-$(cat ./*.go go.mod | sha256sum | cut -c1-16)"
 mkdir -p "$cache"
 exec 9>"$cache/lock"
 flock 9

@@ -80,15 +80,21 @@ export class AddressLimiter {
     }
   }
 
-  private take(socket: Socket): boolean {
+  /** Returns the function that frees the slot, or null if the address has reached its limit. */
+  claim(address: string): (() => void) | null {
     const { slots } = this;
-    if (!slots.limited) return true;
-    const address = addressOf(socket);
-    if (!slots.take(address)) return false;
-    socket.once('close', () => {
+    if (!slots.limited) return () => {};
+    if (!slots.take(address)) return null;
+    return () => {
       slots.leave(address);
       if (this.waiting.size > 0) this.sweep(0);
-    });
-    return true;
+    };
+  }
+
+  private take(socket: Socket): boolean {
+    if (!this.slots.limited) return true;
+    const leave = this.claim(addressOf(socket));
+    if (leave !== null) socket.once('close', leave);
+    return leave !== null;
   }
 }

@@ -22,6 +22,7 @@ export interface ListenAddress {
 
 export class ListenSockets {
   /** Set by listen(). */
+  host = '';
   port = 0;
   private readonly onConnection: (socket: Socket) => void;
   private readonly onError: (error: NodeJS.ErrnoException) => void;
@@ -38,7 +39,7 @@ export class ListenSockets {
     const options = { ...(host === '' ? {} : { host }), reusePort, backlog };
     const first = await this.open({ ...options, port });
     this.servers.push(first);
-    this.port = (first.address() as AddressInfo).port;
+    ({ address: this.host, port: this.port } = first.address() as AddressInfo);
     try {
       while (reusePort && this.servers.length < socketsOfSharedPort) {
         this.servers.push(await this.open({ ...options, port: this.port }));

@@ -10,6 +10,7 @@ import type { ClientSlots } from './client-slots.ts';
 import type { RawService } from './raw-connection.ts';
 import type { TlsDeps } from './tls/tls-acceptor.ts';
 import type { HostTlsSource } from './tls/tls-dispatcher.ts';
+import type { Transport, TransportOwner } from './transport.ts';
 
 export interface ListenerOptions {
   readonly content: ListenerContent;
@@ -25,6 +26,8 @@ export interface ListenerOptions {
   readonly tls?: TlsDeps;
   /** The service that takes the connections instead of HTTP, if there is one. */
   readonly serviceOf?: (content: ListenerContent) => RawService | undefined;
+  /** Asked at each update() until it returns one. */
+  readonly transportOf?: (content: ListenerContent, owner: TransportOwner) => Transport | undefined;
   readonly hostTls?: HostTlsSource;
   /** A malformed request was answered with `cause.status`, without creating an exchange. */
   readonly onRefused?: (cause: ProxyError, peer: Peer) => void;

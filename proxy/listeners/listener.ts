@@ -6,11 +6,9 @@ import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
 import type { ListenerContent, PortLimits, TlsContent } from '#proxy/common/contract/units/units.ts';
-import { endGreediest } from '#proxy/protocols/exchange/client-memory.ts';
 import { nothingCut, type Cut } from '#proxy/protocols/exchange/cut.ts';
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { memoryBudget, overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { unwatchClock, watchClock, type Swept } from '#proxy/protocols/http/clock.ts';
 import {
   addressOf,
@@ -26,8 +24,9 @@ import { AddressSlots } from './address-slots.ts';
 import { ClientSlots } from './client-slots.ts';
 import { statIndex, turnedAway, type TurnedAway } from './stats.ts';
 import { Arrival, type ArrivalOwner } from './arrival.ts';
-import { ListenSockets } from './listen-sockets.ts';
+import { type ListenAddress, ListenSockets } from './listen-sockets.ts';
 import type { ListenerOptions } from './listener-options.ts';
+import { MemorySweep } from './memory-sweep.ts';
 import { closeAtExpiry, MeshAcceptor } from './tls/mesh-acceptor.ts';
 import { Passthrough, type PassthroughRoute } from './tls/passthrough.ts';
 import { limitsOf, policyOf } from './port-policy.ts';
@@ -35,9 +34,11 @@ import { protocolOf, type ProtocolName, protocols } from './protocols.ts';
 import type { Relayed } from './proxy-header.ts';
 import { RawConnection, type RawService } from './raw-connection.ts';
 import { type DispatcherOwner, TlsDispatcher } from './tls/tls-dispatcher.ts';
+import type { Transport, TransportOwner } from './transport.ts';
 
 export interface Listener {
   readonly port: number;
+  readonly transport: Transport | undefined;
   readonly counters: ListenerCounters;
   update(content: ListenerContent): void;
   /** Connections whose host now has other TLS settings close after their current requests. */
@@ -61,8 +62,6 @@ export interface ListenerCounters {
 const noLimits: PortLimits = {};
 const unlimitedSlots = new AddressSlots(0);
 const anyClients = new ClientSlots(0);
-/** Write timeout while the thread is over its memory budget. */
-const hurriedWriteMs = 5_000;
 /** Tunnels are asked to close when a quarter of the drain time is left, or this much if that is less. */
 const maxDisconnectMs = 5_000;
 /** Shorter than the timeout for request heads, which may be typed by hand. */
@@ -75,13 +74,14 @@ export async function openListener(options: ListenerOptions): Promise<Listener> 
   return listener;
 }
 
-class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, AddressLimiterOwner {
+class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, AddressLimiterOwner, TransportOwner {
   port = 0;
+  transport: Transport | undefined;
   readonly handshakeTimeout: number;
   readonly counters: ListenerCounters = { accepted: 0, open: 0, waiting: 0, turnedAway: 0 };
-  private readonly options: ListenerOptions;
+  readonly options: ListenerOptions;
+  context: ServerContext;
   private readonly sockets: ListenSockets;
-  private context: ServerContext;
   private acceptor: TlsDispatcher | null = null;
   /** Set if the port does not speak HTTP. */
   private service: RawService | undefined;
@@ -99,8 +99,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   private readonly addresses: AddressLimiter;
   private readonly clients: ClientSlots;
   private readonly stats: Int32Array;
-  /** Memory of connections that do not have their own account yet, in bytes. */
-  private kept = 0;
+  private readonly memory: MemorySweep;
   private onEmpty: (() => void) | null = null;
 
   constructor(options: ListenerOptions) {
@@ -119,6 +118,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
       this,
     );
     this.clients = options.clients ?? anyClients;
+    this.memory = new MemorySweep(this.open, options);
     this.context = this.contextFor(content);
     this.follow(content);
     this.sockets = new ListenSockets(
@@ -134,6 +134,14 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     await this.sockets.listen({ host: content.address, port: content.port, reusePort });
     this.port = this.sockets.port;
     watchClock(this);
+  }
+
+  get address(): ListenAddress {
+    return { host: this.sockets.host, port: this.port, reusePort: this.options.reusePort };
+  }
+
+  get hasRelays(): boolean {
+    return this.relays.size > 0;
   }
 
   update(content: ListenerContent): void {
@@ -156,6 +164,8 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     if (content.tls !== undefined) this.secure(content.tls);
     this.mesh.mode = content.meshTls;
     for (const connection of this.open) if (this.mesh.forbids(connection)) connection.close();
+    this.transport ??= this.options.transportOf?.(content, this);
+    this.transport?.update(content);
     this.ready = true;
     this.admitWaiting();
   }
@@ -234,25 +244,8 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   }
 
   sweep(now: number): void {
-    let bytes = 0;
-    const { connectionLifetime, writeTimeout } = this.context.limits;
-    let anyOver = false;
-    const pressed = overBudget();
-    const hurried = now + Math.max(0, writeTimeout - hurriedWriteMs);
-    for (const connection of this.open) {
-      const { memory } = connection;
-      const hurries = pressed || isOver(connection);
-      if (connection.sweep(now, hurries ? hurried : now) && hurries) this.options.onReaderDropped?.();
-      if (connectionLifetime !== 0 && now - connection.madeAt > connectionLifetime) connection.close();
-      if (memory === null) bytes += connection.buffered;
-      else memory.found(connection.buffered);
-      if (memory?.over === true) anyOver = true;
-    }
-    this.keep(bytes);
+    this.memory.run(now, this.context.limits);
     this.acceptor?.forgetOldKeys();
-    if (anyOver) this.dropHeads(isOver);
-    if (overBudget()) this.dropHeads(overBudget);
-    if (overBudget()) for (let left = endGreediest(now); left > 0; left--) this.options.onGreedyEnded?.();
     this.addresses.sweep(now);
     // Other threads may have closed connections.
     if (this.ready && this.waiting.size > 0) this.admitWaiting();
@@ -340,6 +333,33 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     }
   }
 
+  adopt<T extends ServedConnection>(address: string, create: () => T): T | null {
+    this.counters.accepted++;
+    const leave = this.claim(address);
+    if (typeof leave === 'string') {
+      this.countRefused(leave);
+      return null;
+    }
+    const connection = create();
+    connection.memory?.onClosed(leave);
+    this.counters.open++;
+    this.open.add(connection);
+    this.closeIfOutdated(connection);
+    return connection;
+  }
+
+  /** Takes all slots or none. A relay cannot name its client without a PROXY header, so it would pass as that client. */
+  private claim(address: string): (() => void) | TurnedAway {
+    if (this.relays.has(address)) return 'header';
+    const leave = this.addresses.claim(address);
+    if (leave === null) return 'address';
+    const hasDescriptor = this.clients.take();
+    if (hasDescriptor && this.takeSlot()) return leave;
+    if (hasDescriptor) this.clients.leave();
+    leave();
+    return hasDescriptor ? 'port' : 'descriptors';
+  }
+
   private refuse(socket: Socket, reason: TurnedAway): void {
     this.countRefused(reason);
     socket.destroy();
@@ -419,22 +439,6 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     if (share !== undefined) Atomics.sub(connections, share, 1);
   }
 
-  private keep(bytes: number): void {
-    memoryBudget.connections += bytes - this.kept;
-    this.kept = bytes;
-  }
-
-  /** To free memory, slow request heads are closed before any request is refused, starting with the oldest connections. */
-  private dropHeads(due: (connection: ServedConnection) => boolean): void {
-    for (const connection of this.open) {
-      if (!due(connection)) continue;
-      const freed = connection.dropHead();
-      if (freed === 0) continue;
-      connection.memory?.add(-freed);
-      this.options.onHeadDropped?.();
-    }
-  }
-
   /** Trusted peers forward requests of many clients, so they never count as a client, even for their own requests. */
   private clientOf(address: string): string {
     return this.trustedPeers.has(address) || this.relays.has(address) ? '' : clientNetwork(address);
@@ -442,6 +446,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
 
   private stopAccepting(): void {
     this.sockets.close();
+    this.transport?.stop();
     for (const arrival of this.waiting) arrival.close();
     this.stopClock();
   }
@@ -449,7 +454,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   private stopClock(): void {
     if (this.counters.open > 0 || this.sockets.listening) return;
     unwatchClock(this);
-    this.keep(0);
+    this.memory.keep(0);
     this.mesh.dispose();
     this.acceptor?.dispose();
   }
@@ -478,10 +483,6 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.onEmpty = resolve;
     await promise;
   }
-}
-
-function isOver({ memory }: ServedConnection): boolean {
-  return memory !== null && memory.over;
 }
 
 function ignoreRefusal(): void {}

@@ -2,6 +2,7 @@
 // `${name:default}`, whose default applies to an empty value. An unknown variable is empty, and a dollar sign without a
 // name is literal. Control characters are replaced, because captures and query parameters are percent-decoded.
 
+import { protocolName } from '#proxy/protocols/exchange/version.ts';
 import type { PeerCertificate, PeerTls, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { hostOf } from './hosts/host.ts';
 import type { Captures } from './captures.ts';
@@ -169,7 +170,7 @@ function certificate(read: (certificate: PeerCertificate) => string): Variable {
 }
 
 function protocol({ version }: TemplateScope): string {
-  return version === '2' ? 'HTTP/2.0' : `HTTP/${version}`;
+  return protocolName(version);
 }
 
 /** User name of Basic credentials (RFC 7617), never the password. */

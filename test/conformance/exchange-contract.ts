@@ -42,6 +42,8 @@ export interface ContractAdapter {
   readonly name: string;
   /** Whether the protocol supports half-closed connections and upgrades. */
   readonly connections: boolean;
+  /** Go's HTTP/2 server in between drops undeclared trailers, and ends a request with its response. */
+  readonly isBridged?: boolean;
   serve(handler: ExchangeHandler): Promise<ContractServer>;
 }
 

@@ -31,7 +31,7 @@ export const http2Adapter: ContractAdapter = {
   },
 };
 
-class Http2Client implements ContractClient {
+export class Http2Client implements ContractClient {
   readonly informs: { status: number; headers: HeaderList }[] = [];
   status = 0;
   headers = new HeaderList();

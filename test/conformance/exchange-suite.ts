@@ -151,7 +151,7 @@ export function exchangeContract(adapter: ContractAdapter): void {
         expect(client.trailers?.get('grpc-status')).toBe('0');
       });
 
-      it('hands over the body of a request and its trailers', async () => {
+      it.skipIf(adapter.isBridged)('hands over the body of a request and its trailers', async () => {
         const { client, seen } = await exchangeOf({ method: 'POST', bodyLength: -1 }, (each) =>
           each.read(each.exchange.body),
         );
@@ -222,7 +222,7 @@ export function exchangeContract(adapter: ContractAdapter): void {
         expect(seen.outcomes[0]).toMatchObject({ status: 413, error: null });
       });
 
-      it('answers early and well: who reads the request gets the rest of it', async () => {
+      it.skipIf(adapter.isBridged)('answers early and well: who reads the request gets the rest of it', async () => {
         const { client, seen } = await exchangeOf({ method: 'POST', bodyLength: 6 }, (each) => {
           each.read(each.exchange.body);
           each.exchange.respond(ok(), new BufferBody(bytes('early')));

@@ -1,6 +1,7 @@
 // What RemoteFilter sends and receives: Easegress's JSON form of a request and a response. Headers have Go's spelling
 // (`X-User-Id`) and a list of values, bodies are in base64.
 
+import { protocolName } from '#proxy/protocols/exchange/version.ts';
 import { z } from 'zod';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -35,7 +36,7 @@ export function remoteMessage(ctx: RequestContext, { request, requestBody, respo
       sentTarget: ctx.sentTarget,
       query: rawQueryOf(request.target).slice(1),
       fragment: '',
-      proto: request.version === '2' ? 'HTTP/2.0' : `HTTP/${request.version ?? '1.1'}`,
+      proto: protocolName(request.version),
       header: fieldsOf(request.headers, 'host'),
       body: requestBody.toString('base64'),
     },

@@ -1,5 +1,6 @@
 // The functions that a module imports from `easegress`. If a function throws, the run ends with `wasmError`.
 
+import { protocolName } from '#proxy/protocols/exchange/version.ts';
 import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { replaceRequestBody, replaceResponseBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
@@ -65,7 +66,7 @@ function requestFunctions(host: Host) {
   return {
     host_req_get_real_ip: () => give(host.run.ctx.realIp),
     host_req_get_scheme: () => give(request().scheme),
-    host_req_get_proto: () => give(`HTTP/${(request().version ?? '1.1').padEnd(3, '.0')}`),
+    host_req_get_proto: () => give(protocolName(request().version)),
     host_req_get_method: () => give(request().method),
     host_req_set_method: (method: number) => void (request().method = http.checkedMethod(take(method))),
     host_req_get_host: () => give(request().authority),

@@ -19,10 +19,14 @@ export class ClientVerifier {
   }
 
   verify(socket: TLSSocket): HostVerification {
-    const certificate = socket.getPeerX509Certificate();
+    return this.check(socket.getPeerX509Certificate(), socket.authorized ? '' : String(socket.authorizationError));
+  }
+
+  /** `error`: the finding of the TLS library, or ``. */
+  check(certificate: X509Certificate | undefined, error: string): HostVerification {
     const result = { policy: this.policy.id, certificate, error: '' };
     if (certificate === undefined) return result;
-    if (!socket.authorized) return { ...result, error: String(socket.authorizationError) };
+    if (error !== '') return { ...result, error };
     try {
       return this.isWithinDepth(certificate) ? result : { ...result, error: 'CERT_CHAIN_TOO_LONG' };
     } catch {

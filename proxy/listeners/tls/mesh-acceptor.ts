@@ -9,7 +9,7 @@
 import type { TLSSocket } from 'node:tls';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
-import { tellMeshCaller, type ServedConnection } from '#proxy/protocols/http/server-context.ts';
+import { addressOf, tellMeshCaller, type ServedConnection } from '#proxy/protocols/http/server-context.ts';
 import type { Arrival } from '../arrival.ts';
 import { TlsAcceptor, type TlsDeps, type TlsOwner } from './tls-acceptor.ts';
 
@@ -47,7 +47,7 @@ export class MeshAcceptor {
   refusesCleartext(arrival: Arrival): boolean {
     if (this.mode !== 'strict') return false;
     const detail = 'the mesh is strict, and the caller has not used TLS';
-    this.deps?.onFailed?.({ reason: 'no-certificate', detail, host: '', raw: arrival.socket });
+    this.deps?.onFailed?.({ reason: 'no-certificate', detail, host: '', client: addressOf(arrival.socket) });
     arrival.destroy();
     return true;
   }

@@ -24,7 +24,7 @@ import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
-import { tellVerification } from '#proxy/protocols/http/server-context.ts';
+import { addressOf, tellVerification } from '#proxy/protocols/http/server-context.ts';
 import { tieTransport } from '#proxy/protocols/http/socket-events.ts';
 import {
   clientPolicyHash,
@@ -52,7 +52,7 @@ export interface FailedHandshake {
   readonly detail: string;
   /** Server name that the client has requested, `` if none. */
   readonly host: string;
-  readonly raw: Socket;
+  readonly client: string;
 }
 
 export interface TlsDeps {
@@ -256,7 +256,7 @@ export class TlsAcceptor {
   ): void {
     // `false` if the client has not requested a name.
     const host: unknown = socket === undefined ? '' : Reflect.get(socket, 'servername');
-    this.deps.onFailed?.({ reason, detail, host: typeof host === 'string' ? host : '', raw });
+    this.deps.onFailed?.({ reason, detail, host: typeof host === 'string' ? host : '', client: addressOf(raw) });
   }
 
   /** If client certificates are optional, one that is presented must still be valid. */

@@ -33,7 +33,7 @@ export interface RequestHead {
   authority: string;
   scheme: Scheme;
   headers: HeaderList;
-  /** The HTTP version received: `1.0`, `1.1`, `2`. Absent if the gateway created the message. */
+  /** The HTTP version received: `1.0`, `1.1`, `2`, `3`. Absent if the gateway created the message. */
   readonly version?: string | undefined;
   /** The caller's SPIFFE ID for the router, if the mesh has verified one. */
   caller?: string;
@@ -149,7 +149,7 @@ export interface Exchange {
   /** Data from the client after an accepted upgrade (101). Non-null if and only if the request asks for an upgrade. */
   readonly tunnel: Body | null;
   readonly peer: Peer;
-  /** `1.0`, `1.1`, `2`. */
+  /** `1.0`, `1.1`, `2`, `3`. */
   readonly version: string;
   /** performance.now() when the head was complete. */
   readonly startedAt: number;

@@ -29,6 +29,7 @@ export const viaHttp2 = '2.0 easegress';
 /** Contains the protocol version in which the message was received, not that in which it is sent. */
 export function viaOf({ version }: RequestHead): string {
   if (version === '2') return viaHttp2;
+  if (version === '3') return '3.0 easegress';
   return version === '1.0' ? '1.0 easegress' : viaHttp1;
 }
 

@@ -138,12 +138,12 @@ function peerTls(socket: TLSSocket): PeerTls {
   };
 }
 
-function hostOfName(servername: string): string {
+export function hostOfName(servername: string): string {
   const lower = servername.toLowerCase();
   return lower.endsWith('.') ? lower.slice(0, -1) : lower;
 }
 
-function peerCertificate(certificate: X509Certificate): PeerCertificate {
+export function peerCertificate(certificate: X509Certificate): PeerCertificate {
   return {
     subject: oneLine(certificate.subject),
     issuer: oneLine(certificate.issuer),

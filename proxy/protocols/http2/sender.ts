@@ -7,8 +7,8 @@ import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { clock } from '#proxy/protocols/http/clock.ts';
 import { FrameWriter, type WriterOwner } from './frame-writer.ts';
 import { defaultFrameSize, defaultWindow, flag, frameHeaderBytes, frameType, largestWindow } from './frames.ts';
-import { fieldBound, HpackEncoder } from './hpack/hpack-encoder.ts';
-import { outgoing, outgoingName } from './fields/outgoing-fields.ts';
+import { fieldsBound, HpackEncoder } from './hpack/hpack-encoder.ts';
+import { sendTrailers } from './fields/response-block.ts';
 import type { Stream } from './stream.ts';
 
 /** Maximum DATA per write, so that a fast client does not block others of the thread. */
@@ -99,9 +99,7 @@ export class Sender implements WriterOwner {
 
   /** Reserves memory for `headers` and `extra` bytes for other fields, and prepares the encoder. */
   beginBlock(headers: HeaderList, extra: number): void {
-    const { names, values } = headers;
-    let bound = blockOverhead + extra;
-    for (let i = 0; i < names.length; i++) bound += fieldBound(names[i] as string, values[i] as string);
+    const bound = blockOverhead + extra + fieldsBound(headers);
     const { writer } = this;
     writer.reserve(frameHeaderBytes + bound);
     this.block = writer.position + frameHeaderBytes;
@@ -134,17 +132,6 @@ export class Sender implements WriterOwner {
       writer.payload((type << 8) | last | (at === 0 && end ? flag.endStream : 0), stream, part);
     }
     return length + frameHeaderBytes;
-  }
-
-  private trailers(stream: Stream, trailers: HeaderList): void {
-    this.beginBlock(trailers, 0);
-    const { names, values } = trailers;
-    for (let i = 0; i < names.length; i++) {
-      const name = outgoingName(names[i] as string);
-      // Invalid trailers are skipped, because the body has already been sent.
-      if (name.use <= outgoing.secret) this.encoder.field(name, values[i] as string);
-    }
-    stream.count(0, this.endBlock(stream.id, true));
   }
 
   // ── DATA ──
@@ -203,7 +190,7 @@ export class Sender implements WriterOwner {
       this.writer.payload((frameType.data << 8) | flag.endStream, stream.id, nothing);
       stream.count(0, frameHeaderBytes);
     } else {
-      this.trailers(stream, lastFields);
+      stream.count(0, sendTrailers(this, stream.id, lastFields));
     }
     this.sent(stream);
   }

@@ -1,5 +1,5 @@
 // A request of an HTTP/2 client and its response: the interface for handlers, and the framing of the response (RFC 9113
-// 8.1).
+// 8.1). HTTP/3 has the same rules (RFC 9114 4.1), and uses this class with another owner.
 //
 //   waiting ── respond() ─▶ responding ── END_STREAM queued ─▶ ended: the rest of the request goes on, or is read away
 //      └──── reset, lost, abort() ────┴──────────────────────▶ gone
@@ -13,6 +13,7 @@ import type {
   Peer,
   RequestHead,
   ResponseHead,
+  Scheme,
 } from '#proxy/protocols/exchange/exchange.ts';
 import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -24,12 +25,11 @@ import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
 import { blockOf, type FieldBlock } from './fields/field-block.ts';
 import { errorCode } from './frames.ts';
 import { IncomingBody, type IncomingOwner } from './incoming-body.ts';
-import { lengthMode, sendError, sendHead } from './fields/response-block.ts';
-import type { Sender } from './sender.ts';
+import { type BlockSender, lengthMode, sendError, sendHead } from './fields/response-block.ts';
 import { Stream, type StreamOwner } from './stream.ts';
 
 export interface ServerStreamOwner extends StreamOwner {
-  readonly sender: Sender;
+  readonly sender: BlockSender;
   readonly limits: ConnectionLimits;
   fault(stream: Stream, code: number, text: string): void;
   /** Received part of an incomplete DATA frame for the stream. */
@@ -40,6 +40,7 @@ export interface ServerStreamOwner extends StreamOwner {
 
 /** Called when exchanges end. */
 export interface Settler {
+  readonly version: string;
   readonly peer: Peer;
   readonly memory: ConnectionMemory;
   /** Reports the exchange once the kernel has accepted the queued data. */
@@ -57,7 +58,7 @@ export class ServerStream extends Stream implements Exchange, BodySink, Incoming
   readonly body: IncomingBody | null;
   readonly tunnel: null = null;
   readonly peer: Peer;
-  readonly version: string = '2';
+  readonly version: string;
   readonly startedAt: number;
   onAbort: ((cause: ProxyError) => void) | null = null;
   onDone: ((outcome: Outcome) => void) | null = null;
@@ -85,6 +86,7 @@ export class ServerStream extends Stream implements Exchange, BodySink, Incoming
     this.patient = !opened.ended && isGrpc(opened.head.headers);
     this.expectContinue = opened.expectContinue;
     this.peer = settler.peer;
+    this.version = settler.version;
     this.startedAt = performance.now();
   }
 
@@ -372,4 +374,16 @@ export interface OpenedStream {
   /** The request has no body. */
   readonly ended: boolean;
   readonly expectContinue: boolean;
+}
+
+export function openedStream(id: number, block: FieldBlock, scheme: Scheme, ended: boolean): OpenedStream {
+  const authority = block.authority === '' ? block.host : block.authority;
+  return {
+    id,
+    head: { method: block.method, target: block.path, authority, scheme, headers: block.headers },
+    headBytes: block.size,
+    contentLength: block.contentLength,
+    ended,
+    expectContinue: block.expect !== '' && !ended,
+  };
 }

@@ -6,7 +6,6 @@ import { ConnectionMemory, type Keeper } from '#proxy/protocols/exchange/client-
 import type { Cut } from '#proxy/protocols/exchange/cut.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { bytesOfRequest } from '#proxy/protocols/exchange/memory-budget.ts';
-import { grpcAnswer, isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import type { Peer } from '#proxy/protocols/exchange/exchange.ts';
 import { clock, deadlineIn } from '#proxy/protocols/http/clock.ts';
 import { addressOf, peerOf, type ServerContext } from '#proxy/protocols/http/server-context.ts';
@@ -17,8 +16,8 @@ import { http2Limits, type Http2Limits } from './limits.ts';
 import { settingsFrame } from './peer-settings.ts';
 import { receiverOf } from './receiver.ts';
 import { validateRequest } from './fields/request-rules.ts';
-import { sendError, sendOwn } from './fields/response-block.ts';
-import { ServerStream, type Settler } from './server-stream.ts';
+import { sendRefusal } from './fields/response-block.ts';
+import { openedStream, ServerStream, type Settler } from './server-stream.ts';
 import type { Stream } from './stream.ts';
 import { urgencyOf } from './urgency.ts';
 
@@ -29,6 +28,7 @@ const crossingMs = 100;
 
 export class Http2ServerConnection implements ConnectionRole, Settler, Keeper {
   readonly server = true;
+  readonly version = '2';
   readonly receiver = receiverOf;
   readonly opening: Buffer;
   readonly peer: Peer;
@@ -130,20 +130,7 @@ export class Http2ServerConnection implements ConnectionRole, Settler, Keeper {
     if (refusal !== null) return this.refuse(id, ended, new ProxyError(refusal.code, refusal.text), block);
     if (!this.hasRoomFor(block)) return this.refuseForNow(id);
     if (context.closing) this.close();
-    const stream = new ServerStream(connection, this, {
-      id,
-      head: {
-        method: block.method,
-        target: block.path,
-        authority: block.authority === '' ? block.host : block.authority,
-        scheme: context.scheme,
-        headers: block.headers,
-      },
-      headBytes: block.size,
-      contentLength: block.contentLength,
-      ended,
-      expectContinue: block.expect !== '' && !ended,
-    });
+    const stream = new ServerStream(connection, this, openedStream(id, block, context.scheme, ended));
     if (block.priority !== '') stream.urgency = urgencyOf(block.priority);
     connection.streams.set(id, stream);
     this.heads += block.size;
@@ -246,11 +233,9 @@ export class Http2ServerConnection implements ConnectionRole, Settler, Keeper {
     this.restIfIdle();
   }
 
-  private refuse(id: number, ended: boolean, cause: ProxyError, { headers, method }: FieldBlock): void {
+  private refuse(id: number, ended: boolean, cause: ProxyError, block: FieldBlock): void {
     const { connection } = this;
-    const { code, status } = cause;
-    if (method === 'POST' && isGrpc(headers)) sendOwn(connection.sender, id, grpcAnswer(code, status, null));
-    else sendError(connection.sender, id, status);
+    sendRefusal(connection.sender, id, cause, block);
     if (!ended) connection.resetUnknown(id, errorCode.noError);
     this.context.onRefused(cause, this.peer);
     this.restIfIdle();

@@ -4,6 +4,7 @@
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { Body, Peer, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { RequestCount } from '#proxy/listeners/stats.ts';
+import type { Transport } from '#proxy/listeners/transport.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import type { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
@@ -63,4 +64,5 @@ export interface PortState {
   /** 0 means unlimited. */
   readonly maxInFlight: number;
   readonly trustedPeers: CidrSet;
+  readonly transport?: Pick<Transport, 'announce'> | undefined;
 }

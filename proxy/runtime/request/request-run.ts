@@ -86,7 +86,6 @@ export class RequestRun {
   private trace: TracedRequest | null | undefined = undefined;
   private answered = false;
   private over = false;
-  /** The protocol that the request asks to upgrade to. */
   private tunnel: RoutedTunnel | null = null;
   private responseHeaders: HeaderList | null = null;
   /** Why the gateway responded itself. */
@@ -378,6 +377,7 @@ export class RequestRun {
     }
     if (own !== null) body ??= this.describe(head, own);
     this.responseHeaders = head.headers;
+    this.listener.port.transport?.announce(head.headers, this.authority);
     if (head.status === 101) this.openTunnel();
     if (body === null) this.deadline?.stop();
     else body = this.deadline?.wrap(body) ?? body;
@@ -415,7 +415,7 @@ export class RequestRun {
   /** The content type alone is not enough: a GET must not turn a 404 into a 200 that may be cached. */
   private get isCall(): boolean {
     const { head, version } = this.exchange;
-    return version === '2' && head.method === 'POST' && isGrpc(head.headers);
+    return (version === '2' || version === '3') && head.method === 'POST' && isGrpc(head.headers);
   }
 
   /** The error behind the gateway's own response; null for responses of upstream servers and filters. */

@@ -48,6 +48,7 @@ export interface PlaneDeps {
   /** Adds kinds to `pipeline.filters`, and returns the errors by kind. */
   readonly loadFilters: (kinds: readonly string[]) => Promise<ReadonlyMap<string, unknown>>;
   readonly port: PortDeps;
+  readonly stateDir?: string | undefined;
   readonly features?: readonly ThreadFeature[];
   /** Absent = this is the only data thread. */
   readonly group?: ThreadGroupFacts | undefined;
@@ -93,8 +94,9 @@ class ThreadPlane implements ServingPlane {
       value: (name) => this.values.find(name),
       forwarder: (name, settings, outside) => this.upstreams.forwarder(name, settings, outside),
     });
-    const { log, group, features = [] } = deps;
-    const context = { log, group, index: deps.port.index, outbound: deps.pipeline.outbound, pipelines: this.pipelines };
+    const { log, group, features = [], stateDir = '' } = deps;
+    const { outbound, shared } = deps.pipeline;
+    const context = { log, group, index: deps.port.index, outbound, shared, stateDir, pipelines: this.pipelines };
     this.parts = features.map((create) => create(context));
     this.answers = Object.fromEntries(this.parts.flatMap(({ answers = {} }) => Object.entries(answers)));
     this.routes = new Routes((name) => this.pipelines.slots.slot(name));
@@ -105,6 +107,7 @@ class ThreadPlane implements ServingPlane {
       tunnels: this.tunnels,
       backends: this.upstreams,
       serviceOf: (name, content) => this.parts.flatMap((part) => part.listener?.(name, content) ?? [])[0],
+      transportOf: (content, owner) => this.parts.flatMap((part) => part.transport?.(content, owner) ?? [])[0],
       certificates: this.certificates,
       hosts: (listener) => this.routes.table(listener),
       pipeline: (name) => this.pipelines.slots.find(name) ?? undefined,

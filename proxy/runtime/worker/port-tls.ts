@@ -1,7 +1,6 @@
 // TLS state that all ports of a data thread share: the secret for session tickets, counters, and a rate-limited log that
 // clients cannot flood.
 
-import { addressOf } from '#proxy/protocols/http/server-context.ts';
 import { handshakeFailures } from '#proxy/listeners/tls/handshake-failure.ts';
 import type { CertificateSource, FailedHandshake, TlsDeps } from '#proxy/listeners/tls/tls-acceptor.ts';
 import type { ServedCertificate } from '#proxy/listeners/tls/tls-contexts.ts';
@@ -72,7 +71,7 @@ export class PortTls {
     };
   }
 
-  private failed(listener: string, { reason, detail, host, raw }: FailedHandshake): void {
+  private failed(listener: string, { reason, detail, host, client }: FailedHandshake): void {
     this.add(tlsCell.failed + handshakeFailures.indexOf(reason), 1);
     const now = this.options.wallClock();
     if (now - this.toldAt < quietMs) {
@@ -83,7 +82,7 @@ export class PortTls {
     this.toldAt = now;
     this.untold = 0;
     this.options.log.warn(
-      { listener, reason, detail, ...(host === '' ? {} : { host }), client: addressOf(raw), others },
+      { listener, reason, detail, ...(host === '' ? {} : { host }), client, others },
       'a TLS handshake failed; `others` counts the failures since the previous log line',
     );
   }

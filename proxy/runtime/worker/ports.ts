@@ -18,6 +18,7 @@ import { statsOf, RequestCount } from '#proxy/listeners/stats.ts';
 import { openListener, type Listener } from '#proxy/listeners/listener.ts';
 import type { RawService } from '#proxy/listeners/raw-connection.ts';
 import type { HostTlsSource } from '#proxy/listeners/tls/tls-dispatcher.ts';
+import type { Transport, TransportOwner } from '#proxy/listeners/transport.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import type { Log } from '#proxy/common/process/log.ts';
@@ -78,6 +79,7 @@ export interface PortScope {
   readonly tunnels: Tunnels;
   readonly backends: Backends;
   serviceOf(listener: string, content: ListenerContent): RawService | undefined;
+  transportOf(content: ListenerContent, owner: TransportOwner): Transport | undefined;
 }
 
 export class Ports {
@@ -127,6 +129,7 @@ export class Ports {
         stats: statsOf(words, index),
         tls: alpn === undefined ? tls : { ...tls, alpn },
         serviceOf: (current) => this.scope.serviceOf(name, current),
+        transportOf: (current, owner) => this.scope.transportOf(current, owner),
         hostTls: this.hostTlsOf(name),
         onRefused: (cause, peer) => this.deps.observer.done(connectionRecord(name, cause, peer)),
       });
@@ -227,6 +230,7 @@ class Port implements PortState {
   trustedPeers: CidrSet;
   private readonly usualTrust: CidrSet;
   listener: Listener | null = null;
+  transport: Transport | undefined = undefined;
   readonly handle: ExchangeHandler;
   private readonly serve: ExchangeHandler;
   private parked: Set<Exchange> | null = new Set();
@@ -256,6 +260,7 @@ class Port implements PortState {
     this.maxInFlight = content.limits?.requestsInFlight ?? 0;
     this.trustedPeers = content.trustedPeers === undefined ? this.usualTrust : new CidrSet(content.trustedPeers);
     this.listener?.update(content);
+    this.transport = this.listener?.transport;
     const waiting = this.parked;
     this.parked = null;
     for (const exchange of waiting ?? []) {

@@ -1,8 +1,9 @@
-// What a feature adds to each data thread: a kind of unit, listeners that do not speak HTTP, or both.
+// What a feature adds to each data thread: a kind of unit, listeners that do not speak HTTP, or a transport for HTTP.
 
 import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import type { AnyUnit, ListenerContent } from '#proxy/common/contract/units/units.ts';
 import type { RawService } from '#proxy/listeners/raw-connection.ts';
+import type { Transport, TransportOwner } from '#proxy/listeners/transport.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { Pipelines } from './pipelines.ts';
 import type { Staged } from './staged.ts';
@@ -16,6 +17,10 @@ export interface ThreadContext {
   readonly group: ThreadGroupFacts | undefined;
   readonly pipelines: Pipelines;
   readonly outbound: PipelineDeps['outbound'];
+  /** Counters that all threads share. */
+  readonly shared: PipelineDeps['shared'];
+  /** `` = none. */
+  readonly stateDir: string;
   readonly log: Log;
 }
 
@@ -26,6 +31,8 @@ export interface ThreadPart {
   remove?(name: string): void;
   /** The service that takes the connections of a listener instead of HTTP, if there is one. */
   listener?(name: string, content: ListenerContent): RawService | undefined;
+  /** The transport that brings further connections to a listener, if there is one. */
+  transport?(content: ListenerContent, owner: TransportOwner): Transport | undefined;
   states?(): Iterable<UnitState>;
   /** Answers to `ThreadGroup.ask()`, by question. */
   readonly answers?: Readonly<Record<string, (input: never) => unknown>>;

@@ -13,6 +13,7 @@ export interface RequestHooks {
 }
 
 export interface ThreadSettings extends AccessLogStart {
+  readonly stateDir?: string;
   readonly trustedPeers: readonly string[];
   /** Default: true. */
   readonly requestIds?: boolean;

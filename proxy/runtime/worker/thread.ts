@@ -123,6 +123,7 @@ export function startPlane(
     log,
     series,
     features,
+    stateDir: start.stateDir,
     group: { id: start.groupId ?? '', count: start.count ?? 1 },
     upstream: {
       ...clock,

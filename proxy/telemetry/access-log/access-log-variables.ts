@@ -92,5 +92,5 @@ export function writePeer(line: LogLine, { address, port }: Peer): void {
 
 export function writeProtocol(line: LogLine, version: string): void {
   line.fixed(texts.http);
-  line.value(version === '2' ? '2.0' : version);
+  line.value(version === '2' ? '2.0' : version === '3' ? '3.0' : version);
 }

@@ -1,5 +1,6 @@
 // The variables that every request has. Names and meanings are those of nginx, unless they begin with `easegress_`.
 
+import { protocolName } from '#proxy/protocols/exchange/version.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
 import { escapePath, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
@@ -10,7 +11,7 @@ import type { Variables } from './variables.ts';
 export type Getter = (variables: Variables) => string;
 
 const args: Getter = ({ request }) => rawQueryOf(request.target).slice(1);
-const protocol: Getter = ({ request: { version = '1.1' } }) => `HTTP/${version === '2' ? '2.0' : version}`;
+const protocol: Getter = ({ request }) => protocolName(request.version);
 const host: Getter = ({ authority }) => authority.replace(/\.?(:\d*)?$/, '').toLowerCase();
 
 const fixed: readonly (readonly [names: string, get: Getter])[] = [

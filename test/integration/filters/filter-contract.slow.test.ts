@@ -8,6 +8,7 @@ import { createGunzip, gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
   type Call,
+  type Client,
   type Protocol,
   protocols,
   type Question,
@@ -23,6 +24,8 @@ import {
   subjectsOf,
 } from '#test/support/suites/filter-contract/subjects.ts';
 import { manifest, object, pipeline } from '#test/support/fixtures/manifests.ts';
+import { testAuthority } from '#test/support/fixtures/tls.ts';
+import { inline } from '#test/support/fixtures/tls-manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
 
@@ -35,6 +38,7 @@ const sessions = new Map<string, string>();
 let subjects: Subject[] = [];
 let world: World;
 let port = 0;
+let securePort = 0;
 let paths = 0;
 
 const hostOf = ({ name }: Subject, setting: Setting): string => `${name.toLowerCase().replaceAll(' ', '-')}-${setting}`;
@@ -68,7 +72,13 @@ beforeAll(async () => {
   const rules = all.map((one) => ({ host: hostOf(...one), paths: [{ backend: hostOf(...one) }] }));
   const { objects, files } = companions();
   const site = object('HTTPServer', 'site', { address: '127.0.0.1', port, rules });
-  const manifests = { ...files, 'site.yaml': manifest(site, ...objects, ...all.map((one) => pipelineOf(...one))) };
+  securePort = await reservePort();
+  const tls = inline(testAuthority('contract').server('a.test'), { http3: true });
+  const secure = object('HTTPServer', 'secure', { address: '127.0.0.1', port: securePort, rules, ...tls });
+  const manifests = {
+    ...files,
+    'site.yaml': manifest(site, secure, ...objects, ...all.map((one) => pipelineOf(...one))),
+  };
   world = rest.use(
     await startWorld({
       manifests,
@@ -377,8 +387,10 @@ describe('every kind of HTTP filter', () => {
 });
 
 describe.each(protocols)('over $name', (protocol) => {
-  let client: ReturnType<Protocol['connect']>;
-  beforeAll(() => void (client = rest.use(protocol.connect(port))));
+  let client: Client;
+  beforeAll(
+    async () => void (client = rest.use(await protocol.connect(protocol.isSecure === true ? securePort : port))),
+  );
 
   const possible = scenarios.filter((scenario) => carries(protocol, scenario));
   it.each(possible.map((scenario) => [scenario.rule, scenario] as const))('%s', async (_, scenario) => {

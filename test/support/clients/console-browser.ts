@@ -6,10 +6,10 @@ import axe from 'axe-core';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { GatewayProcess } from '../gateway/gateway-process.ts';
 
-export function launchChromium(): Promise<Browser> {
+export function launchChromium(...flags: string[]): Promise<Browser> {
   const script = path.join(import.meta.dirname, '../../../hack/install/test-servers/chromium.sh');
   const executablePath = execFileSync(script, { encoding: 'utf8' }).trim();
-  return chromium.launch({ executablePath, args: ['--disable-gpu'] });
+  return chromium.launch({ executablePath, args: ['--disable-gpu', ...flags] });
 }
 
 export interface OpenedConsole extends AsyncDisposable {

@@ -1,10 +1,11 @@
 // A standalone TLS listener with certificates for the given names. It records all of its events.
 
-import type { CertificateContent, TlsContent } from '#proxy/common/contract/units/units.ts';
+import type { CertificateContent, ListenerContent, TlsContent } from '#proxy/common/contract/units/units.ts';
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { connectionLimits, type ConnectionLimits } from '#proxy/protocols/http/limits.ts';
 import type { HandshakeFailure } from '#proxy/listeners/tls/handshake-failure.ts';
 import { openListener, type Listener } from '#proxy/listeners/listener.ts';
+import type { ListenerOptions } from '#proxy/listeners/listener-options.ts';
 import type { ServedCertificate } from '#proxy/listeners/tls/tls-contexts.ts';
 import { selfMadeCertificate, type KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import { newTicketSecret, TicketSecrets, type TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts';
@@ -40,6 +41,9 @@ export interface TlsListenerOptions {
   readonly maxHandshakes?: number;
   readonly now?: () => number;
   readonly limits?: Partial<ConnectionLimits>;
+  readonly transportOf?: ListenerOptions['transportOf'];
+  readonly hostTls?: ListenerOptions['hostTls'];
+  readonly content?: Partial<ListenerContent>;
   readonly handler?: (exchange: Exchange) => void;
 }
 
@@ -60,13 +64,16 @@ export async function startTls(
     served.set(name, { name, content });
   };
   for (const [name, [certificate, ...names]] of Object.entries(certificates)) put(name, certificate, ...names);
-  const contentOf = (changes: Partial<TlsContent>) => listenerContent({ protocol: 'https', tls: tlsContent(changes) });
+  const contentOf = (changes: Partial<TlsContent>) =>
+    listenerContent({ protocol: 'https', tls: tlsContent(changes), ...options.content });
   const tickets = new TicketSecrets(options.secret ?? newTicketSecret(options.now?.()));
   const listener = await openListener({
     content: contentOf(tls),
     limits: { ...connectionLimits, ...options.limits },
     reusePort: false,
     connections,
+    ...(options.transportOf && { transportOf: options.transportOf }),
+    ...(options.hostTls && { hostTls: options.hostTls }),
     handler(exchange) {
       exchanges.push(exchange);
       if (options.handler !== undefined) options.handler(exchange);

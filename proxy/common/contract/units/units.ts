@@ -83,6 +83,8 @@ const listenerContent = z.strictObject({
   maxConnections: z.number().int().min(1),
   /** Set if and only if the listener serves https. */
   tls: tlsContent.optional(),
+  /** Also serves HTTP/3, on the same port number of UDP. Only with `tls`. */
+  http3: z.literal(true).optional().meta({ since: 17 }),
   meshTls: meshFields.listener,
   mqtt: listenerMqtt.optional().meta({ since: 14, protects: true }),
   /** Networks whose forwarding headers are trusted. This and the next field default to the process settings. */

@@ -4,9 +4,20 @@
 import { clock } from '#proxy/protocols/http/clock.ts';
 import { withoutListed } from '#proxy/protocols/http/response-head.ts';
 import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { grpcAnswer, isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { outgoing, outgoingName } from './outgoing-fields.ts';
-import type { Sender } from '../sender.ts';
+import type { FieldBlock } from './field-block.ts';
+import { outgoing, outgoingName, type OutgoingName } from './outgoing-fields.ts';
+
+/** Encodes and frames field blocks, for HTTP/2 or HTTP/3. */
+export interface BlockSender {
+  readonly encoder: { status(status: number): void; field(name: OutgoingName, value: string): boolean };
+  beginBlock(headers: HeaderList, extra: number): void;
+  /** Returns the size of the frames. */
+  endBlock(stream: number, end: boolean): number;
+  abandonBlock(): void;
+}
 
 /** How to handle Content-Length. */
 export const lengthMode = { none: 0, keep: 1, set: 2 } as const;
@@ -25,7 +36,7 @@ const lengthName = outgoingName('content-length');
 const added = 80;
 
 /** Returns the number of sent bytes, 0 if the head is invalid. */
-export function sendHead(sender: Sender, stream: number, head: ResponseHead, framing: Framing): number {
+export function sendHead(sender: BlockSender, stream: number, head: ResponseHead, framing: Framing): number {
   const { status } = head;
   if (!Number.isInteger(status) || status < 100 || status > 999) return 0;
   const headers = withoutListed(head.headers);
@@ -67,12 +78,30 @@ export function sendHead(sender: Sender, stream: number, head: ResponseHead, fra
 }
 
 /** The gateway's own error response, without a body or details. */
-export function sendError(sender: Sender, stream: number, status: number): number {
+export function sendError(sender: BlockSender, stream: number, status: number): number {
   return sendOwn(sender, stream, { status, reason: '', headers: noHeaders });
 }
 
-export function sendOwn(sender: Sender, stream: number, head: ResponseHead): number {
+function sendOwn(sender: BlockSender, stream: number, head: ResponseHead): number {
   return sendHead(sender, stream, head, emptyBody);
+}
+
+/** The response to a request that is refused before it has an exchange. */
+export function sendRefusal(sender: BlockSender, stream: number, cause: ProxyError, block: FieldBlock): void {
+  const { code, status } = cause;
+  if (block.method === 'POST' && isGrpc(block.headers)) sendOwn(sender, stream, grpcAnswer(code, status, null));
+  else sendError(sender, stream, status);
+}
+
+/** Invalid trailers are skipped, because the body has already been sent. */
+export function sendTrailers(sender: BlockSender, stream: number, trailers: HeaderList): number {
+  sender.beginBlock(trailers, 0);
+  const { names, values } = trailers;
+  for (let i = 0; i < names.length; i++) {
+    const name = outgoingName(names[i] as string);
+    if (name.use <= outgoing.secret) sender.encoder.field(name, values[i] as string);
+  }
+  return sender.endBlock(stream, true);
 }
 
 const noHeaders = new HeaderList();

@@ -3,7 +3,7 @@
 // and an error ends the connection.
 
 import { kindOf } from '../fields/field-kinds.ts';
-import { decodedBound, decodeHuffman } from './huffman.ts';
+import { noBytes, PrimitiveReader } from './primitives.ts';
 import { staticFields } from './static-table.ts';
 
 export interface FieldSink {
@@ -21,12 +21,8 @@ interface Entry {
 
 const entryOverhead = 32;
 const statics: readonly Entry[] = staticFields.map(([name, value]) => ({ name, value, kind: kindOf(name, value) }));
-/** Above all allowed field and table sizes. */
-const largestNumber = 0x0fff_ffff;
 
-let scratch: Buffer = Buffer.allocUnsafeSlow(4096);
-
-export class HpackDecoder {
+export class HpackDecoder extends PrimitiveReader {
   private readonly maxTable: number;
   private tableLimit: number;
   private tableSize = 0;
@@ -34,23 +30,17 @@ export class HpackDecoder {
   private ring: (Entry | null)[] = noRing;
   private newest = -1;
   private count = 0;
-  private data: Buffer = noBytes;
-  private at = 0;
-  private end = 0;
-  private failed = false;
 
   /** `maxTable` is our SETTINGS_HEADER_TABLE_SIZE. */
   constructor(maxTable: number) {
+    super();
     this.maxTable = maxTable;
     this.tableLimit = maxTable;
   }
 
   /** Decodes a complete field block: `data` from `start` to `end`. */
   decode(data: Buffer, start: number, end: number, sink: FieldSink): number {
-    this.data = data;
-    this.at = start;
-    this.end = end;
-    this.failed = false;
+    this.begin(data, start, end);
     let fields = 0;
     while (this.at < end) {
       const first = data[this.at] as number;
@@ -81,7 +71,7 @@ export class HpackDecoder {
     const index = this.number(prefix);
     let name = '';
     if (index === 0) {
-      name = this.text();
+      name = this.text(7);
     } else {
       const entry = this.entryAt(index);
       if (entry === null) {
@@ -90,7 +80,7 @@ export class HpackDecoder {
       }
       name = entry.name;
     }
-    const value = this.text();
+    const value = this.text(7);
     if (this.failed) return true;
     const kind = kindOf(name, value);
     if (prefix === 6) this.insert({ name, value, kind });
@@ -142,53 +132,6 @@ export class HpackDecoder {
     this.evict(limit);
     return true;
   }
-
-  /** An integer with an n-bit prefix (RFC 7541 5.1). */
-  private number(prefix: number): number {
-    const mask = (1 << prefix) - 1;
-    const { data, end } = this;
-    let value = (data[this.at++] as number) & mask;
-    if (value < mask) return value;
-    for (let shift = 0; shift <= 21; shift += 7) {
-      if (this.at >= end) break;
-      const byte = data[this.at++] as number;
-      value += (byte & 0x7f) << shift;
-      if (byte < 0x80) return value > largestNumber ? this.fail() : value;
-    }
-    return this.fail();
-  }
-
-  private fail(): number {
-    this.failed = true;
-    return 0;
-  }
-
-  /** A string literal, with one character per byte (RFC 7541 5.2). */
-  private text(): string {
-    const { data, end } = this;
-    if (this.failed || this.at >= end) {
-      this.failed = true;
-      return '';
-    }
-    const coded = (data[this.at] as number) >= 0x80;
-    const length = this.number(7);
-    const start = this.at;
-    if (this.failed || length > end - start) {
-      this.failed = true;
-      return '';
-    }
-    this.at = start + length;
-    if (!coded) return data.toString('latin1', start, start + length);
-    const bound = decodedBound(length);
-    if (bound > scratch.length) scratch = Buffer.allocUnsafeSlow(bound);
-    const size = decodeHuffman(data, start, start + length, scratch);
-    if (size < 0) {
-      this.failed = true;
-      return '';
-    }
-    return scratch.toString('latin1', 0, size);
-  }
 }
 
-const noBytes: Buffer = Buffer.alloc(0);
 const noRing: (Entry | null)[] = [];

@@ -2,8 +2,9 @@
 // to the dynamic table if it occurs twice in a row for its name, and is sent as an index from the third time on. Values that
 // change each time therefore do not displace others. The caller must provide enough memory.
 
-import { classes, isValue } from '#proxy/protocols/http/chars.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { outgoing, type OutgoingName } from '../fields/outgoing-fields.ts';
+import { PrimitiveWriter } from './primitives.ts';
 import { staticFields } from './static-table.ts';
 
 /** The last value that was sent for a name. */
@@ -34,10 +35,7 @@ const statusIndexes: Readonly<Record<number, number>> = {
   500: 14,
 };
 
-export class HpackEncoder {
-  /** Output memory and position. */
-  memory: Buffer = noBytes;
-  at = 0;
+export class HpackEncoder extends PrimitiveWriter {
   private tableLimit = maxTable;
   private tableSize = 0;
   /** Sizes of the table entries, oldest first, starting at `oldest`. */
@@ -123,55 +121,21 @@ export class HpackEncoder {
   }
 
   private literal(pattern: number, name: OutgoingName, value: string): boolean {
-    const { memory } = this;
     const start = this.at;
     const { index } = name;
     if (index > 0) {
       this.number(pattern, pattern === 0x40 ? 6 : 4, index);
     } else {
-      memory[this.at++] = pattern;
-      this.string(name.name);
+      this.memory[this.at++] = pattern;
+      this.name(0, 7, name.name);
     }
-    const { length } = value;
-    this.number(0, 7, length);
-    let { at } = this;
-    for (let i = 0; i < length; i++) {
-      const code = value.charCodeAt(i);
-      if (code > 255 || ((classes[code] as number) & isValue) === 0) {
-        this.at = start;
-        return false;
-      }
-      memory[at++] = code;
-    }
-    this.at = at;
-    return true;
-  }
-
-  private string(text: string): void {
-    this.number(0, 7, text.length);
-    this.at += this.memory.write(text, this.at, 'latin1');
+    return this.value(value, start);
   }
 
   private digits(status: number): void {
     this.memory[this.at++] = 48 + Math.floor(status / 100);
     this.memory[this.at++] = 48 + (Math.floor(status / 10) % 10);
     this.memory[this.at++] = 48 + (status % 10);
-  }
-
-  private number(pattern: number, prefix: number, value: number): void {
-    const { memory } = this;
-    const mask = (1 << prefix) - 1;
-    if (value < mask) {
-      memory[this.at++] = pattern | value;
-      return;
-    }
-    memory[this.at++] = pattern | mask;
-    let rest = value - mask;
-    while (rest >= 0x80) {
-      memory[this.at++] = (rest & 0x7f) | 0x80;
-      rest >>>= 7;
-    }
-    memory[this.at++] = rest;
   }
 
   private add(size: number): number {
@@ -194,9 +158,11 @@ export class HpackEncoder {
   }
 }
 
-/** Maximum encoded size of a field. */
-export function fieldBound(name: string, value: string): number {
-  return name.length + value.length + fieldOverhead;
+/** Maximum encoded size of the fields. */
+export function fieldsBound({ names, values }: HeaderList): number {
+  let bound = 0;
+  for (let i = 0; i < names.length; i++) {
+    bound += (names[i] as string).length + (values[i] as string).length + fieldOverhead;
+  }
+  return bound;
 }
-
-const noBytes: Buffer = Buffer.alloc(0);

@@ -2,6 +2,7 @@
 // computed on demand.
 
 import { STATUS_CODES } from 'node:http';
+import { protocolName } from '#proxy/protocols/exchange/version.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { Peer, PeerTls } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -369,9 +370,9 @@ const requestMembers: ReadonlyMap<string, Member> = new Map([
       Host: ({ request }) => request.authority,
       RemoteAddr: ({ peer: { address, port } }) => joinHostPort(address, port),
       TLS: ({ peer: { tls } }) => (tls === undefined ? null : new TlsObject(tls)),
-      Proto: ({ request }) => `HTTP/${request.version === '2' ? '2.0' : (request.version ?? '1.1')}`,
-      ProtoMajor: ({ request }) => (request.version === '2' ? 2n : 1n),
-      ProtoMinor: ({ request }) => (request.version === '2' || request.version === '1.0' ? 0n : 1n),
+      Proto: ({ request }) => protocolName(request.version),
+      ProtoMajor: ({ request }) => BigInt(request.version?.[0] ?? 1),
+      ProtoMinor: ({ request }) => ((request.version ?? '1.1') === '1.1' ? 1n : 0n),
     },
     {
       UserAgent: ({ headers }) => headerText(headers.get('user-agent') ?? ''),

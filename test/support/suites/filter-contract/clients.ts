@@ -3,6 +3,7 @@
 import { Agent, type IncomingHttpHeaders, request } from 'node:http';
 import { connect, constants } from 'node:http2';
 import type { Readable, Writable } from 'node:stream';
+import { startBridge } from '../../clients/quic-client.ts';
 
 export interface Question {
   readonly method: string;
@@ -30,7 +31,7 @@ export interface Call {
   readonly leave: () => void;
 }
 
-interface Client extends Disposable {
+export interface Client extends Disposable {
   readonly open: (question: Question) => Call;
 }
 
@@ -38,12 +39,15 @@ export interface Protocol {
   readonly name: string;
   readonly upgrades: boolean;
   readonly carriesGrpc: boolean;
-  readonly connect: (port: number) => Client;
+  /** It connects to the port with TLS. */
+  readonly isSecure?: boolean;
+  readonly connect: (port: number) => Client | Promise<Client>;
 }
 
 export const protocols: readonly Protocol[] = [
   { name: 'HTTP/1.1', upgrades: true, carriesGrpc: false, connect: http1 },
   { name: 'HTTP/2', upgrades: false, carriesGrpc: true, connect: http2 },
+  { name: 'HTTP/3', upgrades: false, carriesGrpc: true, isSecure: true, connect: http3 },
 ];
 
 /** Connections are reused, so stray bytes after a bodiless response break a later response. */
@@ -95,4 +99,10 @@ function http2(port: number): Client {
       for (const session of sessions.values()) session.destroy();
     },
   };
+}
+
+async function http3(port: number): Promise<Client> {
+  const parts = new DisposableStack();
+  const bridge = parts.use(await startBridge({ address: `127.0.0.1:${port}` }));
+  return { open: parts.use(http2(bridge.port)).open, [Symbol.dispose]: () => parts.dispose() };
 }

@@ -1,0 +1,173 @@
+// HTTP/3 on one port in one thread: keeps UDP sockets and a QUIC endpoint while it is switched on, replaces the endpoint
+// after a trap, and announces itself in responses. If anything here fails, TCP serves on and nothing is announced.
+
+import type { RemoteInfo } from 'node:dgram';
+import type { ListenerContent, TlsContent } from '#proxy/common/contract/units/units.ts';
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
+import { joinHostPort, serverOf } from '#proxy/common/primitives/net/address.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import type { Transport, TransportOwner } from '#proxy/listeners/transport.ts';
+import { type UdpOwner, UdpSockets } from '#proxy/listeners/udp/udp-sockets.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { type Swept, unwatchClock, watchClock } from '#proxy/protocols/http/clock.ts';
+import type { Module } from '#proxy/toolkit/wasm/engine.ts';
+import { Endpoint } from './endpoint.ts';
+import { type Datagram, type RelayDeps, ThreadRelay } from './thread-relay.ts';
+
+export interface PortDeps extends RelayDeps {
+  readonly code: Module;
+  readonly secret: string;
+  readonly log: Log;
+}
+
+/** How often to look for new local addresses, and to try failed ones again. */
+const refreshMs = 10_000;
+/** WebAssembly memory never shrinks, so an endpoint that has grown beyond this is replaced when it is unused. */
+const maxIdleBytes = 16 * 1024 * 1024;
+const maxDatagramBytes = 1500;
+
+export class Http3Port implements Transport, UdpOwner, Swept {
+  private readonly owner: TransportOwner;
+  private readonly deps: PortDeps;
+  private readonly name: string;
+  private readonly sockets: UdpSockets;
+  /** Null while new connections are refused. */
+  private tls: TlsContent | null = null;
+  private endpoint: Endpoint | null = null;
+  private relay: ThreadRelay | null = null;
+  private stopped = false;
+  private refreshAt = 0;
+  private trapLoggedAt = Number.NEGATIVE_INFINITY;
+  private readonly warned = new Set<string>();
+  private announced = { authority: '', value: altSvc('') };
+
+  constructor(owner: TransportOwner, deps: PortDeps) {
+    this.owner = owner;
+    this.deps = deps;
+    this.name = joinHostPort(owner.address.host, owner.address.port);
+    this.sockets = new UdpSockets(owner.address, this);
+  }
+
+  update({ http3, tls }: ListenerContent): void {
+    this.tls = http3 === true && !this.stopped ? (tls ?? null) : null;
+    if (this.tls !== null && this.relay === null) {
+      this.relay = new ThreadRelay(this.name, this.deps, (datagram) => this.onRelayed(datagram));
+      this.refresh();
+      watchClock(this);
+    }
+    if (this.tls !== null && this.owner.hasRelays) {
+      this.warn('relays', {}, 'QUIC has no PROXY header, so HTTP/3 is refused to the peers that must send one');
+    }
+    this.configure();
+    if (this.tls === null) this.endpoint?.closeAll();
+    this.releaseIfUnused();
+  }
+
+  /** Load balancers and node ports change the port number, so the one that the client has used is announced. */
+  announce(headers: HeaderList, authority: string): void {
+    if (this.endpoint?.accepts !== true || this.sockets.bound === 0 || headers.has('alt-svc')) return;
+    if (authority !== this.announced.authority) this.announced = { authority, value: altSvc(authority) };
+    headers.appendValid('Alt-Svc', this.announced.value);
+  }
+
+  stop(): void {
+    this.stopped = true;
+    this.tls = null;
+    this.configure();
+    this.releaseIfUnused();
+  }
+
+  sweep(now: number): void {
+    this.endpoint?.sweep(now);
+    if (now > this.refreshAt) this.refresh();
+    if (this.endpoint?.isUnused === true && this.endpoint.memoryBytes > maxIdleBytes) this.replaceEndpoint();
+  }
+
+  onDatagram(data: Buffer, { address, port }: RemoteInfo, socket: number): void {
+    if (data.length > maxDatagramBytes) return;
+    const from = { host: address, port };
+    const thread = this.endpoint?.receive(data, from, socket) ?? -1;
+    if (thread !== -1) this.relay?.forward(thread, { data, from, to: this.sockets.addresses[socket] ?? '' });
+  }
+
+  private onRelayed({ data, from, to }: Datagram): void {
+    const socket = this.sockets.addresses.indexOf(to);
+    if (socket !== -1) this.endpoint?.receive(data, from, socket);
+  }
+
+  onBindError(address: string, error: Error): void {
+    this.warn(
+      address,
+      { address, reason: codeOf(error) },
+      'cannot bind the UDP port for HTTP/3; trying again every 10 s',
+    );
+  }
+
+  private configure(): void {
+    if (this.tls !== null) this.endpoint ??= this.createEndpoint();
+    this.endpoint?.configure(this.tls);
+    if (this.tls === null || this.endpoint?.accepts === true) return;
+    this.warn('policy', {}, 'the TLS settings of the port allow no HTTP/3; add a TLS 1.3 cipher suite and X25519');
+  }
+
+  private createEndpoint(): Endpoint {
+    const { code, index, group, add } = this.deps;
+    // Another port with the same secret would answer a copied connection ID with the token that resets its connection.
+    const secret = sha256(`${this.deps.secret} ${this.name}`);
+    const setup = { code, thread: index, threads: group.count, secret };
+    const onTrap = (reason: string): void => this.onTrap(reason);
+    const onEmpty = (): void => this.releaseIfUnused();
+    return new Endpoint(setup, { owner: this.owner, sockets: this.sockets, add, onTrap, onEmpty });
+  }
+
+  private onTrap(reason: string): void {
+    this.deps.add('traps_total', 1);
+    if (performance.now() - this.trapLoggedAt > refreshMs) {
+      this.trapLoggedAt = performance.now();
+      this.deps.log.error(
+        { port: this.name, reason },
+        'the QUIC module failed and lost its connections; restarting it',
+      );
+    }
+    this.replaceEndpoint();
+    this.releaseIfUnused();
+  }
+
+  private replaceEndpoint(): void {
+    this.endpoint?.dispose();
+    this.endpoint = null;
+    this.configure();
+  }
+
+  private refresh(): void {
+    const before = this.sockets.bound;
+    this.refreshAt = performance.now() + refreshMs;
+    try {
+      this.sockets.refresh();
+    } catch (error) {
+      this.warn('addresses', { err: error }, 'cannot list the local addresses for HTTP/3; set `address` of the port');
+    }
+    this.deps.add('sockets', this.sockets.bound - before);
+  }
+
+  private releaseIfUnused(): void {
+    if (this.tls !== null || this.endpoint?.hasConnections === true) return;
+    this.replaceEndpoint();
+    this.relay?.close();
+    this.relay = null;
+    this.deps.add('sockets', -this.sockets.bound);
+    this.sockets.close();
+    unwatchClock(this);
+  }
+
+  /** Once for each subject, and only from the first thread. */
+  private warn(subject: string, fields: object, message: string): void {
+    if (this.deps.index === 0 && !this.warned.has(subject)) this.deps.log.warn({ port: this.name, ...fields }, message);
+    this.warned.add(subject);
+  }
+}
+
+function altSvc(authority: string): string {
+  return `h3=":${serverOf(authority, 443).port}"; ma=3600`;
+}

@@ -1,0 +1,68 @@
+// Passes datagrams to the thread that owns their connection. The kernel picks a thread by the client's address, so that is
+// needed after a client has moved. The owner answers from its own socket.
+
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import type { Address } from '#proxy/common/primitives/net/address.ts';
+import type { ThreadContext, ThreadGroupFacts } from '#proxy/runtime/worker/thread-feature.ts';
+import { type AddStat, maxThreads } from '../stats.ts';
+
+export interface RelayDeps extends Pick<ThreadContext, 'index' | 'shared'> {
+  readonly group: ThreadGroupFacts;
+  readonly add: AddStat;
+}
+
+export interface Datagram {
+  readonly data: Uint8Array;
+  readonly from: Address;
+  /** The local address. */
+  readonly to: string;
+}
+
+/** Datagrams that may wait for one thread. */
+const maxQueued = 2048;
+
+export class ThreadRelay {
+  private readonly prefix: string;
+  private readonly add: AddStat;
+  /** By thread. */
+  private readonly queued: Int32Array;
+  private readonly inbox: BroadcastChannel;
+  private readonly batches = new Map<number, Datagram[]>();
+
+  constructor(port: string, { index, group, shared, add }: RelayDeps, receive: (datagram: Datagram) => void) {
+    this.prefix = `${group.id} http3 ${port}`;
+    this.add = add;
+    this.queued = shared(`http3/queued ${port}`, maxThreads);
+    this.inbox = new BroadcastChannel(`${this.prefix} ${index}`);
+    // What was sent to an earlier thread of this number never arrives.
+    Atomics.store(this.queued, index, 0);
+    this.inbox.addEventListener('message', (message) => {
+      // Only forward() writes to this channel.
+      const batch = (message as MessageEvent).data as Datagram[];
+      Atomics.sub(this.queued, index, batch.length);
+      for (const datagram of batch) receive(datagram);
+    });
+  }
+
+  forward(thread: number, datagram: Datagram): void {
+    if (Atomics.load(this.queued, thread) >= maxQueued) return this.add('dropped_total', 1);
+    Atomics.add(this.queued, thread, 1);
+    this.add('forwarded_total', 1);
+    if (this.batches.size === 0) setImmediate(() => this.post());
+    getOrInsert(this.batches, thread, () => []).push(datagram);
+  }
+
+  close(): void {
+    this.inbox.close();
+  }
+
+  /** A channel that stayed open would also receive what other threads send to its owner. */
+  private post(): void {
+    for (const [thread, batch] of this.batches) {
+      const channel = new BroadcastChannel(`${this.prefix} ${thread}`);
+      channel.postMessage(batch);
+      channel.close();
+    }
+    this.batches.clear();
+  }
+}

@@ -1,0 +1,62 @@
+// The periodic check of a listener's connections: their deadlines, their memory, and what to close when it runs short.
+
+import { endGreediest } from '#proxy/protocols/exchange/client-memory.ts';
+import { memoryBudget, overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
+import type { ServedConnection } from '#proxy/protocols/http/server-context.ts';
+import type { ListenerOptions } from './listener-options.ts';
+
+/** Write timeout while the thread is over its memory budget. */
+const hurriedWriteMs = 5_000;
+
+export class MemorySweep {
+  private readonly open: ReadonlySet<ServedConnection>;
+  private readonly options: ListenerOptions;
+  /** Memory of connections that do not have their own account yet, in bytes. */
+  private kept = 0;
+
+  constructor(open: ReadonlySet<ServedConnection>, options: ListenerOptions) {
+    this.open = open;
+    this.options = options;
+  }
+
+  run(now: number, { connectionLifetime, writeTimeout }: ConnectionLimits): void {
+    let bytes = 0;
+    let anyOver = false;
+    const pressed = overBudget();
+    const hurried = now + Math.max(0, writeTimeout - hurriedWriteMs);
+    for (const connection of this.open) {
+      const { memory } = connection;
+      const hurries = pressed || isOver(connection);
+      if (connection.sweep(now, hurries ? hurried : now) && hurries) this.options.onReaderDropped?.();
+      if (connectionLifetime !== 0 && now - connection.madeAt > connectionLifetime) connection.close();
+      if (memory === null) bytes += connection.buffered;
+      else memory.found(connection.buffered);
+      if (memory?.over === true) anyOver = true;
+    }
+    this.keep(bytes);
+    if (anyOver) this.dropHeads(isOver);
+    if (overBudget()) this.dropHeads(overBudget);
+    if (overBudget()) for (let left = endGreediest(now); left > 0; left--) this.options.onGreedyEnded?.();
+  }
+
+  keep(bytes: number): void {
+    memoryBudget.connections += bytes - this.kept;
+    this.kept = bytes;
+  }
+
+  /** To free memory, slow request heads are closed before any request is refused, starting with the oldest connections. */
+  private dropHeads(due: (connection: ServedConnection) => boolean): void {
+    for (const connection of this.open) {
+      if (!due(connection)) continue;
+      const freed = connection.dropHead();
+      if (freed === 0) continue;
+      connection.memory?.add(-freed);
+      this.options.onHeadDropped?.();
+    }
+  }
+}
+
+function isOver({ memory }: ServedConnection): boolean {
+  return memory !== null && memory.over;
+}
