@@ -63,6 +63,7 @@ export interface Settings {
   readonly className: string;
   readonly tenancy: Tenancy;
   readonly fleetPorts: readonly FleetPort[];
+  readonly http3: boolean;
   readonly webhookListen: Address | null;
   readonly stateDir: string;
   readonly release: string;

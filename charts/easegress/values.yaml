@@ -395,6 +395,8 @@ proxy:
   ports:
     - { name: http, port: 80 }
     - { name: https, port: 443, https: true }
+  # Also serve HTTP/3 on all ports with https, and on the HTTPS ports of Gateways. Adds UDP ports with the same numbers.
+  http3: false
   service:
     # Create the Service that clients connect to.
     enabled: true

@@ -16,4 +16,5 @@ hack/cluster/build.sh node >/dev/null
 # The namespaces have no network to fetch the modules of the suites from.
 case "$*" in '' | *knative*) hack/cluster/knative-suite.sh >/dev/null ;; esac
 case "$*" in '' | *gateway-api*) hack/cluster/gateway-suite.sh >/dev/null ;; esac
+case "$*" in '' | *http3*) hack/cluster/go-program.sh test/support/clients/quic >/dev/null ;; esac
 exec hack/cluster/namespaces.sh npx --no vitest run --project cluster "$@"

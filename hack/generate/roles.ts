@@ -19,6 +19,7 @@ const conditions: Readonly<Record<string, string>> = {
   injection: 'include "easegress.injection" .',
   configMaps: '(.Values.references).configMaps',
   tenancy: 'eq (toString .Values.tenancy) "strict"',
+  udpService: 'include "easegress.udpService" .',
   nodes: 'eq (include "easegress.publishFrom" .) "nodes"',
 };
 

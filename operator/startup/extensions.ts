@@ -6,6 +6,7 @@ import { ingress } from '#operator/dialects/ingress/extension.ts';
 import { knative } from '#operator/dialects/knative/extension.ts';
 import type { Extension } from '#operator/extension.ts';
 import { functions } from '#operator/features/functions/extension.ts';
+import { http3 } from '#operator/features/http3/extension.ts';
 import { mesh } from '#operator/features/mesh/extension.ts';
 import { mqtt } from '#operator/features/mqtt/extension.ts';
 import { purge } from '#operator/features/purge/extension.ts';
@@ -21,6 +22,7 @@ export const extensions: readonly Extension[] = [
   registries,
   mqtt,
   purge,
+  http3,
   // Last, because it reports all of Easegress's kinds that no other extension reads.
   easegress,
 ];

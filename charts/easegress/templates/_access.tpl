@@ -241,6 +241,13 @@
   resourceNames: ['{{ include "easegress.fullname" . }}-mesh-ca']
   verbs: [list, watch, update]
 {{- end }}
+{{- if include "easegress.udpService" . }}
+# Without this rule, the Service of the proxies gets no UDP ports for HTTP/3.
+- apiGroups: ['']
+  resources: [services]
+  resourceNames: ['{{ include "easegress.fullname" . }}-proxy']
+  verbs: [get, patch]
+{{- end }}
 {{- if eq (toString .Values.tenancy) "strict" }}
 # Without this rule, the holders of hosts are not recorded, and an older object can take a host from another namespace.
 - apiGroups: ['']

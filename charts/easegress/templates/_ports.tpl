@@ -33,7 +33,25 @@
   hostPort: {{ .hostPort }}
   {{- end }}
   protocol: TCP
+{{- if and .https (include "easegress.udpHostPorts" $) }}
+- { containerPort: {{ .bindPort }}, hostPort: {{ .hostPort }}, protocol: UDP }
 {{- end }}
+{{- end }}
+{{- end -}}
+
+{{- /* Not empty if the container declares UDP ports. Services and hostNetwork do not need that. */ -}}
+{{- define "easegress.udpHostPorts" -}}
+{{- if and .Values.proxy.http3 .Values.proxy.hostPort.enabled -}}true{{- end -}}
+{{- end -}}
+
+{{- /* Not empty if the operator keeps the UDP ports of the Service: with HTTP/3, and until it has removed them again. */ -}}
+{{- define "easegress.udpService" -}}
+{{- if .Values.proxy.service.enabled -}}
+{{- if .Values.proxy.http3 -}}true{{- else if .Release.IsUpgrade -}}
+{{- $service := lookup "v1" "Service" (include "easegress.namespace" .) (printf "%s-proxy" (include "easegress.fullname" .)) -}}
+{{- range ($service.spec).ports -}}{{- if hasSuffix "-udp" .name -}}true{{- end -}}{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{- define "easegress.ports.service" -}}
@@ -58,6 +76,10 @@
 {{- if not (and (eq .name "private") (include "easegress.private" $)) }}
 - port: {{ .bindPort }}
   protocol: TCP
+{{- if and .https $.Values.proxy.http3 }}
+- port: {{ .bindPort }}
+  protocol: UDP
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end -}}

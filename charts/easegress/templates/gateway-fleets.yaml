@@ -34,6 +34,9 @@ spec:
   ingress:
     - ports:
         - {{ include "easegress.gateways.podPorts" $ }}
+        {{- if $.Values.proxy.http3 }}
+        - {{ include "easegress.gateways.podPorts" $ | replace "TCP" "UDP" }}
+        {{- end }}
       {{- with $.Values.networkPolicy.from }}
       from:
         {{- toYaml . | nindent 8 }}

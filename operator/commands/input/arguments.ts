@@ -7,7 +7,7 @@ import { flagOf, oneOf, readSettings, SettingsError, unknownFlag, offFlag } from
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import type { Settings } from '#operator/extension.ts';
 import { compilerOptionsOf } from '#operator/startup/settings/compiler.ts';
-import { fleetFields, certificateFields } from '#operator/startup/settings/fleet.ts';
+import { fleetFields, tlsFields } from '#operator/startup/settings/fleet.ts';
 import { ingressPortFault } from '#operator/dialects/ingress/settings.ts';
 import { referenceFields } from '#operator/startup/settings/references.ts';
 import { withDefaults } from '#operator/startup/settings/settings.ts';
@@ -38,7 +38,7 @@ export const commandFields = {
     .describe('release to take the flags of the operator from, as name or namespace/name, if the cluster has several'),
   ...referenceFields,
   ...tenancyFields,
-  ...certificateFields,
+  ...tlsFields,
   ...fleetFields,
   ...flagFieldsOf(extensions, 'run', 'commands'),
 };

@@ -15,7 +15,7 @@ import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import type { LoadRouter } from '#operator/admin/explain/request.ts';
 import { adminApiFields } from '#operator/startup/settings/admin-api.ts';
 import { consoleFault, consoleFields } from '#operator/startup/settings/console.ts';
-import { certificateFields } from '#operator/startup/settings/fleet.ts';
+import { tlsFields } from '#operator/startup/settings/fleet.ts';
 import { withDefaults } from '#operator/startup/settings/settings.ts';
 import { flagFieldsOf } from '#operator/startup/combine.ts';
 import type { Control } from '#operator/control/control.ts';
@@ -30,7 +30,7 @@ import { routeLines } from './route-lines.ts';
 
 /** The flags of `easegress run` that belong to the operator. */
 export const besideProxySettings = z
-  .strictObject({ ...flagFieldsOf(extensions, 'run'), ...certificateFields, ...consoleFields, ...adminApiFields })
+  .strictObject({ ...flagFieldsOf(extensions, 'run'), ...tlsFields, ...consoleFields, ...adminApiFields })
   .superRefine((settings, context) => {
     const fault = consoleFault(settings);
     if (fault !== null) context.addIssue({ code: 'custom', ...fault });
@@ -119,7 +119,7 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
 
 /** The arguments that set the flags of dialects and features, or the default certificate. */
 function compileFlags(argv: readonly string[]): string[] {
-  const flags = Object.keys({ ...flagFieldsOf(extensions, 'run'), ...certificateFields }).map(flagOf);
+  const flags = Object.keys({ ...flagFieldsOf(extensions, 'run'), ...tlsFields }).map(flagOf);
   return argv.flatMap((argument, index) => {
     if (!flags.includes(argument.split('=', 1)[0] ?? '')) return [];
     const next = argv[index + 1] ?? '--';

@@ -19,7 +19,7 @@ export const fleetListenerCell: CellKind<Output> = {
     const fleet = read.get(fleetInput, '');
     const port = fleetPort(read, key);
     if (fleet === null || port === undefined) return { units: [], diagnostics: [] };
-    const settings = portSettingsOf({ ...port, http3: false, refused: false });
+    const settings = portSettingsOf({ ...port, http3: fleet.http3 === true, refused: false });
     const named = port.https ? defaultCertificate(read, fleet) : null;
     const content = listenerContent(port.bindPort, settings, named);
     return { units: [emit('listener', listenerOf(port.port, port.address), content, [source])], diagnostics: [] };

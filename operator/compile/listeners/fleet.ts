@@ -13,6 +13,8 @@ export interface Fleet {
   readonly defaultCertificate: string | null;
   /** Use the operator's own certificate if `defaultCertificate` is null. */
   readonly selfMade: boolean;
+  /** All ports with TLS also serve HTTP/3. */
+  readonly http3?: boolean;
 }
 
 /** Null for a folder of manifests. Key: ``. */

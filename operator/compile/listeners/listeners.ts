@@ -26,7 +26,8 @@ import { certificateCell } from './secret-pairs.ts';
 export function portClaimOf(spec: HttpServerSpec, { source, stated }: Pick<Parsed, 'source' | 'stated'>): PortClaim {
   return {
     settings: portSettingsOf(spec),
-    stated: settingNames.filter((name) => stated.has(statedBy[name] ?? name)),
+    // Easegress writes `http3: false` into every server, and TCP is served either way.
+    stated: settingNames.filter((name) => (name === 'http3' ? spec.http3 : stated.has(statedBy[name] ?? name))),
     refused: spec.refused,
     origin: source.origin,
   };
@@ -37,18 +38,18 @@ export function portOrder(spec: HttpServerSpec, owner: string): string {
   return `${spec.refused ? 1 : 0} ${owner}`;
 }
 
-/** Settings of a port, by number. Null if it cannot be used: HTTP/3 is not supported yet, or the fleet lacks the port. */
+/** Settings of a port, by number. Null if it cannot be used, because the fleet lacks it. */
 const settingsCell: CellKind<PortSettings | null> = {
   name: 'port-settings',
   level: levels.lookups,
   same: sameSettings,
   compute(port, read) {
-    if (read.get(fleetInput, '') !== null) {
+    const fleet = read.get(fleetInput, '');
+    if (fleet !== null) {
       const stated = fleetPort(read, port);
-      return stated === undefined ? null : portSettingsOf({ ...stated, http3: false, refused: false });
+      return stated === undefined ? null : portSettingsOf({ ...stated, http3: fleet.http3 === true, refused: false });
     }
-    const settings = (read.get(portClaims, port)?.first()?.value ?? openerOf(read, port))?.settings ?? null;
-    return settings === null || settings.http3 ? null : settings;
+    return (read.get(portClaims, port)?.first()?.value ?? openerOf(read, port))?.settings ?? null;
   },
 };
 
@@ -131,7 +132,9 @@ export function attach(read: Reader, spec: HttpServerSpec, parsed: Pick<Parsed, 
       ? 'use the same value'
       : mayBeLeftOut.has(name)
         ? 'remove the field'
-        : 'set it for this port in `proxy.ports` of the chart';
+        : name === 'http3'
+          ? 'set `proxy.http3` of the chart'
+          : 'set it for this port in `proxy.ports` of the chart';
     const message = `port ${port} has ${name} ${theirs} from ${decider}, but here it is ${ours}; ${remedy}, or choose another port`;
     return diagnostic('PortSettingConflict', parsed.source.origin, `spec.${pathOf[name] ?? name}`, message);
   });

@@ -32,7 +32,7 @@ export function portSettingsOf(fields: PortFields): PortSettings {
   return {
     address,
     https,
-    http3,
+    http3: http3 && https,
     keepAlive,
     keepAliveTimeout: durationMs(keepAliveTimeout),
     maxConnections,
@@ -77,6 +77,7 @@ export function listenerContent(port: number, settings: PortSettings, certificat
     maxConnections: settings.maxConnections,
   };
   if (settings.https) content.tls = { ...(JSON.parse(settings.tls) as TlsPolicy), defaultCertificate: certificate };
+  if (settings.http3) content.http3 = true;
   const { trustedPeers, proxyProtocolFrom, limits } = settings;
   if (trustedPeers !== '') content.trustedPeers = JSON.parse(trustedPeers) as string[];
   if (proxyProtocolFrom !== '') content.proxyProtocolFrom = JSON.parse(proxyProtocolFrom) as string[];

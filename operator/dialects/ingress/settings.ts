@@ -93,6 +93,7 @@ export function ingressOptionsOf(settings: Settings): IngressOptions {
     ...ingressOfFiles,
     http,
     https,
+    http3: settings.http3,
     private: settings.privatePort === 0 ? null : settings.privatePort,
     privateHost: settings.privateHost,
     publicHttps: ingressPublicPort === 0 ? https : ingressPublicPort,

@@ -196,12 +196,7 @@ describe('HTTPServer says what is wrong:', () => {
       `UnknownProtectingField ${here}.globalFilter`,
       'the top level',
     ],
-    [
-      'a protection of the next release',
-      { port: 1, http3: true },
-      'ProtectionNotActive spec.http3',
-      'set `https: true`',
-    ],
+    ['a protection of the next release', { port: 1, http3: true }, 'InvalidField spec.http3', 'set `https: true`'],
     [
       'client certificates without TLS',
       { port: 1, caCertBase64: 'YQ==' },

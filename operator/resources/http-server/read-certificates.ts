@@ -30,7 +30,7 @@ export interface CertificateReading {
 type Fields = Pick<
   HttpServerFields,
   'https' | 'certBase64' | 'keyBase64' | 'certs' | 'keys' | 'caCertBase64' | 'tls' | 'autoCert' | 'certificateRefs'
->;
+> & { readonly http3?: boolean };
 
 /**
  * `unreadable`: names of invalid fields, which need no further findings.
@@ -73,6 +73,7 @@ function withoutTls(fields: Fields, unreadable: ReadonlySet<string>): Certificat
     certificateRefs: fields.certificateRefs.length > 0,
     caCertBase64: caCertBase64 !== '',
     tls: tls !== undefined,
+    http3: fields.http3 === true,
   };
   const field = Object.entries(stated).find(([, is]) => is)?.[0];
   const without = { certificates: [], unusable: [], clientCa: '', clientCrl: '', findings: [], refused: false };

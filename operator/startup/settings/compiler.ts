@@ -28,6 +28,11 @@ export function compilerOptionsOf(settings: OperatorSettings, list = extensions)
   const shared = list.reduce((all, { options }) => ({ ...options?.(settings), ...all }), core);
   if (!kubernetes) return { ...shared, portMode: 'files' };
   const selfMade = secret === '' && fleetPorts.some(({ https }) => https);
-  const fleet = { ports: fleetPorts, defaultCertificate: secret === '' ? null : secret, selfMade };
+  const fleet = {
+    ports: fleetPorts,
+    defaultCertificate: secret === '' ? null : secret,
+    selfMade,
+    http3: settings.http3,
+  };
   return { ...shared, portMode: 'fleet', fleet, ...(customFiltersFrom === '' ? {} : { customFiltersFrom }) };
 }

@@ -2,6 +2,7 @@
 // renders them from `proxy.ports`. They do not apply to a folder of manifests.
 
 import { z } from 'zod';
+import { offFlag } from '#proxy/common/process/flags.ts';
 import type { FlagFault } from '#operator/extension.ts';
 import { readFleetPorts, type FleetPort } from '#operator/resources/http-server/fleet-port.ts';
 
@@ -29,7 +30,10 @@ export const fleetFields = {
     .describe('className of the HTTPServers to serve'),
 };
 
-export const certificateFields = {
+export const tlsFields = {
+  http3: offFlag.describe(
+    'also serve HTTP/3 on the TLS ports of Ingresses and Gateways; in a cluster, on all TLS ports',
+  ),
   defaultCertificate: z
     .string()
     .regex(/^$|^[^/]+\/[^/]+$/, 'a namespace and a name such as default/tls')

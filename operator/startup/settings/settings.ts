@@ -11,7 +11,7 @@ import { extensions } from '#operator/startup/extensions.ts';
 import { adminApiFault, adminApiFields } from './admin-api.ts';
 import { clusterFields } from './cluster.ts';
 import { consoleFault, consoleFields } from './console.ts';
-import { certificateFault, fleetFields, certificateFields } from './fleet.ts';
+import { certificateFault, fleetFields, tlsFields } from './fleet.ts';
 import { publishFault, publishFields } from './publish.ts';
 import { customFiltersFault, referenceFields } from './references.ts';
 import { tenancyFields } from './tenancy.ts';
@@ -69,7 +69,7 @@ const coreFields = {
   ...adminApiFields,
   ...referenceFields,
   ...tenancyFields,
-  ...certificateFields,
+  ...tlsFields,
   ...fleetFields,
   ...clusterFields,
   ...publishFields,

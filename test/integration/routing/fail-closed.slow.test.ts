@@ -47,7 +47,7 @@ const inTheClear = { status: 400, body: expect.stringContaining('uses HTTPS') };
 
 describe('a server', () => {
   it.each<[title: string, fields: Fields, finding: string]>([
-    ['with http3', { http3: true }, 'ProtectionNotActive spec.http3'],
+    ['with http3 but no TLS', { http3: true }, 'InvalidField spec.http3'],
     ['with certs', { certs: { a: 'x' } }, 'InvalidField spec.certs'],
     ['with keys', { keys: { a: 'x' } }, 'InvalidField spec.keys'],
     ['with certificateRefs', { certificateRefs: [{ name: 'x' }] }, 'InvalidField spec.certificateRefs'],

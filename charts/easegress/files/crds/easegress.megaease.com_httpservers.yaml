@@ -4,7 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   name: httpservers.easegress.megaease.com
   annotations:
-    easegress.megaease.com/bundle-version: 0.6.0
+    easegress.megaease.com/bundle-version: 0.7.0
 spec:
   group: easegress.megaease.com
   scope: Namespaced
@@ -73,7 +73,7 @@ spec:
                   maximum: 65535
                 http3:
                   type: boolean
-                  description: Serves HTTP/3 instead of HTTP over TCP.
+                  description: Also serves HTTP/3, on the same port number of UDP. Requires `https`.
                 https:
                   type: boolean
                   description: Enables TLS, and HTTP/2 with it.
@@ -1622,6 +1622,8 @@ spec:
                   message: '`certs` requires TLS; set `https: true`'
                 - rule: '!(has(self.caCertBase64) && self.caCertBase64 != '''') || (has(self.https) && self.https)'
                   message: '`caCertBase64` requires TLS; set `https: true`'
+                - rule: '!(has(self.http3) && self.http3) || (has(self.https) && self.https)'
+                  message: '`http3` requires TLS; set `https: true`'
                 - rule: '!has(self.tls) || (has(self.https) && self.https)'
                   message: '`tls` requires TLS; set `https: true`'
                 - rule: '!(has(self.certificateRefs) && size(self.certificateRefs) > 0) || (has(self.https) && self.https)'

@@ -47,6 +47,12 @@ spec:
             - --ingress-public-port={{ . }}
             {{- end }}
             - {{ printf "--fleet-ports=%s" (include "easegress.ports.fleet" .) | replace "$(" "$$(" | squote }}
+            {{- if .Values.proxy.http3 }}
+            - --http3=true
+            {{- end }}
+            {{- if include "easegress.udpService" . }}
+            - --udp-service={{ include "easegress.fullname" . }}-proxy
+            {{- end }}
             {{- if include "easegress.private" . }}
             - --private-port={{ include "easegress.private.port" . }}
             - --private-host={{ include "easegress.fullname" . }}-private.{{ $namespace }}.svc.{{ .Values.clusterDomain }}

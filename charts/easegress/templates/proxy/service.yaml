@@ -4,7 +4,7 @@
 {{- $name := printf "%s-proxy" (include "easegress.fullname" .) -}}
 {{- $type := include "easegress.serviceType" . -}}
 {{- $outside := or (ne $type "ClusterIP") (not (empty $service.externalIPs)) -}}
-# The ports are those of proxy.ports. The operator never changes this Service.
+# The ports are those of proxy.ports. The operator only adds UDP ports, for proxy.http3.
 apiVersion: v1
 kind: Service
 {{ include "easegress.metadata" (merge (dict "name" $name "annotations" $service.annotations "labels" $service.labels) $of) }}

@@ -58,7 +58,8 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       containers:
-        - name: proxy
+        {{- /* An upgrade would merge the TCP and UDP port of one number. Under another name, the container is replaced whole. */}}
+        - name: proxy{{ if include "easegress.udpHostPorts" . }}-udp{{ end }}
           args:
             - proxy
             - --operator={{ $operator }}

@@ -55,6 +55,8 @@ export interface WantedService {
   /** The audience of the proxies behind it; `default` for the release's own. */
   readonly fleet: string;
   readonly ports: readonly number[];
+  /** Those of `ports` that also serve HTTP/3. */
+  readonly udpPorts?: readonly number[];
   /** The values in `spec.addresses`, all of type IPAddress. Entries without a value are left out. */
   readonly addresses: readonly string[];
   /** From `spec.infrastructure`. */

@@ -62,7 +62,12 @@ export function manifestOf(gateway: string, { release, wanted, fleet, ports }: P
   const spec = {
     type: fleet.type,
     selector: fleet.selector,
-    ports: ports.map((each) => ({ name: `port-${each.port}`, protocol: 'TCP', ...each })),
+    ports: ports.flatMap((each) => [
+      { name: `port-${each.port}`, protocol: 'TCP', ...each },
+      ...(wanted.udpPorts?.includes(each.port) === true
+        ? [{ name: `port-${each.port}-udp`, protocol: 'UDP', ...each }]
+        : []),
+    ]),
     ...exposure(fleet, wanted.addresses),
   } satisfies Json<V1ServiceSpec>;
   const hash = shortDigest(canonicalJson({ labels, annotations, spec }));
@@ -112,7 +117,9 @@ export function readService(object: ApiObject): PresentService {
     hash: metadata.annotations?.[hashAnnotation] ?? '',
     type: spec.type ?? '',
     selector: spec.selector ?? {},
-    ports: (spec.ports ?? []).map(({ port, targetPort }) => ({ port, targetPort: Number(targetPort) || 0 })),
+    ports: (spec.ports ?? [])
+      .filter(({ protocol }) => protocol !== 'UDP')
+      .map(({ port, targetPort }) => ({ port, targetPort: Number(targetPort) || 0 })),
     requested: [...(spec.externalIPs ?? []), ...(spec.loadBalancerIP ? [spec.loadBalancerIP] : [])],
     addresses: serviceAddresses(object),
   };

@@ -78,6 +78,7 @@ export const ingressListenerCell: CellKind<Output> = {
     };
     if (port === 'https') {
       if (defaultCertificate !== null) read.hold(certificateCell, defaultCertificate);
+      if (read.get(ingressOptions, '').http3) content.http3 = true;
       content.tls = {
         minVersion: 'TLSv1.2',
         maxVersion: 'TLSv1.3',

@@ -8,6 +8,8 @@ export interface IngressOptions {
   /** Ports for plain HTTP and for TLS. */
   readonly http: number;
   readonly https: number;
+  /** The TLS ports of Ingresses and Gateways also serve HTTP/3. */
+  readonly http3: boolean;
   /** Port of the private gateway, for routes that only clients inside the cluster may use. Null = there is none. */
   readonly private: number | null;
   /** DNS name of the Service that leads to the private port; `` if there is none. */
@@ -31,6 +33,7 @@ export interface IngressOptions {
 export const ingressOfFiles: IngressOptions = {
   http: 8080,
   https: 8443,
+  http3: false,
   private: null,
   privateHost: '',
   publicHttps: 8443,

@@ -53,7 +53,7 @@ export const gatewayCell: CellKind<Output> = {
       unresolved: fault === null ? undefined : { reason: fault.reason, message: fault.diagnostic.message },
       unserved: state.unserved,
       ownAddresses: state.placement.kind === 'separate',
-      service: serviceOf(state, spec),
+      service: serviceOf(read, state, spec),
       insecureFrontend: allListeners(state).some(({ clients }) => clients.clientAuth === 'requested'),
       listeners,
       ...(attachedSets === 0 ? {} : { attachedSets }),
@@ -108,7 +108,7 @@ function withoutEffect({ source }: Parsed, { infrastructure }: GatewaySpec, { pl
   return [diagnostic('InfrastructureIgnored', source.origin, 'spec.infrastructure', message)];
 }
 
-function serviceOf(state: GatewayState, spec: GatewaySpec): WantedService | undefined {
+function serviceOf(read: Reader, state: GatewayState, spec: GatewaySpec): WantedService | undefined {
   const { placement, refused } = state;
   const ports = [
     ...new Set(
@@ -120,7 +120,10 @@ function serviceOf(state: GatewayState, spec: GatewaySpec): WantedService | unde
   if (placement.kind === 'shared' || refused !== undefined || ports.length === 0) return undefined;
   const { labels = {}, annotations = {} } = spec.infrastructure ?? {};
   const addresses = spec.addresses.map(({ value }) => value).filter((value) => value !== '');
-  return { fleet: placement.fleet, ports, addresses, labels, annotations };
+  const service = { fleet: placement.fleet, ports, addresses, labels, annotations };
+  if (!read.get(ingressOptions, '').http3) return service;
+  const secure = allListeners(state).filter((listener) => isAccepted(listener) && listener.spec.protocol === 'HTTPS');
+  return { ...service, udpPorts: secure.map((listener) => listener.spec.port) };
 }
 
 /** Route counts by listener. Key: the object key of a Gateway or ListenerSet. */

@@ -24,8 +24,9 @@ const defaults = { keepAlive: true, keepAliveTimeout: defaultKeepAlive, maxConne
 
 /** Limits, trusted peers and the TLS policy come from the fleet's Ingress port with the same protocol. */
 export function ownPortSettings(read: Reader, https: boolean, { clientAuth, ca }: ClientValidation): PortSettings {
-  const model = fleetPort(read, String(read.get(ingressOptions, '')[https ? 'https' : 'http'])) ?? defaults;
-  const fixed = { address: '', https, http3: false, refused: false, clientCa: '', clientCrl: '' };
+  const ingress = read.get(ingressOptions, '');
+  const model = fleetPort(read, String(ingress[https ? 'https' : 'http'])) ?? defaults;
+  const fixed = { address: '', https, http3: ingress.http3, refused: false, clientCa: '', clientCrl: '' };
   const settings = portSettingsOf({ ...model, ...fixed });
   if (clientAuth === 'none') return settings;
   // portSettingsOf() wrote this JSON.
