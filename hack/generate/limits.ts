@@ -40,6 +40,7 @@ import { maxDepth, maxFiles } from '#operator/control/sources/manifest-folder.ts
 import { maxFileBytes } from '#operator/resources/yaml/yaml.ts';
 import { accessLogRows } from './limits/access-log-limits.ts';
 import { count, size, time } from './amounts.ts';
+import { http3Rows } from './limits/http3-limits.ts';
 import { loginRows } from './limits/login-limits.ts';
 import { consoleRows } from './limits/console-limits.ts';
 import { mqttSections } from './limits/mqtt-limits.ts';
@@ -301,6 +302,7 @@ function connections(): Row[] {
 
 function processes(): Row[] {
   return [
+    ...http3Rows,
     ...accessLogRows(size),
     ...statsLimitRows(size),
     ...tracingRows,

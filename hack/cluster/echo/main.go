@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 )
 
 type answer struct {
@@ -28,6 +29,9 @@ func echo(response http.ResponseWriter, request *http.Request) {
 	bytes, err := io.Copy(io.Discard, request.Body)
 	if err != nil {
 		return
+	}
+	if delay, err := time.ParseDuration(request.URL.Query().Get("delay")); err == nil {
+		time.Sleep(delay)
 	}
 	response.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(response).Encode(answer{

@@ -60,12 +60,14 @@ describe('HTTP/3 in a cluster', () => {
       pauseMs: 20,
       timeoutMs: 5000,
     });
+    const slow = startLoad({ address, name: host, url: `https://${host}/?delay=20s`, connections, streams: 1, timeoutMs: 25_000 });
     await untilReplaced(namespace, 'app.kubernetes.io/component=proxy', async () => {
       await kubectl('rollout', 'restart', 'deployment/easegress-proxy');
       await kubectl('rollout', 'status', 'deployment/easegress-proxy', '--timeout=90s');
     });
     await sleep(2000);
-    const { ok, failed } = await load.stop();
+    const [{ ok, failed }, long] = await Promise.all([load.stop(), slow.stop()]);
+    console.log(`requests of 20 s: ${long.ok} succeeded; failed: ${JSON.stringify(long.failed)}`);
     console.log(`a rollout under HTTP/3: ${ok} requests succeeded; failed: ${JSON.stringify(failed)}`);
     expect(ok).toBeGreaterThan(100);
     // A client may lose its connection once for each of the two proxies.

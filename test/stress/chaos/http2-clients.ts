@@ -17,11 +17,13 @@ export const { NGHTTP2_CANCEL: cancelCode, NGHTTP2_REFUSED_STREAM: refusedCode }
 export class Http2Link {
   private readonly load: MixedLoad;
   private readonly secure: boolean;
+  private readonly port: number;
   private session: ClientHttp2Session | null = null;
 
-  constructor(load: MixedLoad, secure: boolean) {
+  constructor(load: MixedLoad, secure: boolean, port = secure ? load.secure : load.plain) {
     this.load = load;
     this.secure = secure;
+    this.port = port;
   }
 
   open(path: string, more: Record<string, string> = {}, endStream = false): ClientHttp2Stream {
@@ -39,8 +41,8 @@ export class Http2Link {
     if (this.session !== null && !this.session.closed && !this.session.destroyed) return this.session;
     const { load } = this;
     const session = this.secure
-      ? connect(`https://127.0.0.1:${load.secure}`, { ca: load.ca, servername: host })
-      : connect(`http://127.0.0.1:${load.plain}`);
+      ? connect(`https://127.0.0.1:${this.port}`, { ca: load.ca, servername: host })
+      : connect(`http://127.0.0.1:${this.port}`);
     session.on('goaway', () => {
       if (this.session === session) this.session = null;
     });

@@ -4,6 +4,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { within } from '#test/support/clients/hostile/attack.ts';
 import { http1Attacks } from '#test/support/clients/hostile/http1-attacks.ts';
 import { http2Attacks } from '#test/support/clients/hostile/http2-attacks.ts';
+import { startBridge } from '#test/support/clients/quic-client.ts';
 import { aborts, resets } from './abort-clients.ts';
 import { bigBodies, smallRequests } from './http1-clients.ts';
 import { bidiCalls, bigStreams, Http2Link, shortLinks, smallStreams, unaryCalls } from './http2-clients.ts';
@@ -17,6 +18,7 @@ export const kinds = [
   'HTTP/1.1 over TLS',
   'h2c',
   'HTTP/2 over TLS',
+  'HTTP/3',
   'gRPC unary',
   'gRPC streams',
   'WebSocket',
@@ -127,6 +129,14 @@ export class MixedLoad {
       start(1, () => aborts(this, tallies.aborts, secure));
       start(1, () => resets(this, tallies.aborts, calls));
     }
+    using bridge = await startBridge({ address: `127.0.0.1:${this.secure}`, name: host });
+    const quic = new Http2Link(this, false, bridge.port);
+    links.push(quic);
+    for (const prefix of ['', '/h2c']) start(8, () => smallStreams(this, tallies['HTTP/3'], quic, prefix));
+    start(4, () => unaryCalls(this, tallies['HTTP/3'], quic));
+    start(4, () => bidiCalls(this, tallies['HTTP/3'], quic));
+    start(2, () => eventStreamsOfHttp2(this, tallies['HTTP/3'], quic, 100));
+    start(1, () => bigStreams(this, tallies['HTTP/3'], quic));
     start(1, () => this.attacks());
     const all = Promise.all(clients);
     await this.pace.ended;

@@ -1,5 +1,5 @@
-// The manifests of the mixed run: one cleartext port and one with TLS, with HTTP/1.1 and HTTP/2 on both. Every swap
-// changes either something that a client must not notice, or the one path whose response shows which swap is served.
+// The manifests of the mixed run: one cleartext port and one with TLS, with HTTP/1.1 and HTTP/2 on both and HTTP/3 on the
+// second. Every swap changes either something that a client must not notice, or the one path whose response shows which swap is served.
 
 import { renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -57,7 +57,7 @@ export function writeMixed(world: MixedWorld, { swap, certificate }: MixedState)
   );
   for (const [name, port, more] of [
     ['plain', world.plain, {}],
-    ['secure', world.secure, inline(certificate)],
+    ['secure', world.secure, inline(certificate, { http3: true })],
   ] as const) {
     const rules = [{ hosts: [{ value: host }], paths: pathsOf(swap, marker !== null) }];
     put(

@@ -1,6 +1,6 @@
 // `npm run fuzz -- --seconds N` (or --minutes N) replays earlier failures from cases/, splits every valid message at
-// every byte, tries endless inputs, and then fuzzes HTTP/1.1, HTTP/2 and MQTT until the time is up. Failures make it
-// exit with 1; those of HTTP/1.1 are saved in cases/.
+// every byte, tries endless inputs, and then fuzzes HTTP/1.1, HTTP/2, HTTP/3 and MQTT until the time is up. Failures
+// make it exit with 1; those of HTTP/1.1 are saved in cases/.
 
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -9,6 +9,7 @@ import { Draw } from '#test/conformance/http/draw.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { checkEndless } from './endless.ts';
 import { tryHttp2 } from './http2.ts';
+import { tryHttp3 } from './http3.ts';
 import { checkCuts, checkWithNode, drawInput, type Input, validInputs } from './http1.ts';
 import { tryMqtt } from './mqtt.ts';
 
@@ -41,6 +42,7 @@ let tried = 0;
 let accepted = 0;
 let early = 0;
 let frames = 0;
+let streams = 0;
 let mqttInputs = 0;
 while (performance.now() - begun < seconds * 1000 && findings.length < maxFindings) {
   for (let i = 0; i < 50; i++) {
@@ -58,6 +60,11 @@ while (performance.now() - begun < seconds * 1000 && findings.length < maxFindin
     mqttInputs++;
     if (wrong !== '') findings.push(`MQTT conversation ${mqttInputs} of seed ${seed}: ${wrong}`);
   }
+  for (let i = 0; i < 500 && findings.length < maxFindings; i++) {
+    const wrong = tryHttp3(draw);
+    streams++;
+    if (wrong !== '') findings.push(`HTTP/3 stream ${streams} of seed ${seed}: ${wrong}`);
+  }
   if (early === 0 && performance.now() - begun > seconds * 200) early = memory();
 }
 const growth = early === 0 ? 1 : memory() / early;
@@ -65,7 +72,7 @@ if (growth > maxGrowth) findings.push(`memory grew to ${growth.toFixed(2)} times
 
 for (const finding of findings) console.log(finding);
 console.log(
-  `http1: ${tried} inputs, ${accepted} with a message; http2: ${frames} conversations; mqtt: ${mqttInputs} conversations; ${findings.length} findings, memory × ${growth.toFixed(2)}`,
+  `http1: ${tried} inputs, ${accepted} with a message; http2: ${frames} conversations; http3: ${streams} streams; mqtt: ${mqttInputs} conversations; ${findings.length} findings, memory × ${growth.toFixed(2)}`,
 );
 process.exit(findings.length === 0 ? 0 : 1);
 

@@ -28,9 +28,9 @@ export interface EndpointDeps {
 }
 
 /** Above this many open handshakes, a client must first prove its address (RFC 9000 8.1.2). */
-const maxUnvalidated = 64;
+export const maxUnvalidated = 64;
 /** Further clients are refused, and use TCP. Handshakes also get at most a quarter of the memory budget. */
-const maxHandshakes = 1024;
+export const maxHandshakes = 1024;
 const bytesOfHandshake = 64 * 1024;
 /** Idle timeout of QUIC. Clients may ask for less, and so may `keepAliveTimeout`. */
 const idleMs = 60_000;

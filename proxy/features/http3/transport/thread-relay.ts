@@ -19,7 +19,7 @@ export interface Datagram {
 }
 
 /** Datagrams that may wait for one thread. */
-const maxQueued = 2048;
+export const maxQueued = 2048;
 
 export class ThreadRelay {
   private readonly prefix: string;
