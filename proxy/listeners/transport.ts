@@ -5,7 +5,8 @@ import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { ServedConnection, ServerContext } from '#proxy/protocols/http/server-context.ts';
 import type { ListenAddress } from './listen-sockets.ts';
-import type { ListenerOptions } from './listener-options.ts';
+import type { TlsDeps } from './tls/tls-acceptor.ts';
+import type { HostTlsSource } from './tls/tls-dispatcher.ts';
 
 export interface Transport {
   /** Called after each change of the listener, which may also switch the transport off or on again. */
@@ -17,7 +18,7 @@ export interface Transport {
 }
 
 export interface TransportOwner {
-  readonly options: Pick<ListenerOptions, 'tls' | 'hostTls'>;
+  readonly options: { readonly tls?: TlsDeps; readonly hostTls?: HostTlsSource };
   /** Where TCP listens. */
   readonly address: ListenAddress;
   /** Replaced when the policy for clients changes. */

@@ -45,7 +45,12 @@ const task = { ...plainTask, certificate: makeCertificates(dir).ecdsa, large: tr
 /** The configuration for TCP, and what switches HTTP/3 on in it. */
 const peers = [
   [easegress, 'manifests/route-0.yaml', 'https: true', 'https: true\n  http3: true'],
-  [nginx, 'nginx.conf', /listen (\S+) ssl http2(.*)\$http_host/, 'listen $1 quic reuseport; quic_gso on; listen $1 ssl$2$$host'],
+  [
+    nginx,
+    'nginx.conf',
+    /listen (\S+) ssl http2(.*)\$http_host/,
+    'listen $1 quic reuseport; quic_gso on; listen $1 ssl$2$$host',
+  ],
   [caddy, 'Caddyfile', 'h1 h2 h2c', 'h1 h2 h3'],
 ] as const;
 const running = [];

@@ -10,5 +10,10 @@ export const http3Rows = [
     'none',
     '`easegress_http3_retries_total`; `easegress_http3_refused_total`',
   ],
-  ['QUIC datagrams that wait for another thread', maxQueued.toLocaleString('en'), 'none', '`easegress_http3_dropped_total`'],
+  [
+    'QUIC datagrams that wait for another thread',
+    maxQueued.toLocaleString('en'),
+    'none',
+    '`easegress_http3_dropped_total`',
+  ],
 ] as const;

@@ -60,7 +60,14 @@ describe('HTTP/3 in a cluster', () => {
       pauseMs: 20,
       timeoutMs: 5000,
     });
-    const slow = startLoad({ address, name: host, url: `https://${host}/?delay=20s`, connections, streams: 1, timeoutMs: 25_000 });
+    const slow = startLoad({
+      address,
+      name: host,
+      url: `https://${host}/?delay=20s`,
+      connections,
+      streams: 1,
+      timeoutMs: 25_000,
+    });
     await untilReplaced(namespace, 'app.kubernetes.io/component=proxy', async () => {
       await kubectl('rollout', 'restart', 'deployment/easegress-proxy');
       await kubectl('rollout', 'status', 'deployment/easegress-proxy', '--timeout=90s');

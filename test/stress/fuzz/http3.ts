@@ -61,10 +61,10 @@ export function tryHttp3(draw: Draw): string {
 
 function outcomeOf(stream: number, input: Buffer, step: number): string {
   let outcome = '';
+  let isStopped = false;
   let piece: Buffer = Buffer.alloc(0);
   const end = (text: string): void => void (outcome ||= text);
   const link: Link & { state: Link['state'] } = {
-    id: 1,
     buffer,
     memory: 0,
     state: 'open',
@@ -74,7 +74,7 @@ function outcomeOf(stream: number, input: Buffer, step: number): string {
     close: (code) => end(`close ${code}`),
     prioritize() {},
     reset() {},
-    stop() {},
+    stop: () => void (isStopped = true),
     ping() {},
     wake() {},
   };
@@ -108,6 +108,7 @@ function outcomeOf(stream: number, input: Buffer, step: number): string {
     if (at === 0) connection.onOpened(stream);
     else connection.onReadable(stream);
     connection.turn();
+    if (isStopped) break;
   }
   const result = outcome === '' ? served : 'refused';
   connection.destroy();

@@ -11,12 +11,12 @@ import { clock, deadlineIn } from '#proxy/protocols/http/clock.ts';
 import type { ServedConnection, ServerContext } from '#proxy/protocols/http/server-context.ts';
 import { AbuseBudget } from '#proxy/protocols/http2/abuse-budget.ts';
 import { http2Limits } from '#proxy/protocols/http2/limits.ts';
-import type { ServerStream, Settler } from '#proxy/protocols/http2/server-stream.ts';
+import type { ServerStream } from '#proxy/protocols/http2/server-stream.ts';
 import { ClientStreams } from './client-streams.ts';
 import { ConnectionError, errorCode, frameType, varints } from './frames.ts';
 import type { Link } from './link.ts';
 import { Outgoing } from './outgoing.ts';
-import { RequestStream } from './request-stream.ts';
+import { type RequestOwner, RequestStream } from './request-stream.ts';
 
 /** Time between the first and the final GOAWAY. New requests are still accepted. */
 const drainNoticeMs = 1000;
@@ -28,7 +28,7 @@ const farStream = 2 ** 52;
 /** After writing this much in a turn, the memory account is corrected at once. */
 const largeWriteBytes = 16 * 1024;
 
-export class Http3Connection implements ServedConnection, Settler, Keeper {
+export class Http3Connection implements ServedConnection, RequestOwner, Keeper {
   readonly version = '3';
   readonly madeAt: number = clock.now;
   readonly link: Link;
@@ -193,7 +193,7 @@ export class Http3Connection implements ServedConnection, Settler, Keeper {
   }
 
   wake(): void {
-    if (!this.isInTurn) this.link.wake(this);
+    if (!this.isInTurn) this.link.wake();
   }
 
   removeIfDone(request: RequestStream): void {

@@ -1,8 +1,5 @@
-import type { Http3Connection } from './connection.ts';
-
 /** What HTTP/3 needs from a QUIC connection. Nothing leaves before the end of the next turn. */
 export interface Link {
-  readonly id: number;
   /** Where write() takes its bytes from. Any other call may change or replace it. */
   readonly buffer: Buffer;
   /** Bytes that QUIC holds for the connection. */
@@ -22,5 +19,5 @@ export interface Link {
   ping(): void;
   close(code: number, reason: string): void;
   /** Asks for a turn. */
-  wake(connection: Http3Connection): void;
+  wake(): void;
 }

@@ -8,6 +8,8 @@ import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { bytesOfRequest } from '#proxy/protocols/exchange/memory-budget.ts';
 import { deadlineIn } from '#proxy/protocols/http/clock.ts';
 import { type ConnectionLimits, tooManyBytes } from '#proxy/protocols/http/limits.ts';
+import type { ServerContext } from '#proxy/protocols/http/server-context.ts';
+import type { AbuseBudget } from '#proxy/protocols/http2/abuse-budget.ts';
 import { blockOf, FieldBlock } from '#proxy/protocols/http2/fields/field-block.ts';
 import { validateRequest } from '#proxy/protocols/http2/fields/request-rules.ts';
 import { type BlockSender, sendRefusal, sendTrailers } from '#proxy/protocols/http2/fields/response-block.ts';
@@ -19,13 +21,30 @@ import {
   openedStream,
   ServerStream,
   type ServerStreamOwner,
+  type Settler,
 } from '#proxy/protocols/http2/server-stream.ts';
 import type { Stream } from '#proxy/protocols/http2/stream.ts';
 import { defaultUrgency, urgencyOf } from '#proxy/protocols/http2/urgency.ts';
-import type { Http3Connection } from './connection.ts';
 import { ConnectionError, errorCode, FrameReader, type FrameSink, frameType, isKnownFrame } from './frames.ts';
+import type { Link } from './link.ts';
 import { Outgoing } from './outgoing.ts';
 import { QpackDecoder, QpackEncoder } from './qpack.ts';
+
+/** The connection, as its streams use it. */
+export interface RequestOwner extends Settler {
+  readonly link: Link;
+  readonly context: ServerContext;
+  readonly abuseBudget: AbuseBudget;
+  serve(exchange: ServerStream): void;
+  reserveHead(request: RequestStream, bytes: number): boolean;
+  /** Has the stream run in the next turn. */
+  list(request: RequestStream): void;
+  onReadable(id: number): void;
+  wake(): void;
+  removeIfDone(request: RequestStream): void;
+  idle(): void;
+  countReset(): void;
+}
 
 const readBytes = 64 * 1024;
 /** Smaller steps do not count as progress of a reader (CVE-2019-9511). */
@@ -63,7 +82,7 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
   isListed = false;
   /** What the head counts against the limit of the connection. */
   headBytes = 0;
-  private readonly connection: Http3Connection;
+  private readonly connection: RequestOwner;
   private expects: number = blockOf.request;
   /** A valid head that has no exchange yet. */
   private opened: OpenedStream | null = null;
@@ -74,7 +93,7 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
   private stallDeadline = 0;
   private moved = 0;
 
-  constructor(connection: Http3Connection, id: number) {
+  constructor(connection: RequestOwner, id: number) {
     this.connection = connection;
     this.id = id;
     this.outgoing = new Outgoing(connection.link, id);

@@ -44,8 +44,8 @@ export class Endpoint implements QuicHost {
   private tls: TlsContent | null = null;
   private readonly handshakes = new Map<number, Handshake>();
   private readonly connections = new Map<number, Http3Connection>();
-  /** Connections with work for the next turn. */
-  private active = new Set<Http3Connection>();
+  /** IDs of connections with work for the next turn. */
+  private active = new Set<number>();
   /** Connections in the module that are not in `connections`. */
   private pending = 0;
   private countedBytes = 0;
@@ -183,12 +183,12 @@ export class Endpoint implements QuicHost {
     }
     this.active = new Set();
     this.awake = false;
-    for (const connection of active) connection.turn();
+    for (const id of active) this.connections.get(id)?.turn();
     this.setTimer(quic.call((each) => each.flush(), -1));
     let hasClosed = false;
-    for (const connection of active) {
-      if (!connection.afterTurn()) continue;
-      hasClosed = this.connections.delete(connection.link.id);
+    for (const id of active) {
+      if (this.connections.get(id)?.afterTurn() !== true) continue;
+      hasClosed = this.connections.delete(id);
       this.deps.add('connections', -1);
     }
     this.setPending(Math.max(0, quic.call((each) => each.connections()) - this.connections.size));
@@ -214,8 +214,8 @@ export class Endpoint implements QuicHost {
     if (handshake === undefined) return;
     // The policy for clients may have changed during the handshake.
     if (this.tls === null || handshake.context !== owner.context) return this.turnAway(id, errorCode.noError);
-    const link = new ModuleLink(this.quic, id, (connection) => {
-      this.active.add(connection);
+    const link = new ModuleLink(this.quic, id, () => {
+      this.active.add(id);
       this.wake();
     });
     const connection = owner.adopt(handshake.address, () => new Http3Connection(link, owner.context, handshake.peer()));

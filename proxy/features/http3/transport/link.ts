@@ -1,18 +1,17 @@
 // One connection of the module, as HTTP/3 sees it.
 
-import type { Http3Connection } from '../protocol/connection.ts';
 import type { Link } from '../protocol/link.ts';
 import { type Quic, readState } from './module.ts';
 
 const nothing = Buffer.alloc(0);
 
 export class ModuleLink implements Link {
-  readonly id: number;
-  readonly wake: (connection: Http3Connection) => void;
+  readonly wake: () => void;
   state: Link['state'] = 'open';
   private readonly quic: Quic;
+  private readonly id: number;
 
-  constructor(quic: Quic, id: number, wake: (connection: Http3Connection) => void) {
+  constructor(quic: Quic, id: number, wake: () => void) {
     this.quic = quic;
     this.id = id;
     this.wake = wake;
