@@ -77,6 +77,7 @@ describe('HTTP/3 in a cluster', () => {
     console.log(`requests of 20 s: ${long.ok} succeeded; failed: ${JSON.stringify(long.failed)}`);
     console.log(`a rollout under HTTP/3: ${ok} requests succeeded; failed: ${JSON.stringify(failed)}`);
     expect(ok).toBeGreaterThan(100);
+    expect(long.ok).toBeGreaterThan(0);
     // A client may lose its connection once for each of the two proxies.
     expect(Object.values(failed).reduce((sum, count) => sum + count, 0)).toBeLessThanOrEqual(2 * connections * streams);
   });

@@ -133,8 +133,10 @@ describe('a port with HTTP/3', () => {
     vi.spyOn(Handshake.prototype, 'answer').mockImplementationOnce(() => {
       throw new Error('broken');
     });
-    expect(await statusAt(server)).toBe('200');
+    // This handshake may be lost with the module.
+    void dial(server);
     expect(await aborted).toMatchObject({ message: 'the QUIC module failed' });
+    expect(await statusAt(server)).toBe('200');
     expect((await quic.ask(connection, get(`/${'x'.repeat(100)}`))).error).toBe('stateless reset');
     expect((await askTls({ port: server.listener.port, servername: 'a.test' })).text).toContain('200 OK');
     expect(await server.stat('traps_total')).toBe(1);
