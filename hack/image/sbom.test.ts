@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import quic from '#proxy/features/http3/quic/build.json' with { type: 'json' };
 import { softwareBill, type Lockfile } from './sbom.ts';
 
 const lockfile: Lockfile = {
@@ -23,12 +24,13 @@ const bill = (libraries: readonly string[] = []): Bill =>
   softwareBill(lockfile, { bundled, nodeVersion: '26.1.0', libraries }) as Bill;
 
 describe('the bill of materials of an image', () => {
-  it('lists Node, the libraries and each bundled package once, and no development dependencies', () => {
+  it('lists Node, the libraries, the crates and each bundled package once, and no development dependencies', () => {
     expect(bill(['libc6 2.36-9']).packages.map(({ name, versionInfo }) => `${name} ${versionInfo}`)).toEqual([
       'easegress 1.2.3',
       'node 26.1.0',
       'zod 4.0.0',
       '@scope/part 2.0.0',
+      ...quic.crates.map(({ name, version }) => `${name} ${version}`),
       'libc6 2.36-9',
     ]);
   });
