@@ -6,6 +6,7 @@ import type { Sample } from '#proxy/common/process/metrics/metrics.ts';
 import type { FleetContext } from '#operator/extension.ts';
 import { datedReader } from '#operator/control/loop/dated.ts';
 import { registerFleetMetrics } from '#operator/fleet/replicas/fleet-metrics.ts';
+import { handOverWhenCutOff } from '#operator/fleet/replicas/cut-off.ts';
 import { FleetSharing } from '#operator/fleet/replicas/fleet-sharing.ts';
 import type { Peers } from '#operator/fleet/replicas/peers.ts';
 import type { StreamHandler } from '#operator/fleet/publish/stream-handler.ts';
@@ -56,6 +57,10 @@ export function joinFleet(settings: OperatorSettings, deps: FleetDeps): Fleet {
   if (peers !== null) run.defer(peers.onComplete(() => control.writer?.refresh()));
   // Read the status that the previous leader wrote before writing our own.
   run.defer(leadership.onChange(() => loop.acked(sessions.acks(), 'all')));
+  if (deps.client !== null && replica.elected !== null) {
+    const endSessions = (): void => sessions.end('this replica cannot reach the API server; try another replica');
+    run.use(handOverWhenCutOff({ reach: deps.client.reach, endSessions, clock: systemClock }));
+  }
   const stalled = (): boolean => (cluster?.stalled() ?? []).length > 0;
   return { peers, handlers, sharing, yields: openYielding(replica, stalled, { sessions, run }) };
 }

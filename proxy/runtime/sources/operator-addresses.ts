@@ -40,6 +40,11 @@ export class OperatorAddresses {
     return this.last;
   }
 
+  /** Ends the round, because its remaining addresses may be hours old. */
+  forgetRound(): void {
+    this.round = [];
+  }
+
   private async locate(address: string): Promise<string[]> {
     const resolved = this.resolve(address);
     const known = this.known.get(address);

@@ -101,6 +101,7 @@ export class StreamSource implements UnitSource {
       const ended = await this.session(conversation, address);
       if (signal.aborted) return;
       failures = ended.useful ? 0 : failures + 1;
+      if (ended.useful) candidates.forgetRound();
       if (ended.reason !== this.toldError || ended.useful) {
         const message =
           this.operator === ''
