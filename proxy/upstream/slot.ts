@@ -22,6 +22,10 @@ export class UpstreamSlot implements Upstream {
     return this.current?.title ?? this.name;
   }
 
+  get servingServers(): readonly string[] {
+    return this.current?.servingServers ?? noServers;
+  }
+
   get readyServers(): readonly string[] {
     return this.current?.readyServers ?? noServers;
   }

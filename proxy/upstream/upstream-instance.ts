@@ -75,6 +75,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   private successor: UpstreamInstance | null = null;
   private targets: readonly Target[] = [];
   /** Null until first used. */
+  private serving: readonly string[] | null = null;
   private ready: readonly string[] | null = null;
   private balancer: Balancer<Target>;
   /** If there is one, it is also the balancer. */
@@ -143,7 +144,11 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   get readyServers(): readonly string[] {
-    return (this.ready ??= onlyTerminating(this.content, this.endpoints) ? [] : this.targets.map(({ id }) => id));
+    return (this.ready ??= onlyTerminating(this.content, this.endpoints) ? [] : this.servingServers);
+  }
+
+  get servingServers(): readonly string[] {
+    return (this.serving ??= this.targets.map(({ id }) => id));
   }
 
   private get usable(): readonly Target[] {
@@ -417,7 +422,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     // Behind a single name, such as a headless Service, sessions and hashes have to tell the addresses apart.
     const splits = this.selector !== null && this.content.servers.length === 1 && this.content.endpoints === null;
     this.targets = splits ? targets.flatMap((target) => target.split()) : targets.slice();
-    this.ready = null;
+    this.ready = this.serving = null;
     this.logins?.follow(this.targets);
     // If the pool has other servers besides the Service, the pool's balancer decides.
     const byClient = this.endpoints?.affinity === 'client' && this.content.servers.length === 0;

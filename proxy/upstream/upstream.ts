@@ -84,6 +84,8 @@ export interface Upstream {
   ownsCookie?(pair: string): boolean;
   /** Servers that have an address and are not terminating. The same array until they change. */
   readonly readyServers?: readonly string[];
+  /** The same, but terminating servers while there are no others. */
+  readonly servingServers?: readonly string[];
   /** Calls `fn` when `readyServers` may have changed, until the returned function is called. */
   watch?(fn: () => void): () => void;
   /** Milliseconds of its TimeLimiter; 0 or absent = none. */

@@ -40,7 +40,7 @@ export class Gate {
     const { state } = owner;
     const made = spec.revisions.flatMap(targetsOf).map(({ path, ...stated }) => ({
       ...stated,
-      revision: new Revision(state, { ...stated, upstream: scope.upstream(path) }),
+      revision: new Revision(state, { ...stated, isRunner: spec.runner, upstream: scope.upstream(path) }),
     }));
     const shares = made.flatMap(({ percent, revision }) => Array.from({ length: percent }, () => revision));
     const tags = made.flatMap(({ tags: names, revision }) => names.map((tag) => [tag, revision] as const));

@@ -43,7 +43,10 @@ export interface KnativeAddress {
   readonly headers: readonly (readonly [name: string, value: string])[];
 }
 
-type RevisionParts = Pick<Revision, 'name' | 'upstream' | 'concurrency'> & { readonly knative?: KnativeAddress };
+type RevisionParts = Pick<Revision, 'name' | 'upstream' | 'concurrency'> & {
+  readonly knative?: KnativeAddress;
+  readonly isRunner?: boolean;
+};
 
 const anyServer: Permit = { server: undefined, entry: 0 };
 
@@ -61,11 +64,13 @@ export class Revision {
   private readonly state: RevisionOwner;
   /** Servers that have rejected a request, and whether they may be tried again. Null = none. */
   private resting: Map<Permit['server'], boolean> | null = null;
+  private readonly isRunner: boolean;
   private keyedServers = noServers;
   private keys: readonly InstanceKey[] = [];
 
   constructor(state: RevisionOwner, parts: RevisionParts) {
     this.state = state;
+    this.isRunner = parts.isRunner ?? false;
     this.name = parts.name;
     this.upstream = parts.upstream;
     this.concurrency = parts.concurrency;
@@ -73,8 +78,9 @@ export class Revision {
     this.usage = new Usage(demandKey(state.namespace, parts.name), state.thread.demand);
   }
 
+  /** A terminating container needs a successor, which waiting requests start. That of a runner is already on its way. */
   get servers(): readonly string[] {
-    return this.upstream?.readyServers ?? noServers;
+    return (this.isRunner ? this.upstream?.servingServers : undefined) ?? this.upstream?.readyServers ?? noServers;
   }
 
   /** No instance accepts requests, as opposed to all instances being busy. */
