@@ -53,6 +53,8 @@ export const addressField = z
 
 export const proxySettingsSchema = z.strictObject({
   name: z.string().min(1).max(253).prefault('proxy').describe('name of the proxy in logs'),
+  nodeName: z.string().max(253).default('').describe('node of the proxy, for Services with `trafficDistribution`'),
+  zone: z.string().max(253).default('').describe('zone of the proxy, for Services with `trafficDistribution`'),
   stateDir: z
     .string()
     .default('')

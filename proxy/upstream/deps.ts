@@ -1,6 +1,7 @@
 // The dependencies of a thread's upstreams, and the deadline queues that they share.
 
 import { withdrawalMs } from './health/awaited.ts';
+import type { Locality } from './balancing/endpoint-servers.ts';
 import { looksUntilStalled } from './call.ts';
 import { type ConnectDeps, connectTimeoutMs } from './connections/connect.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
@@ -28,6 +29,7 @@ export interface UpstreamDeps extends Clock {
   readonly onStalled?: () => void;
   /** How long to wait for a response from a withdrawn endpoint; 0 disables it. Default: 30 s. */
   readonly withdrawnMs?: number;
+  readonly locality?: Locality;
   readonly thread?: number;
   readonly onEjected?: (upstream: string, ejection: Ejection) => void;
   /** Without it, failures are not counted by server. */

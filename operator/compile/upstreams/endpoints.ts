@@ -20,6 +20,8 @@ type Slice = EndpointSliceSpec & { readonly outside?: true };
 interface WantedPort {
   readonly port: ServicePort;
   readonly ports: readonly ServicePort[];
+  /** `trafficDistribution` of the Service. */
+  readonly distribution?: string | undefined;
 }
 
 /** Key: `namespace/service/port`, with the port as written in the pool. */
@@ -45,7 +47,7 @@ export function serviceEndpoints(read: Reader, key: string): { content: Endpoint
   );
   const port = spec === undefined ? undefined : portNamed(spec, wanted);
   if (service === null || port === undefined) return null;
-  const wantedPort = { port, ports: tcpPorts(spec?.ports ?? []) };
+  const wantedPort = { port, ports: tcpPorts(spec?.ports ?? []), distribution: spec?.trafficDistribution };
   const content: EndpointsContent = {
     ...spokenOf(port),
     ...(spec?.sessionAffinity === 'ClientIP' ? { affinity: 'client' } : {}),
@@ -74,11 +76,13 @@ export function addressesOf(slices: readonly Slice[], port: WantedPort, family: 
  */
 function joined(slices: readonly Slice[], wanted: WantedPort, family: string): Address[] {
   const byPlace = new Map<string, Address>();
+  const byNode = wanted.distribution === 'PreferSameNode';
+  const byZone = byNode || wanted.distribution === 'PreferSameZone' || wanted.distribution === 'PreferClose';
   for (const slice of slices) {
     if (slice.addressType !== family) continue;
     const port = portIn(slice, wanted);
     if (port === undefined) continue;
-    for (const { addresses, conditions } of slice.endpoints) {
+    for (const { addresses, conditions, zone, nodeName: node } of slice.endpoints) {
       const [ip] = addresses;
       if (ip === undefined) continue;
       const place = `${ip} ${port}`;
@@ -92,6 +96,8 @@ function joined(slices: readonly Slice[], wanted: WantedPort, family: string): A
         ready: before?.ready === true || ready,
         terminating: before?.terminating !== false && terminating,
         ...(outside ? { outside } : {}),
+        ...(byZone && zone !== undefined ? { zone } : {}),
+        ...(byNode && node !== undefined ? { node } : {}),
       });
     }
   }

@@ -22,6 +22,7 @@ export const serviceSchema = z.object({
   selector: z.record(z.string(), z.string()).default({}),
   /** `ClientIP` sends all requests of a client to one Pod. */
   sessionAffinity: z.string().max(64).default('None'),
+  trafficDistribution: z.string().max(256).optional(),
   ports: z.array(portSchema).max(1024).default([]),
 });
 

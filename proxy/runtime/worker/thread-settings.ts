@@ -2,6 +2,7 @@ import type { ProxyTracing } from '#proxy/common/contract/units/tracing.ts';
 import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
 import type { DescribeFailure } from '#proxy/runtime/request/listener-runtime.ts';
+import type { Locality } from '#proxy/upstream/balancing/endpoint-servers.ts';
 import type { AccessLogStart } from './open-access-log.ts';
 import type { AroundHandler } from './ports.ts';
 
@@ -12,7 +13,7 @@ export interface RequestHooks {
   readonly observer: RequestObserver;
 }
 
-export interface ThreadSettings extends AccessLogStart {
+export interface ThreadSettings extends AccessLogStart, Locality {
   readonly stateDir?: string;
   readonly trustedPeers: readonly string[];
   /** Default: true. */

@@ -143,6 +143,7 @@ export function startPlane(
       idle: countedIdle(series.thread),
       bodyIdleMs: start.upstreamIdle ?? 0,
       ...(start.withdrawnIdle === undefined ? {} : { withdrawnMs: start.withdrawnIdle }),
+      locality: { nodeName: start.nodeName, zone: start.zone },
       thread: start.index,
       onEjected: (upstream, ejection) => answer({ type: 'ejected', upstream, ejection }),
       onFailures: (failures) => answer({ type: 'failures', failures }),

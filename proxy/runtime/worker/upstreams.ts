@@ -5,6 +5,7 @@ import { isIP } from 'node:net';
 import type { HasStates, UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import type { EndpointsContent, UpstreamContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { ManyMap } from '#proxy/common/primitives/collections.ts';
+import { preferNear } from '#proxy/upstream/balancing/endpoint-servers.ts';
 import type { ConnectDeps } from '#proxy/upstream/connections/connect.ts';
 import { ForwardingUpstream } from '#proxy/upstream/forwarding-upstream.ts';
 import { PoolRate } from '#proxy/upstream/resilience/pool-rate.ts';
@@ -88,7 +89,8 @@ export class Upstreams {
   }
 
   /** Null if the unit was removed. */
-  setEndpoints(name: string, content: EndpointsContent | null): void {
+  setEndpoints(name: string, all: EndpointsContent | null): void {
+    const content = all === null ? null : preferNear(all, this.deps.locality ?? {});
     if (content === null) this.endpoints.delete(name);
     else this.endpoints.set(name, content);
     for (const user of this.instancesOf(name)) {

@@ -16,6 +16,31 @@ function isReady({ ready, terminating }: EndpointsContent['addresses'][number]):
   return ready && !terminating;
 }
 
+/** Where a proxy runs; `` = unknown. */
+export interface Locality {
+  readonly nodeName?: string | undefined;
+  readonly zone?: string | undefined;
+}
+
+/**
+ * Applies `trafficDistribution` as kube-proxy does: the ready addresses on this node, or else in this zone, or else all.
+ * The others count as terminating, so they get no new requests and finish those that they have.
+ */
+export function preferNear(endpoints: EndpointsContent, { nodeName = '', zone = '' }: Locality): EndpointsContent {
+  const { addresses } = endpoints;
+  for (const [field, own] of [
+    ['node', nodeName],
+    ['zone', zone],
+  ] as const) {
+    if (own === '' || !addresses.some((each) => each[field] === own && isReady(each))) continue;
+    const near = addresses.map((each) =>
+      each[field] === own || !isReady(each) ? each : { ...each, terminating: true },
+    );
+    return { ...endpoints, addresses: near };
+  }
+  return endpoints;
+}
+
 /** Ready addresses; terminating ones only when nothing else can serve. */
 export function endpointServers(
   endpoints: EndpointsContent | null,

@@ -33,6 +33,9 @@ export const endpointsContent = z.strictObject({
       host: z.string().optional().meta({ since: 14 }),
       /** The default is 1. */
       weight: z.number().int().min(1).optional().meta({ since: 14 }),
+      /** Only set if the Service prefers endpoints in the zone, or on the node, of the proxy. */
+      zone: z.string().optional().meta({ since: 18 }),
+      node: z.string().optional().meta({ since: 18 }),
       /** A user wrote the address into an EndpointSlice; see `servers` of an upstream. */
       outside: z.literal(true).optional().meta({ since: 8, protects: true }),
     }),
