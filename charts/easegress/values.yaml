@@ -224,7 +224,7 @@ mesh:
   sidecar:
     # Annotations of a Pod can override these.
     resources:
-      requests: { cpu: 50m, memory: 96Mi }
+      requests: { cpu: 50m, memory: 128Mi }
       limits: { memory: 512Mi }
     # It meets the Pod Security Standard `restricted`.
     securityContext:
@@ -333,7 +333,7 @@ operator:
   podLabels: {}
   # Resource requests and limits of a Pod.
   resources:
-    requests: { cpu: 100m, memory: 192Mi }
+    requests: { cpu: 100m, memory: 256Mi }
   # Labels that a node must have to run these Pods.
   nodeSelector: {}
   # Node taints that Pods tolerate.

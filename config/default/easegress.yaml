@@ -345,7 +345,7 @@ spec:
     - { name: webhook, port: 443, targetPort: webhook, protocol: TCP }
 ---
 # Source: easegress/templates/proxy/service.yaml
-# The ports are those of proxy.ports. The operator never changes this Service.
+# The ports are those of proxy.ports. The operator only adds UDP ports, for proxy.http3.
 apiVersion: v1
 kind: Service
 metadata:
@@ -426,6 +426,8 @@ spec:
               app.kubernetes.io/component: operator
               app.kubernetes.io/instance: easegress
               app.kubernetes.io/name: easegress
+          matchLabelKeys:
+          - pod-template-hash
           maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
@@ -434,6 +436,8 @@ spec:
               app.kubernetes.io/component: operator
               app.kubernetes.io/instance: easegress
               app.kubernetes.io/name: easegress
+          matchLabelKeys:
+          - pod-template-hash
           maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
@@ -473,7 +477,7 @@ spec:
           resources:
             requests:
               cpu: 100m
-              memory: 192Mi
+              memory: 256Mi
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:
@@ -557,6 +561,8 @@ spec:
               app.kubernetes.io/component: proxy
               app.kubernetes.io/instance: easegress
               app.kubernetes.io/name: easegress
+          matchLabelKeys:
+          - pod-template-hash
           maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
@@ -565,6 +571,8 @@ spec:
               app.kubernetes.io/component: proxy
               app.kubernetes.io/instance: easegress
               app.kubernetes.io/name: easegress
+          matchLabelKeys:
+          - pod-template-hash
           maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
@@ -577,6 +585,8 @@ spec:
             - --ca-file=/etc/easegress/ca/ca.crt
             - --state-dir=/var/lib/easegress
             - --name=$(POD_NAME)
+            - --node-name=$(NODE_NAME)
+            - --zone=$(ZONE)
             - --admin=:9090
             - --grace=10s
             - --deadline=30s
@@ -593,6 +603,7 @@ spec:
             - { name: POD_UID, valueFrom: { fieldRef: { apiVersion: v1, fieldPath: metadata.uid } } }
             - { name: POD_ADDRESS, valueFrom: { fieldRef: { apiVersion: v1, fieldPath: status.podIP } } }
             - { name: NODE_NAME, valueFrom: { fieldRef: { apiVersion: v1, fieldPath: spec.nodeName } } }
+            - { name: ZONE, valueFrom: { fieldRef: { apiVersion: v1, fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } } }
             - { name: CPU_REQUEST, valueFrom: { resourceFieldRef: { resource: requests.cpu, divisor: '0' } } }
             - { name: MEMORY_REQUEST, valueFrom: { resourceFieldRef: { resource: requests.memory, divisor: '0' } } }
           resources:

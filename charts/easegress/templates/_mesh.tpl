@@ -31,7 +31,7 @@ true
 {{- /* For `helm upgrade --reuse-values` from a release that had no mesh. */ -}}
 {{- define "easegress.sidecarDefaults" -}}
 resources:
-  requests: { cpu: 50m, memory: 96Mi }
+  requests: { cpu: 50m, memory: 128Mi }
   limits: { memory: 512Mi }
 securityContext:
   runAsNonRoot: true

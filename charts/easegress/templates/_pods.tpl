@@ -36,8 +36,10 @@ affinity:
 {{- end }}
 {{- with $own.topologySpreadConstraints }}
 topologySpreadConstraints:
+  {{- /* Without matchLabelKeys, the Pods that a rollout replaces count too, and both new ones may land on one node. */}}
   {{- range . }}
-  - {{ merge (dict) . (dict "labelSelector" $selector) | toYaml | nindent 4 | trim }}
+  {{- $ours := ternary (dict) (dict "labelSelector" $selector "matchLabelKeys" (list "pod-template-hash")) (hasKey . "labelSelector") }}
+  - {{ merge (dict) . $ours | toYaml | nindent 4 | trim }}
   {{- end }}
 {{- end }}
 {{- end -}}
@@ -54,6 +56,9 @@ env:
   - { name: POD_UID, valueFrom: { fieldRef: { apiVersion: v1, fieldPath: metadata.uid } } }
   - { name: POD_ADDRESS, valueFrom: { fieldRef: { apiVersion: v1, fieldPath: status.podIP } } }
   - { name: NODE_NAME, valueFrom: { fieldRef: { apiVersion: v1, fieldPath: spec.nodeName } } }
+  {{- if eq .component "proxy" }}
+  - { name: ZONE, valueFrom: { fieldRef: { apiVersion: v1, fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } } }
+  {{- end }}
   {{- if and (eq .component "proxy") (not (dig "limits" "cpu" "" ($own.resources | default dict))) }}
   - { name: CPU_REQUEST, valueFrom: { resourceFieldRef: { resource: requests.cpu, divisor: '0' } } }
   {{- end }}

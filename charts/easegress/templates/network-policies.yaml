@@ -22,6 +22,12 @@ spec:
       {{- with .Values.networkPolicy.from }}
       from:
         {{- toYaml . | nindent 8 }}
+        # `helm test`, and the cron triggers of functions.
+        {{- range list "test" "operator" }}
+        - podSelector:
+            matchLabels:
+              {{- include "easegress.selector" (dict "root" $ "component" .) | nindent 14 }}
+        {{- end }}
       {{- end }}
     {{- if include "easegress.private" . }}
     # Pods of the cluster.
@@ -48,7 +54,7 @@ spec:
       {{- include "easegress.selector" $operator | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # Proxies, runners, sidecars and other replicas of the operator.
+    # Proxies, runners, sidecars, other replicas of the operator, and `helm test`.
     - ports:
         - { port: {{ .Values.operator.pushPort }}, protocol: TCP }
       {{- if not .Values.proxy.hostNetwork.enabled }}
@@ -78,6 +84,9 @@ spec:
             matchLabels:
               {{- include "easegress.selector" (dict "root" . "component" "runner") | nindent 14 }}
         {{- end }}
+        - podSelector:
+            matchLabels:
+              {{- include "easegress.selector" (dict "root" . "component" "test") | nindent 14 }}
       {{- end }}
     {{- if include "easegress.webhook" . }}
     # The API server, which no selector matches.

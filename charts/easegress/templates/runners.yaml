@@ -131,6 +131,13 @@ spec:
           podSelector:
             matchLabels:
               {{- include "easegress.selector" (dict "root" $ "component" "proxy") | nindent 14 }}
+        {{- range ($.Values.gatewayAPI).fleets }}
+        - namespaceSelector:
+            matchLabels: { kubernetes.io/metadata.name: {{ quote $home }} }
+          podSelector:
+            matchLabels:
+              {{- include "easegress.selector" (dict "root" $ "component" (print "proxy-" .name)) | nindent 14 }}
+        {{- end }}
     - ports:
         - { port: 9092, protocol: TCP }
       {{- with $.Values.networkPolicy.adminFrom }}

@@ -67,6 +67,8 @@ spec:
             - --ca-file=/etc/easegress/ca/ca.crt
             - --state-dir=/var/lib/easegress
             - --name=$(POD_NAME)
+            - --node-name=$(NODE_NAME)
+            - --zone=$(ZONE)
             - --admin=:{{ $proxy.adminPort }}
             {{- with $proxy.debugPort }}
             - --debug-port={{ . }}
