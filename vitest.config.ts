@@ -114,12 +114,12 @@ export default defineConfig({
           sequence: { groupOrder: 2 },
         },
       },
-      {
+      ...['cluster', 'nodes'].map((name) => ({
         test: {
-          name: 'cluster',
+          name,
           retry,
           globalSetup: ['test/kubernetes/cluster/global-setup.ts'],
-          include: ['test/kubernetes/cluster/**/*.test.ts'],
+          include: [`test/kubernetes/${name}/**/*.test.ts`],
           ...timeouts,
           // Longer than several waits of a minute, so that a failure names the wait that ran out.
           testTimeout: 300_000,
@@ -129,7 +129,7 @@ export default defineConfig({
           fileParallelism: false,
           sequence: { groupOrder: 3 },
         },
-      },
+      })),
     ],
   },
 });

@@ -1,5 +1,6 @@
 // One cluster for the whole run of the ring "cluster", with the chart installed as a user would: the image of this
-// tree, two operators and two proxies. Each test applies its objects in its own namespace.
+// tree, two operators and two proxies. Each test applies its objects in its own namespace. The ring "nodes" has the same,
+// on three further nodes.
 
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -10,6 +11,7 @@ import type { TestProject } from 'vitest/node';
 import { echoImage, importImages, makeOwnImages, productImage } from '#hack/cluster/images.ts';
 import { startBalancer } from '#hack/cluster/load-balancer.ts';
 import { startNode } from '#hack/cluster/node.ts';
+import { startWorkers } from '#hack/cluster/workers.ts';
 import type { ClusterAccess } from '#test/support/kubernetes/cluster.ts';
 import { serveControl } from '#test/support/kubernetes/node-control.ts';
 
@@ -28,7 +30,7 @@ type Place = Omit<ClusterAccess, 'installed'>;
 export async function setup(project: TestProject): Promise<() => Promise<void>> {
   const ring = new AsyncDisposableStack();
   try {
-    const access = await openCluster(ring);
+    const access = await openCluster(ring, project.name === 'nodes');
     project.provide('cluster', { ...access, installed: await installChart(access) });
   } catch (error) {
     await ring.disposeAsync();
@@ -37,7 +39,7 @@ export async function setup(project: TestProject): Promise<() => Promise<void>> 
   return () => ring.disposeAsync();
 }
 
-async function openCluster(ring: AsyncDisposableStack): Promise<Place> {
+async function openCluster(ring: AsyncDisposableStack, hasWorkers: boolean): Promise<Place> {
   const given = process.env['KUBECONFIG'] ?? '';
   if (given !== '') {
     const foreign = { path: '', control: '', logs: '', auditLog: '' };
@@ -47,7 +49,8 @@ async function openCluster(ring: AsyncDisposableStack): Promise<Place> {
   ring.defer(() => rm(dir, { recursive: true, force: true }));
   const archives = makeOwnImages(dir);
   const node = ring.use(await startNode());
-  await importImages(await archives);
+  if (hasWorkers) await startWorkers(ring, node, await archives);
+  else await importImages(await archives);
   ring.use(await startBalancer(node.kubeconfig));
   const control = ring.use(await serveControl(node));
   const { kubeconfig, bin, dir: logs, auditLog } = node;

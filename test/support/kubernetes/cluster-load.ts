@@ -10,6 +10,8 @@ export interface LoadTarget {
   readonly host: string;
   /** Additional header lines, each with its line ending. */
   readonly headers?: string;
+  /** A request fails after this long. Default: never. */
+  readonly timeoutMs?: number;
 }
 
 export interface LoadResult {
@@ -105,11 +107,13 @@ class Load {
 
   private async ask(connection: KeptConnection, method: 'GET' | 'POST'): Promise<Answer | null> {
     const path = `/${method}/${this.result.sent++}`;
-    const { host, headers = '' } = this.target;
+    const { host, headers = '', timeoutMs = 2 ** 30 } = this.target;
     const head = `${method} ${path} HTTP/1.1\r\nHost: ${host}\r\n${headers}${this.cookies.get(host) ?? ''}`;
     const request = method === 'GET' ? `${head}\r\n` : `${head}Content-Length: ${body.length}\r\n\r\n${body}`;
     try {
-      const answer = await connection.ask(request);
+      const late = Promise.withResolvers<never>();
+      using _timer = setTimeout(() => late.reject(new Error('no response in time')), timeoutMs);
+      const answer = await Promise.race([connection.ask(request), late.promise]);
       const cookie = answer.headers.get('set-cookie')?.[0]?.split(';')[0];
       if (cookie !== undefined) this.cookies.set(host, `Cookie: ${cookie}\r\n`);
       const fault = faultOf(answer, path, method === 'GET' ? 0 : body.length);
