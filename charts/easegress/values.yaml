@@ -338,7 +338,7 @@ operator:
   nodeSelector: {}
   # Node taints that Pods tolerate.
   tolerations: []
-  # Affinity rules for scheduling Pods.
+  # Affinity rules for scheduling Pods. Empty: with topologySpreadConstraints, replicas prefer different nodes.
   affinity: {}
   # How Pods spread over nodes and zones. A constraint without labelSelector applies to these Pods.
   topologySpreadConstraints:
@@ -547,7 +547,7 @@ proxy:
   nodeSelector: {}
   # Node taints that Pods tolerate.
   tolerations: []
-  # Affinity rules for scheduling Pods.
+  # Affinity rules for scheduling Pods. Empty: with topologySpreadConstraints, replicas prefer different nodes.
   affinity: {}
   # How Pods spread over nodes and zones. A constraint without labelSelector applies to these Pods.
   topologySpreadConstraints:

@@ -420,6 +420,18 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                matchLabelKeys: [pod-template-hash]
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/component: operator
+                    app.kubernetes.io/instance: easegress
+                    app.kubernetes.io/name: easegress
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -555,6 +567,18 @@ spec:
         sysctls:
         - name: net.ipv4.ip_unprivileged_port_start
           value: "0"
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                matchLabelKeys: [pod-template-hash]
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/component: proxy
+                    app.kubernetes.io/instance: easegress
+                    app.kubernetes.io/name: easegress
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:

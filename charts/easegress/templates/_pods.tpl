@@ -33,6 +33,19 @@ tolerations:
 {{- with $own.affinity }}
 affinity:
   {{- toYaml . | nindent 2 }}
+{{- else }}
+{{- /* The scheduler ignores all spread constraints on nodes that lack the label of one, such as the zone. */}}
+{{- if $own.topologySpreadConstraints }}
+affinity:
+  podAntiAffinity:
+    preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 100
+        podAffinityTerm:
+          topologyKey: kubernetes.io/hostname
+          matchLabelKeys: [pod-template-hash]
+          labelSelector:
+            {{- toYaml $selector | nindent 12 }}
+{{- end }}
 {{- end }}
 {{- with $own.topologySpreadConstraints }}
 topologySpreadConstraints:
