@@ -1,11 +1,11 @@
 // The default chart on three nodes, under steady load. docs/operations/availability.md has the figures that these tests
-// print. They run in order, and the last one leaves a node dead.
+// print. They run in order.
 
 import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { beforeAll, describe, expect, inject, it } from 'vitest';
+import { beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
 import { placeOf, workerNumbers } from '#hack/cluster/workers.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 import { askAt, command, control, kubectl, TestSpace, untilReplaced } from '#test/support/kubernetes/cluster.ts';
@@ -106,6 +106,9 @@ describe('planned changes', () => {
 describe('failures', () => {
   it("the leader's node loses the API server: another replica leads alone, and all proxies get changes", async () => {
     const [former, proxies] = [await leader(), await podsOf('proxy')];
+    // Moves all proxies to the leader.
+    for (const { name } of await podsOf('operator')) if (name !== former?.name) await kubectl('delete', 'pod', name);
+    await settled();
     const { address, pods } = workers.find(({ name }) => name === former?.node) ?? placeOf(0);
     const { port } = new URL(
       await kubectl('config', 'view', '--minify', '-o', 'jsonpath={.clusters[0].cluster.server}'),
@@ -114,7 +117,8 @@ describe('failures', () => {
     const logged = (await readFile(auditLog, 'utf8')).length;
     const result = await under(sites, async () => {
       {
-        using _ = drop('n1', `INPUT -s ${address},${pods} -p tcp --dport ${port}`);
+        using _in = drop('n1', `INPUT -s ${address},${pods} -p tcp --dport ${port}`);
+        using _out = drop('n1', `OUTPUT -d ${address},${pods} -p tcp --sport ${port}`);
         const began = performance.now();
         const served = newIngress('cut', proxies);
         await until('another replica leads', async () => ![former?.uid, undefined].includes((await leader())?.uid), 60);
@@ -174,14 +178,23 @@ describe('failures', () => {
     const node = proxies[0]?.node ?? '';
     expect(proxies.filter((each) => each.node === node)).toHaveLength(1);
     const patient = sites.map((site) => ({ ...site, timeoutMs: 2000 }));
+    onTestFinished(async () => {
+      execFileSync('ip', ['link', 'set', node, 'up']);
+      await kubectl('wait', `node/${node}`, '--for=condition=Ready', '--timeout=120s');
+      await settled();
+    });
     const began = performance.now();
     const during = await under(patient, async () => {
       execFileSync('ip', ['link', 'set', node, 'down']);
-      await kubectl('wait', `node/${node}`, '--for=condition=Ready=Unknown', '--timeout=120s');
-      await sleep(3000);
+      const ready = `jsonpath={.items[*].endpoints[?(@.nodeName=="${node}")].conditions.ready}`;
+      const isNoticed = async () => !(await kubectl('get', 'endpointslices', '-A', '-o', ready)).includes('true');
+      await until('no endpoint on the node is ready', isNoticed, 120);
+      await sleep(1000);
     });
     report(`dead node, for ${Math.round((performance.now() - began) / 1000)} s`, during);
     expect(during.ok).toBeGreaterThan(0);
+    // conntrack remembers the dead Pod for connections that got no answer, and a new one from the same port would go there.
+    execFileSync('sysctl', ['-qw', 'net.ipv4.ip_local_port_range=61000 65535']);
     expectNothingLost(report('after that', await under(patient, () => sleep(10_000))));
   });
 });
