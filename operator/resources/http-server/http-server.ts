@@ -284,7 +284,6 @@ export const httpServerSchema = fields.meta(
     withHttps('text', 'certBase64'),
     withHttps('many', 'certs'),
     withTls('text', 'caCertBase64'),
-    withTls('flag', 'http3'),
     withTls('object', 'tls'),
     withTls('many', 'certificateRefs'),
   ),

@@ -16,7 +16,6 @@ export function celRules(...rules: readonly CelRule[]) {
 const stated = {
   text: (field: string) => `(has(self.${field}) && self.${field} != '')`,
   many: (field: string) => `(has(self.${field}) && size(self.${field}) > 0)`,
-  flag: (field: string) => `(has(self.${field}) && self.${field})`,
   object: (field: string) => `has(self.${field})`,
 };
 

@@ -1622,8 +1622,6 @@ spec:
                   message: '`certs` requires TLS; set `https: true`'
                 - rule: '!(has(self.caCertBase64) && self.caCertBase64 != '''') || (has(self.https) && self.https)'
                   message: '`caCertBase64` requires TLS; set `https: true`'
-                - rule: '!(has(self.http3) && self.http3) || (has(self.https) && self.https)'
-                  message: '`http3` requires TLS; set `https: true`'
                 - rule: '!has(self.tls) || (has(self.https) && self.https)'
                   message: '`tls` requires TLS; set `https: true`'
                 - rule: '!(has(self.certificateRefs) && size(self.certificateRefs) > 0) || (has(self.https) && self.https)'
