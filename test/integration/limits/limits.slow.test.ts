@@ -100,6 +100,8 @@ describe('trusted peers', () => {
 
 describe('concurrent requests', () => {
   it('are limited per port across all threads, with a 503, Retry-After, a metric and the reason in the log', async () => {
+    // The last request of an earlier test counts until its thread has reported it, which is after the response.
+    await untilMetric(`easegress_http_requests_in_flight{listener="default/127.0.0.1:${bounded}"} 0`);
     const waiting = Array.from({ length: 2 }, () => new RawClient(bounded).send(get('/wait', 'a.test')));
     await origin.waitForRequests(origin.requests.length + 2);
     await untilMetric(`easegress_http_requests_in_flight{listener="default/127.0.0.1:${bounded}"} 2`);
