@@ -1,5 +1,6 @@
 // The command reference, from the catalog of `easegress help`. A flag that several commands share is described once.
 
+import { homedir } from 'node:os';
 import { catalog } from '#operator/commands/help/catalog.ts';
 import { groupedFlags } from '#operator/commands/help/help.ts';
 import { table } from './markdown.ts';
@@ -26,7 +27,7 @@ export function commandsPage(): string {
         : [
             table(
               ['Flag', 'Meaning'],
-              own.map(([flag, text]) => [code(flag), text.replaceAll('<', '&lt;')]),
+              own.map(([flag, text]) => [code(flag), portable(text).replaceAll('<', '&lt;')]),
             ).trimEnd(),
           ]),
       ...(shared.length === 0 ? [] : [shared.join(' ')]),
@@ -46,4 +47,9 @@ ${sections.join('\n\n')}
 
 function code(text: string): string {
   return `\`${text}\``;
+}
+
+/** The page must be the same for every user who generates it. */
+function portable(text: string): string {
+  return text.replaceAll(`default ${homedir()}/`, 'default ~/');
 }
