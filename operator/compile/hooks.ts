@@ -1,5 +1,6 @@
 // The hooks through which the cells of the core call extensions. An extension fills them with `provides` (options.ts).
 
+import type { PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin, HostMatch } from '#proxy/common/contract/units/units.ts';
 import type { Pool, ExpandedFunction } from '#proxy/filters/schemas.ts';
@@ -50,11 +51,16 @@ export interface Discovery {
   readonly found: readonly Diagnostic[];
 }
 
-/** Adds endpoints to a pool. `service` is the key of the endpoints of the pool's Service. */
-export const discovery: Hook<(read: Reader, pool: Pool, service: string | null, place: Required<Place>) => Discovery> =
-  {
-    name: 'discovery',
-  };
+/** Null if the pool is not its concern. `service` is the key of the endpoints of the pool's Service. */
+export type DiscoveryLookup = (
+  read: Reader,
+  use: Omit<PoolUse, 'pool'> & { readonly pool: Pool },
+  service: string | null,
+  place: Required<Place>,
+) => Discovery | null;
+
+/** Replaces the endpoints of a pool. The first lookup that names some is used. */
+export const discovery: Hook<DiscoveryLookup> = { name: 'discovery' };
 
 /** In a folder, opens a port that no HTTPServer uses. `title` names the object. It may only read inputs. */
 export const portOpeners: Hook<(read: Reader, port: string) => { title: string; settings: PortSettings } | null> = {

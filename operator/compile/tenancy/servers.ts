@@ -76,7 +76,7 @@ function servicesAt(read: Reader, host: string): readonly Origin[] {
 }
 
 /** Whether only Kubernetes controls the Service's endpoints. */
-function isOfPods(read: Reader, { namespace, name }: Origin): boolean {
+export function isOfPods(read: Reader, { namespace, name }: Origin): boolean {
   const spec = find(read, 'Service', namespace, name)?.object?.spec;
   if (spec === undefined || spec.type === 'ExternalName' || Object.keys(spec.selector).length === 0) return false;
   return read.get(writtenSlices, `${namespace}/${name}`) === null;

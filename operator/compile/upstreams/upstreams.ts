@@ -162,9 +162,12 @@ function upstreamOf(
       );
     }
   }
-  const discovered = read.provided(discovery)[0]?.(read, pool, ofService, { ...place, from });
-  found.push(...(discovered?.found ?? []));
-  let endpoints = discovered?.endpoints ?? null;
+  let endpoints: string | null = null;
+  for (const lookUp of read.provided(discovery)) {
+    const discovered = lookUp(read, { ...use, pool }, ofService, { ...place, from });
+    found.push(...(discovered?.found ?? []));
+    endpoints ??= discovered?.endpoints ?? null;
+  }
   if (endpoints === null && ofService !== null) {
     read.hold(endpointsCell, ofService);
     endpoints = `endpoints/${ofService}`;

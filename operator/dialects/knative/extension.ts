@@ -5,6 +5,9 @@ import { hostMatches, ingresses } from '#operator/dialects/ingress/compile/claim
 import { memberId } from '#operator/dialects/ingress/compile/member-id.ts';
 import { knativeClaims, knativeHostClaims } from './compile/hosts.ts';
 import { knativeIngressCell } from './compile/ingresses.ts';
+import { revisionEndpoints } from './compile/revisions.ts';
+import { provide } from '#operator/compile/engine/graph.ts';
+import { discovery } from '#operator/compile/hooks.ts';
 import type { ClaimContext } from '#operator/compile/options.ts';
 import { hostAreaClaims } from '#operator/compile/tenancy/areas.ts';
 import type { Extension } from '#operator/extension.ts';
@@ -51,7 +54,11 @@ export const knative: Extension = {
   flags: { run: knativeFields },
   checkFlags: knativeFault,
   options: (settings) => ({ knativeClass: servedKnativeClass(settings) }),
-  compile: { outputs: { KnativeIngress: knativeIngressCell }, claims },
+  compile: {
+    outputs: { KnativeIngress: knativeIngressCell },
+    claims,
+    provides: [provide(discovery, revisionEndpoints)],
+  },
   async start({ cluster, settings }) {
     const gateway = knativeGatewayOf(settings);
     if (cluster === null || gateway === null) return {};

@@ -4,7 +4,7 @@
 import { memberOf } from '#proxy/common/primitives/mapping.ts';
 import { functionCell } from './compile/functions.ts';
 import { functionMember } from './compile/member.ts';
-import { functionsOfFiles, type FunctionOptions, allowedFunction, functionOptions } from './compile/options.ts';
+import { type FunctionOptions, allowedFunction, functionOptions } from './compile/options.ts';
 import { revisionClaim, functionRevisions } from './compile/revisions.ts';
 import { functionTarget } from './compile/target.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
@@ -68,8 +68,7 @@ const compile: CompileHooks = {
   start(graph, options) {
     if (options.functions !== undefined) graph.set(functionOptions, '', options.functions);
   },
-  restrict: (parsed, options) =>
-    allowedFunction(parsed, options.functions ?? functionsOfFiles, options.tenancy ?? 'trusted'),
+  restrict: allowedFunction,
   claims(object, context) {
     if (object.kind === 'FunctionSpec') addMember(functionMember(object), context);
     const revision = object.kind === 'ControllerRevision' ? revisionClaim(object) : null;

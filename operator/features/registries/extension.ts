@@ -61,7 +61,7 @@ export const registries: Extension = {
       const member = precedenceText(precedenceOf(source, object.createdAt));
       add(registryClaims, { key: object.namespace, member, value: object.name });
     },
-    provides: [provide(discovery, discoveryOf)],
+    provides: [provide(discovery, (read, { pool }, ...rest) => discoveryOf(read, pool, ...rest))],
   },
   start: async (context) => (await import('./start.ts')).startRegistries(context),
 };

@@ -15,6 +15,8 @@ export interface PoolUse {
   readonly verifies?: true;
   /** The field at `path` is a URL, from which the pool was made. It stays in the spec. */
   readonly fromUrl?: true;
+  /** Its Service is that of a Knative revision, and requests have the headers that name the revision. */
+  readonly knative?: true;
   readonly redirects?: number;
   /** Fields that name a policy and were removed from `pool`, because a pool of this role has none. */
   readonly ignoredPolicies?: readonly string[];

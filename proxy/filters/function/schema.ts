@@ -79,9 +79,10 @@ export const expandedFunctionSchema = defineFilterSchema({
     });
     return revisions.flatMap(({ name, pool, knative }, index) => [
       use(`revisions[${index}]`, name, pool),
-      ...(knative?.splits ?? []).map((one, place) =>
-        use(`revisions[${index}].knative.splits[${place}]`, `${name}/${one.name}`, one.pool),
-      ),
+      ...(knative?.splits ?? []).map((one, place) => ({
+        ...use(`revisions[${index}].knative.splits[${place}]`, `${name}/${one.name}`, one.pool),
+        knative: true as const,
+      })),
     ]);
   },
 });

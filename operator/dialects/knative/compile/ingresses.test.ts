@@ -109,7 +109,7 @@ describe('a Knative Ingress', () => {
       knativeIngress('web', { rules: [publicRule('a.test', 'a')] }, { ...ours }),
       ingress('web', { rules: [hostRule('a.test', { '/': 'a' })] }, { ...theirs, namespace: 'other' }),
     ];
-    expect(compiled(both(older, newer), 'strict').route('a.test')).toBe('default/web/a/80');
+    expect(compiled(both(older, newer), 'strict').route('a.test')).toContain('default/web/a/80/');
     expect(compiled(both(newer, older), 'strict').findings()).toEqual([
       expect.stringMatching(/^HostNotGranted .* from Ingress in/),
     ]);

@@ -7,7 +7,6 @@ import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { type KnativeBackend, knativeProtocol } from '../routes.ts';
 import { formatPath } from '#operator/resources/validation/finding.ts';
 import type { FilterEntry } from '#operator/resources/pipeline/pipeline.ts';
-import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
 import { digest, type Source } from '#operator/compile/engine/emit.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { backendTarget, type Target } from '#operator/dialects/ingress/compile/backends.ts';
@@ -15,7 +14,7 @@ import { find } from '#operator/compile/engine/inputs.ts';
 import { compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
 import { portNamed } from '#operator/compile/tenancy/references.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
-import { isStrict } from '#operator/compile/tenancy/hosts.ts';
+import { revisionHeaders } from './revisions.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 type Filters = Readonly<Record<string, readonly [kind: string, fields: Fields]>>;
@@ -35,7 +34,8 @@ export class KnativePipelines {
 
   /** Null if the backend's share of the requests gets 503. */
   of(backend: KnativeBackend): string | null {
-    const { service, port, host, headers } = backend;
+    const { service, port, host } = backend;
+    const headers = revisionHeaders(this.read, this.source.origin.namespace, backend);
     const adapts = host !== '' || Object.keys(headers).length > 0;
     const id = `${service}/${port}${adapts ? `/${digest([host, headers]).slice(0, 12)}` : ''}`;
     return this.once(id, () => {
@@ -78,10 +78,6 @@ export class KnativePipelines {
       this.diagnostics.push(diagnostic('InvalidField', origin, path, message));
       return null;
     }
-    if (hasWrittenEndpoints(service) && isStrict(this.read)) {
-      const message = `${title} has no selector, so with \`tenancy: strict\` its addresses in the cluster are refused; serve Knative from a release with \`tenancy: trusted\``;
-      this.diagnostics.push(diagnostic('EndpointSliceUnusable', origin, path, message));
-    }
     return { ...serversOf(target), ...knativeProtocol(portName), idleTimeout: '0s' };
   }
 
@@ -109,10 +105,6 @@ export class KnativePipelines {
     this.diagnostics.push(...made.diagnostics.map((found) => ({ ...found, path })));
     return made.sound ? `pipeline/${key}` : null;
   }
-}
-
-function hasWrittenEndpoints({ type, selector }: ServiceSpec): boolean {
-  return type !== 'ExternalName' && Object.keys(selector).length === 0;
 }
 
 /** Servers that an ExternalName leads to get the request's host too. */

@@ -7,7 +7,7 @@ import type { FunctionRuntime } from '../resources/template.ts';
 import type { ParseResult } from '#operator/resources/validation/parse-object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { InputKind } from '#operator/compile/engine/graph.ts';
-import type { Tenancy } from '#operator/compile/tenancy/options.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
 
 export interface FunctionOptions {
   /** `all` means a folder of manifests. */
@@ -35,13 +35,16 @@ export const functionOptions: InputKind<FunctionOptions> = {
   absent: functionsOfFiles,
 };
 
+type Gateway = Pick<CompilerOptions, 'functions' | 'tenancy' | 'knativeClass'>;
+
 /** Drops a function that may not run here, and refuses one whose Pod settings are not allowed. */
-export function allowedFunction(parsed: ParseResult, options: FunctionOptions, tenancy: Tenancy): ParseResult {
+export function allowedFunction(parsed: ParseResult, gateway: Gateway): ParseResult {
+  const { functions: options = functionsOfFiles } = gateway;
   const { value } = parsed;
   if (value?.kind !== 'FunctionSpec') return parsed;
   const { kind, namespace, name, spec } = value;
   const origin = { kind, namespace, name };
-  const unsupported = runtimeFinding(value, options, tenancy);
+  const unsupported = runtimeFinding(value, gateway);
   if (unsupported !== null) return { value: null, diagnostics: [...parsed.diagnostics, unsupported] };
   const faults = spec.runtime === 'inline' ? [] : podFaults(spec, options.serviceAccounts);
   if (faults.length === 0) return parsed;
@@ -50,9 +53,8 @@ export function allowedFunction(parsed: ParseResult, options: FunctionOptions, t
 }
 
 function runtimeFinding(
-  { kind, namespace, name, spec: { runtime } }: TypedObject<'FunctionSpec'>,
-  { namespaces, runtimes }: FunctionOptions,
-  tenancy: Tenancy,
+  { kind, namespace, name, spec: { runtime, knative } }: TypedObject<'FunctionSpec'>,
+  { functions: { namespaces, runtimes } = functionsOfFiles, tenancy, knativeClass }: Gateway,
 ): Diagnostic | null {
   const origin = { kind, namespace, name };
   const refused = (path: string, message: string) => diagnostic('UnsupportedRuntime', origin, path, message);
@@ -71,7 +73,8 @@ function runtimeFinding(
     );
   }
   if (runtime !== 'knative' || tenancy !== 'strict') return null;
+  if (typeof knativeClass === 'string' && [knativeClass, ''].includes(knative.ingressClass ?? '')) return null;
   const message =
-    'with `tenancy: strict`, proxies may not connect to the gateway of Knative for a tenant; use `runtime: container`';
+    'with `tenancy: strict`, this gateway must be the ingress of Knative; set `knative.enabled` in the values of the chart and name no other `knative.ingressClass`, or use `runtime: container`';
   return refused('spec.runtime', message);
 }

@@ -2,6 +2,7 @@
 // route of the function uses it, and so does any Pipeline of its namespace.
 
 import { portNamed } from '#operator/compile/tenancy/references.ts';
+import { revisionHeaders } from '#operator/dialects/knative/compile/revisions.ts';
 import { type KnativeBackend, knativeProtocol, knativeRoutes } from '#operator/dialects/knative/routes.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { runnerService, usualMaxWorkers } from '#proxy/common/contract/units/function-unit.ts';
@@ -110,7 +111,8 @@ function knativeRevisions(read: Reader, { namespace, name, spec }: TypedObject<'
 
 /** Null for anything but the plain Service of a revision. The Knative Ingress reports what is wrong with it. */
 function splitOf(read: Reader, namespace: string, backend: KnativeBackend, pool: object) {
-  const { service: name, port, percent, headers, host } = backend;
+  const { service: name, port, percent, host } = backend;
+  const headers = revisionHeaders(read, namespace, backend);
   const service = find(read, 'Service', namespace, name)?.object?.spec;
   if (service === undefined || service.type === 'ExternalName' || host !== '') return null;
   const isAscii = Object.values(headers).every((value) => /^[ -~]*$/.test(value));

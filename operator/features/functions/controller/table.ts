@@ -99,10 +99,10 @@ export class FunctionTable {
 
   private takeFunction(key: string, raw: RawObject | null): void {
     this.codeSources.delete(key);
-    const { className = defaultClassName, functions = functionsOfFiles, tenancy = 'trusted' } = this.options.compiling;
+    const { className = defaultClassName } = this.options.compiling;
     if (raw === null || classNameOf(raw.spec) !== className) return void this.entries.delete(key);
     const { namespace, name } = raw;
-    const { value } = allowedFunction(parseObject(raw, this.options.compiling), functions, tenancy);
+    const { value } = allowedFunction(parseObject(raw, this.options.compiling), this.options.compiling);
     const spec = value?.kind === 'FunctionSpec' ? value.spec : null;
     const source = spec?.source?.configMapRef?.name;
     if (source !== undefined) this.codeSources.set(key, keyOf({ kind: configMapKind.kind, namespace, name: source }));

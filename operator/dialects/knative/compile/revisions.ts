@@ -1,0 +1,65 @@
+// The endpoints of Knative's revisions with `tenancy: strict`. Knative writes them itself, and proxies refuse written
+// addresses inside the cluster, because a tenant could write any. So each address is checked against what Kubernetes
+// reports: it must be a Pod of the same namespace, or one of Knative's activators.
+//
+// An activator serves every namespace, and headers select the revision. Only pools that set these headers get activators.
+
+import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { emit, type Output, sameOutput } from '#operator/compile/engine/emit.ts';
+import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
+import { find } from '#operator/compile/engine/inputs.ts';
+import type { DiscoveryLookup } from '#operator/compile/hooks.ts';
+import { isStrict } from '#operator/compile/tenancy/hosts.ts';
+import { isOfPods } from '#operator/compile/tenancy/servers.ts';
+import { addressUses } from '#operator/compile/tenancy/addresses.ts';
+import { serviceEndpoints } from '#operator/compile/upstreams/endpoints.ts';
+import type { KnativeBackend } from '../routes.ts';
+
+/** The headers that a pool must set for this backend. Without either, an activator would go by the client's. */
+export function revisionHeaders(read: Reader, namespace: string, backend: KnativeBackend): KnativeBackend['headers'] {
+  const { service, headers } = backend;
+  if (!isStrictRevision(read, namespace, service)) return headers;
+  const revision = headers['knative-serving-revision']?.trim() || service;
+  return { ...headers, 'knative-serving-namespace': namespace, 'knative-serving-revision': revision };
+}
+
+export const revisionEndpoints: DiscoveryLookup = (read, use, service, { from }) => {
+  const [namespace = '', name = ''] = service?.split('/') ?? [];
+  const setsHeaders = from.kind === 'KnativeIngress' || use.knative === true;
+  if (service === null || !setsHeaders || !isStrictRevision(read, namespace, name)) return null;
+  read.hold(revisionCell, service);
+  return { endpoints: unitName(service), found: [] };
+};
+
+const unitName = (key: string): string => `endpoints/${key}/knative`;
+
+function isStrictRevision(read: Reader, namespace: string, name: string): boolean {
+  const spec = isStrict(read) ? find(read, 'Service', namespace, name)?.object?.spec : undefined;
+  return spec !== undefined && spec.type !== 'ExternalName' && Object.keys(spec.selector).length === 0;
+}
+
+/** Key: `namespace/service/port`. */
+const revisionCell: CellKind<Output> = {
+  name: 'knative-revision',
+  level: levels.lookups,
+  same: sameOutput,
+  compute(key, read) {
+    const found = serviceEndpoints(read, key);
+    if (found === null) return { units: [], diagnostics: [] };
+    const { namespace } = found.source.origin;
+    const addresses = found.content.addresses.map((written) => {
+      const { outside: _, ...address } = written;
+      const isKnown = Array.from(read.get(addressUses, address.ip)?.entries() ?? []).some(
+        ([, service]) =>
+          (service.namespace === namespace || isActivator(service, address.port)) && isOfPods(read, service),
+      );
+      return isKnown ? address : written;
+    });
+    const unit = emit('endpoints', unitName(key), { ...found.content, addresses }, [found.source]);
+    return { units: [unit], diagnostics: [] };
+  },
+};
+
+function isActivator({ namespace, name }: Origin, port: number): boolean {
+  return namespace === 'knative-serving' && name === 'activator-service' && (port === 8012 || port === 8013);
+}
