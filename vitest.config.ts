@@ -80,7 +80,7 @@ export default defineConfig({
       { test: { name: 'slow', ...slowOptions, include: slowOnes, exclude: slowIsolated, isolate: false } },
       { test: { name: 'slow-isolated', ...slowOptions, include: slowIsolated } },
       // These need third-party programs, so only `.ci/run --all` runs them.
-      ...['observability', 'registries', 'tools'].map((name) => ({
+      ...['observability', 'registries', 'logins', 'tools'].map((name) => ({
         test: {
           name,
           ...shared,
@@ -114,7 +114,7 @@ export default defineConfig({
           sequence: { groupOrder: 2 },
         },
       },
-      ...['cluster', 'nodes'].map((name) => ({
+      ...['cluster', 'nodes', 'neighbours', 'ipv6'].map((name) => ({
         test: {
           name,
           retry,

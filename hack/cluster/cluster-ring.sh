@@ -1,20 +1,40 @@
 #!/usr/bin/env bash
-# `npm run test:cluster`: the tests over a whole Kubernetes of one node, which it installs and builds when it is missing.
-# They run where the node runs, in namespaces of their own (namespaces.sh).
+# cluster-ring.sh RING …: runs tests over a whole Kubernetes, which it installs and builds when it is missing. They run where
+# the node runs, in namespaces of their own (namespaces.sh). Further arguments go to vitest.
 #
-# With KUBECONFIG the tests use that cluster, from where we are. Its nodes must be able to pull EASEGRESS_IMAGE and
+#   cluster      one node
+#   nodes        three nodes that enforce NetworkPolicies
+#   neighbours   one node, with Knative Serving and cert-manager
+#   ipv6         one node that has only IPv6
+#
+# With KUBECONFIG the ring "cluster" uses that cluster, from where we are. Its nodes must be able to pull EASEGRESS_IMAGE and
 # EASEGRESS_ECHO_IMAGE, and something must give addresses to Services of type LoadBalancer. What takes a node apart fails
 # there.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+ring=$1
+shift
 
-if [ -n "${KUBECONFIG:-}" ]; then
+if [ "$ring" != cluster ]; then
+  unset KUBECONFIG
+elif [ -n "${KUBECONFIG:-}" ]; then
   PATH="$(hack/cluster/build.sh helm):$PATH" exec npx --no vitest run --project cluster "$@"
 fi
-hack/cluster/packages.sh
-hack/cluster/build.sh node >/dev/null
-# The namespaces have no network to fetch the modules of the suites from.
-case "$*" in '' | *knative*) hack/cluster/knative-suite.sh >/dev/null ;; esac
-case "$*" in '' | *gateway-api*) hack/cluster/gateway-suite.sh >/dev/null ;; esac
-case "$*" in '' | *http3*) hack/cluster/go-program.sh test/support/clients/quic >/dev/null ;; esac
-exec hack/cluster/namespaces.sh npx --no vitest run --project cluster "$@"
+# The namespaces have no network to fetch anything from.
+{
+  hack/cluster/packages.sh
+  hack/cluster/build.sh node
+  hack/cluster/go-program.sh hack/cluster/echo
+  hack/cluster/go-program.sh test/support/clients/quic
+  case "$ring $*" in 'cluster ' | cluster*knative*) hack/cluster/knative-suite.sh ;; esac
+  case "$ring $*" in 'cluster ' | cluster*gateway-api*) hack/cluster/gateway-suite.sh ;; esac
+  case $ring in
+    nodes) hack/cluster/neighbour.sh network-policies && hack/install/test-servers/valkey.sh ;;
+    neighbours)
+      for name in knative-serving cert-manager; do hack/cluster/neighbour.sh $name; done
+      hack/install/test-servers/pebble.sh
+      ;;
+    ipv6) export EASEGRESS_IPV6=1 ;;
+  esac
+} >/dev/null
+exec hack/cluster/namespaces.sh npx --no vitest run --project "$ring" "$@"

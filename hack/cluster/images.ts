@@ -2,7 +2,7 @@
 // refer to are stored under those names: the product under the name in the chart, and an echo server in place of nginx.
 
 import { execFile } from 'node:child_process';
-import { chmod, copyFile, mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { chmod, copyFile, mkdir, mkdtemp, mkdtempDisposable, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -22,9 +22,12 @@ export interface ImageContent {
   readonly files: Readonly<Record<string, string>>;
   readonly entry: readonly string[];
   readonly env?: readonly string[];
+  /** Default: root. */
+  readonly user?: string;
 }
 
-export async function makeImage(archive: string, tag: string, { files, entry, env = [] }: ImageContent): Promise<void> {
+export async function makeImage(archive: string, tag: string, content: ImageContent): Promise<void> {
+  const { files, entry, env = [], user = '' } = content;
   const folder = await mkdtemp(join(tmpdir(), 'easegress-image-'));
   try {
     await chmod(folder, 0o755);
@@ -32,7 +35,7 @@ export async function makeImage(archive: string, tag: string, { files, entry, en
       await mkdir(dirname(join(folder, path)), { recursive: true });
       await copyFile(file, join(folder, path));
     }
-    const config = JSON.stringify({ Entrypoint: entry, Env: env });
+    const config = JSON.stringify({ Entrypoint: entry, Env: env, User: user });
     await run(join(imageFolder, 'archive.sh'), [archive, tag, folder, config]);
   } finally {
     await rm(folder, { recursive: true, force: true });
@@ -55,6 +58,20 @@ export async function makeOwnImages(dir: string): Promise<string[]> {
 export async function buildGoProgram(folder: string): Promise<string> {
   const { stdout } = await run(join(import.meta.dirname, 'go-program.sh'), [folder]);
   return stdout.trim();
+}
+
+/** The folder with the binaries and manifests of a program of neighbour.sh. */
+export async function neighbour(name: string): Promise<string> {
+  const { stdout } = await run(join(import.meta.dirname, 'neighbour.sh'), [name]);
+  return stdout.trim();
+}
+
+/** Makes and imports an image that has only this program. */
+export async function importProgram(tag: string, program: string, env: readonly string[] = []): Promise<void> {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'easegress-program-'));
+  const archive = join(folder.path, 'image.tar');
+  await makeImage(archive, tag, { files: { '/app': program }, entry: ['/app'], env, user: '65532' });
+  await importImages([archive]);
 }
 
 /** Imports into the node's image store, where Pods with `imagePullPolicy: Never` or `IfNotPresent` find the images. */

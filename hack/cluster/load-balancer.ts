@@ -16,7 +16,8 @@ interface Service {
 export async function startBalancer(kubeconfig: string): Promise<AsyncDisposable> {
   const client = await clientFor(kubeconfig);
   const end = new AbortController();
-  const working = balanceServices(client, '10.10.1.', end.signal);
+  const network = process.env['EASEGRESS_NODE_ADDRESS']?.includes(':') === true ? 'fd00:11::' : '10.10.1.';
+  const working = balanceServices(client, network, end.signal);
   return {
     async [Symbol.asyncDispose]() {
       end.abort();

@@ -4,6 +4,7 @@
 # may have the same addresses. It must be root's, as a kubelet must.
 #
 # 10.10.0.1 is the node, 10.244.0.0/24 its Pods, 10.10.1.0/24 the addresses of load balancers: this machine as well.
+# With EASEGRESS_IPV6=1 they are fd00:10::1, fd00:244::/64 and fd00:11::/112.
 set -euo pipefail
 [ "$(id -u)" -eq 0 ] || { echo 'namespaces.sh: a node needs root; give the KUBECONFIG of a cluster instead' >&2 && exit 1; }
 
@@ -24,6 +25,13 @@ ip link set node0 up
 ip route add default dev node0
 sysctl -qw net.ipv4.ip_forward=1
 export TMPDIR=/run/tmp EASEGRESS_NODE_ADDRESS=10.10.0.1 EASEGRESS_NODE_GROUPS="$1"
+if [ -n "${EASEGRESS_IPV6:-}" ]; then
+  sysctl -qw net.ipv6.conf.all.forwarding=1
+  ip route add local fd00:11::/112 dev lo
+  ip addr add fd00:10::1/64 dev node0 nodad
+  ip -6 route add default dev node0
+  EASEGRESS_NODE_ADDRESS=fd00:10::1
+fi
 shift
 # Not as the last command, which bash would become: the first process of a namespace waits for orphans.
 "$@"

@@ -14,6 +14,8 @@ export interface Place {
   readonly dns: string;
   /** The network of its Pods. */
   readonly pods: string;
+  /** The network of all Pods. */
+  readonly cluster: string;
   /** The parent cgroup of all Pods. */
   readonly groups: string;
 }
@@ -43,7 +45,7 @@ export async function startContainerd(run: AsyncDisposableStack, dir: string, pl
   await importImages([pause]);
 }
 
-const podNetwork = ({ pods }: Place) => ({
+const podNetwork = ({ pods, cluster }: Place) => ({
   cniVersion: '1.0.0',
   name: 'pods',
   plugins: [
@@ -52,10 +54,14 @@ const podNetwork = ({ pods }: Place) => ({
       bridge: 'pods0',
       isGateway: true,
       // Pods on other nodes must see the real address.
-      ipMasq: pods === '10.244.0.0/24',
+      ipMasq: pods === cluster,
       // Lets a Pod reach itself through its Service.
       hairpinMode: true,
-      ipam: { type: 'host-local', ranges: [[{ subnet: pods }]], routes: [{ dst: '0.0.0.0/0' }] },
+      ipam: {
+        type: 'host-local',
+        ranges: [[{ subnet: pods }]],
+        routes: [{ dst: pods.includes(':') ? '::/0' : '0.0.0.0/0' }],
+      },
     },
     { type: 'portmap', capabilities: { portMappings: true } },
   ],
@@ -120,17 +126,17 @@ export function kubeletFlags(
   ];
 }
 
-export function kubeProxyConfig(kubeconfig: string, { name }: Place): object {
+export function kubeProxyConfig(kubeconfig: string, { name, address, cluster }: Place): object {
   return {
     apiVersion: 'kubeproxy.config.k8s.io/v1alpha1',
     kind: 'KubeProxyConfiguration',
     mode: 'iptables',
     clientConnection: { kubeconfig },
-    clusterCIDR: '10.244.0.0/16',
+    clusterCIDR: cluster,
     hostnameOverride: name,
     // These are host settings, which cannot be changed from a namespace.
     conntrack: { maxPerCore: 0, min: 0 },
-    bindAddress: '0.0.0.0',
+    bindAddress: address,
     // Updates the rules immediately after a change, rather than within a second.
     iptables: { minSyncPeriod: '100ms' },
   };

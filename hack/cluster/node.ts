@@ -43,13 +43,15 @@ const programs = [
 export async function startNode(env: NodeJS.ProcessEnv = process.env): Promise<Node> {
   const address = env['EASEGRESS_NODE_ADDRESS'] ?? '';
   if (address === '') throw new Error('a node needs namespaces of its own: hack/cluster/namespaces.sh COMMAND');
+  const pods = address.includes(':') ? 'fd00:244::/64' : '10.244.0.0/24';
   const run = new AsyncDisposableStack();
   try {
     return await startIn(run, {
       name: 'n1',
       address,
       dns: address,
-      pods: '10.244.0.0/24',
+      pods,
+      cluster: pods,
       groups: env['EASEGRESS_NODE_GROUPS'] ?? 'easegress',
     });
   } catch (error) {
@@ -80,7 +82,6 @@ async function startIn(run: AsyncDisposableStack, place: Place): Promise<Node> {
       `--service-account-private-key-file=${api.accountsKey}`,
       `--root-ca-file=${api.authority}`,
       `--cert-dir=${dir}`,
-      '--cluster-cidr=10.244.0.0/16',
       '--allocate-node-cidrs=false',
     ]),
     start('kube-scheduler', [...asAdmin, ...quick]),

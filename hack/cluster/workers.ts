@@ -1,15 +1,15 @@
 // Further nodes for the cluster of node.ts. Each has network, mount and process namespaces of its own, and a link to the
-// bridge that is named after it. This file is also the program that runs in them.
+// bridge that is named after it, and enforces NetworkPolicies. This file is also the program that runs in them.
 //
 //   node    address      Pods
 //   n1      10.10.0.1    the control plane and the clients
 //   n2 …    10.10.0.2 …  10.244.2.0/24 …
 
 import { execFileSync } from 'node:child_process';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Program } from '#test/support/program.ts';
-import { importImages } from './images.ts';
+import { importImages, neighbour } from './images.ts';
 import { kubeletConfig, kubeletFlags, kubeProxyConfig, type Place, ready, startContainerd } from './node-parts.ts';
 import type { Node } from './node.ts';
 
@@ -22,7 +22,8 @@ export const workerNumbers = [2, 3, 4];
 
 export function placeOf(number: number): Place {
   const groups = `${process.env['EASEGRESS_NODE_GROUPS'] ?? 'easegress'}-n${number}`;
-  return { name: `n${number}`, address: `10.10.0.${number}`, dns: '10.10.0.1', pods: `10.244.${number}.0/24`, groups };
+  const networks = { dns: '10.10.0.1', pods: `10.244.${number}.0/24`, cluster: '10.244.0.0/16' };
+  return { name: `n${number}`, address: `10.10.0.${number}`, ...networks, groups };
 }
 
 /** Resolves when all are ready. Pods are no longer scheduled on the first node. */
@@ -61,7 +62,7 @@ function connect({ name, address, pods, dns }: Place): void {
 /** The folders have fixed paths. The last command keeps bash as the first process, which waits for orphans. */
 const inside = `set -e
 mount --make-rshared /
-for folder in /run/containerd /run/netns /var/lib/cni /var/lib/kubelet /var/log/containers; do
+for folder in /run/containerd /run/netns /run/secrets /var/lib/cni /var/lib/kubelet /var/log/containers; do
   mkdir -p $folder && mount -t tmpfs tmpfs $folder
 done
 sysctl -qw net.ipv4.ip_forward=1
@@ -83,6 +84,28 @@ async function runWorker({ kubeconfig, bin, dir, place, images }: Worker): Promi
   await writeFile(files.kubeProxy, JSON.stringify(kubeProxyConfig(kubeconfig, place)));
   run.use(new Program('kube-proxy', join(bin, 'kube-proxy'), [`--config=${files.kubeProxy}`], dir));
   run.use(new Program('kubelet', join(bin, 'kubelet'), kubeletFlags(dir, place, files), dir));
+  await enforcePolicies(run, kubeconfig, place, dir);
+}
+
+/** The controller expects the token and the variables of a Pod. */
+async function enforcePolicies(
+  run: AsyncDisposableStack,
+  kubeconfig: string,
+  place: Place,
+  dir: string,
+): Promise<void> {
+  const { clusters, users } = JSON.parse(await readFile(kubeconfig, 'utf8'));
+  const { server, 'certificate-authority-data': ca } = clusters[0].cluster;
+  const account = '/run/secrets/kubernetes.io/serviceaccount';
+  await mkdir(account, { recursive: true });
+  await writeFile(join(account, 'token'), users[0].user.token);
+  await writeFile(join(account, 'ca.crt'), atob(ca));
+  const { hostname, port } = new URL(server);
+  const env = [`KUBERNETES_SERVICE_HOST=${hostname}`, `KUBERNETES_SERVICE_PORT=${port}`];
+  const program = join(await neighbour('network-policies'), 'kube-network-policies');
+  run.use(new Program('policies', 'env', [...env, program, `--hostname-override=${place.name}`, '--disable-nri'], dir));
+  // The controller sets up its queue with nftables, which not every kernel can do.
+  execFileSync('iptables', '-w -t mangle -A FORWARD -m conntrack --ctstate NEW -j NFQUEUE --queue-num 100'.split(' '));
 }
 
 if (import.meta.main) await runWorker(JSON.parse(process.argv[2] ?? '') as Worker);

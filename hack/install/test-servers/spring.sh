@@ -3,12 +3,14 @@
 #
 #   spring.sh eureka-server          a Eureka server; the main class is example.EurekaServer
 #   spring.sh eureka|consul|nacos    an application with that registry client; the main class is example.Application
+#   spring.sh feign                  an application with OpenFeign and Eureka's client; the main class is example.FeignApplication
 set -euo pipefail
 
 case "${1:-}" in
   eureka-server) main=EurekaServer ;;
   eureka | consul | nacos) main=Application ;;
-  *) echo 'usage: spring.sh eureka-server|eureka|consul|nacos' >&2; exit 2 ;;
+  feign) main=FeignApplication ;;
+  *) echo 'usage: spring.sh eureka-server|eureka|consul|nacos|feign' >&2; exit 2 ;;
 esac
 source="$(cd "$(dirname "$0")/spring" && pwd)"
 digest="$(cat "$source/pom.xml" "$source/$main.java" | cksum | cut -d ' ' -f 1)"

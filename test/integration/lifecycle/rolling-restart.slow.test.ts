@@ -1,11 +1,7 @@
-import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { WebSocketServer } from 'ws';
 import { Fleet, type Member } from '#test/support/gateway/fleet.ts';
 import { manifest, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
@@ -17,6 +13,7 @@ import {
   tally,
   webSockets,
 } from '#test/support/clients/rolling-clients.ts';
+import { startRollingOrigin } from '#test/support/servers/rolling-origin.ts';
 import { type BalancerMember, startTcpBalancer } from '#test/support/servers/tcp-balancer.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { inline } from '#test/support/fixtures/tls-manifests.ts';
@@ -27,41 +24,12 @@ import { inline } from '#test/support/fixtures/tls-manifests.ts';
 
 const host = 'a.test';
 
-/** Echoes request targets, streamed bodies and WebSocket messages. */
-async function startOrigin(): Promise<AsyncDisposable & { readonly port: number }> {
-  const http = createServer((request, response) => {
-    if (request.url === '/mirror') {
-      response.writeHead(200, { 'content-type': 'application/x-test' });
-      response.flushHeaders();
-      request.pipe(response);
-    } else {
-      response.end(request.url);
-    }
-  });
-  const sockets = new WebSocketServer({ server: http });
-  sockets.on('connection', (socket) => {
-    socket.on('error', () => {});
-    socket.on('message', (data, isBinary) => socket.send(data, { binary: isBinary }));
-  });
-  http.listen(0, '127.0.0.1');
-  await once(http, 'listening');
-  return {
-    port: (http.address() as AddressInfo).port,
-    async [Symbol.asyncDispose]() {
-      for (const socket of sockets.clients) socket.terminate();
-      http.closeAllConnections();
-      http.close();
-      await once(http, 'close');
-    },
-  };
-}
-
 describe('a rolling restart of two proxies', () => {
   it('fails nothing under mixed load that could be completed, and both proxies exit with 0', async () => {
     await using parts = new AsyncDisposableStack();
     const dir = mkdtempSync(path.join(tmpdir(), 'rolling-'));
     parts.defer(() => rmSync(dir, { recursive: true, force: true }));
-    const origin = parts.use(await startOrigin());
+    const origin = parts.use(await startRollingOrigin());
     const authority = testAuthority('rolling');
     const [plain, secure] = [await reservePort(2), await reservePort(2)];
     const fleet = parts.use(new Fleet({ dir, threads: 1, core: null, grace: '1s', deadline: '4s' }));
@@ -84,7 +52,14 @@ describe('a rolling restart of two proxies', () => {
     const pair = await Promise.all([start(1), start(2)]);
 
     const { plain: plainPort = 0, secure: securePort = 0 } = balancer.ports;
-    const load: RollingLoad = { plain: plainPort, secure: securePort, ca: authority.ca, host, over: false };
+    const load: RollingLoad = {
+      address: '127.0.0.1',
+      plain: plainPort,
+      secure: securePort,
+      ca: authority.ca,
+      host,
+      over: false,
+    };
     const kinds = { keptRequests, streams, calls, webSockets };
     const counts = { keptRequests: tally(), streams: tally(), calls: tally(), webSockets: tally() };
     const names = Object.keys(kinds) as (keyof typeof kinds)[];

@@ -2,12 +2,10 @@
 // second release that has `knative.enabled`. The suite creates its backends as Pods in the namespace serving-tests.
 
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
-import { importImages, makeImage } from '#hack/cluster/images.ts';
+import { importProgram } from '#hack/cluster/images.ts';
 import { chartFolder } from '#test/support/kubernetes/chart.ts';
 import { command } from '#test/support/kubernetes/cluster.ts';
 
@@ -82,15 +80,8 @@ afterAll(async () => {
 });
 
 async function importTestImages(suite: string): Promise<void> {
-  const dir = await mkdtemp(join(tmpdir(), 'easegress-knative-'));
-  try {
-    for (const name of ['runtime', 'httpproxy', 'timeout', 'wsserver', 'retry', 'grpc-ping']) {
-      const archive = join(dir, `${name}.tar`);
-      await makeImage(archive, `${repository}/${name}:1`, { files: { '/app': join(suite, name) }, entry: ['/app'] });
-      await importImages([archive]);
-    }
-  } finally {
-    await rm(dir, { recursive: true, force: true });
+  for (const name of ['runtime', 'httpproxy', 'timeout', 'wsserver', 'retry', 'grpc-ping']) {
+    await importProgram(`${repository}/${name}:1`, join(suite, name));
   }
 }
 

@@ -1,28 +1,46 @@
-// The default chart on three nodes, under steady load. docs/operations/availability.md has the figures that these tests
+// The default chart, with functions and MQTT, on three nodes under steady load. docs/operations/availability.md has the figures that these tests
 // print. They run in order.
 
 import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
 import { placeOf, workerNumbers } from '#hack/cluster/workers.ts';
 import { until } from '#test/support/gateway/fleet.ts';
-import { askAt, command, control, kubectl, TestSpace, untilReplaced } from '#test/support/kubernetes/cluster.ts';
+import {
+  askAt,
+  command,
+  control,
+  kubectl,
+  TestSpace,
+  untilReplaced,
+  upgradeTo,
+} from '#test/support/kubernetes/cluster.ts';
 import { expectNothingLost, type LoadResult, type LoadTarget, under } from '#test/support/kubernetes/cluster-load.ts';
 import { openSites } from '../cluster/sites.ts';
+import { type Kind, type MixedLoad, openMixedLoad } from './mixed-load.ts';
 
 const chart = join(import.meta.dirname, '../../../charts/easegress');
 const ours = 'app.kubernetes.io/component in (operator, proxy)';
 const workers = workerNumbers.map(placeOf);
 let space: TestSpace;
 let sites: LoadTarget[];
+let mixed: MixedLoad;
+const run = new AsyncDisposableStack();
 
 beforeAll(async () => {
   space = await TestSpace.create();
   await space.echo('web', { replicas: 3, preStop: 5 });
   await space.kubectl('create', 'poddisruptionbudget', 'web', '--selector=app=web', '--max-unavailable=1');
+  mixed = await openMixedLoad(run, space);
   sites = await openSites(space);
+});
+
+afterAll(async () => {
+  await space.leave();
+  await upgradeTo();
+  await run.disposeAsync();
 });
 
 async function podsOf(component: string): Promise<{ name: string; uid: string; node: string; ip: string }[]> {
@@ -70,6 +88,21 @@ async function newIngress(name: string, proxies: readonly { ip: string }[]): Pro
   return Math.round((performance.now() - began) / 1000);
 }
 
+/** `kinds`: the clients beside those of HTTP/1.1, by default all. They must lose nothing. */
+async function underLoad(during: () => Promise<void>, targets = sites, kinds?: readonly Kind[]): Promise<LoadResult> {
+  const [result, counts] = await mixed(() => under(targets, during), kinds);
+  console.log(
+    Object.entries(counts)
+      .map(([kind, { done }]) => `${kind}: ${done}`)
+      .join(', '),
+  );
+  for (const [kind, { done, failures }] of Object.entries(counts)) {
+    expect.soft(failures, kind).toEqual([]);
+    expect.soft(done, kind).toBeGreaterThan(0);
+  }
+  return result;
+}
+
 function report(what: string, result: LoadResult): LoadResult {
   console.log(`${what}: ${result.failed.length} of ${result.sent} requests failed`);
   return result;
@@ -86,13 +119,13 @@ describe('planned changes', () => {
       ['rollback', 'easegress'],
     ]) {
       const helm = () => command('helm', [...line, '--namespace', namespace, '--wait', '--timeout', '120s']);
-      expectNothingLost(report(`helm ${line[0]}`, await under(sites, () => untilReplaced(namespace, ours, helm))));
+      expectNothingLost(report(`helm ${line[0]}`, await underLoad(() => untilReplaced(namespace, ours, helm))));
       await expectSpread();
     }
   });
 
   it('draining each node in turn loses no request', async () => {
-    const result = await under(sites, async () => {
+    const result = await underLoad(async () => {
       for (const { name } of workers) {
         await kubectl('drain', name, '--delete-emptydir-data', '--timeout=120s');
         await kubectl('uncordon', name);
@@ -115,7 +148,7 @@ describe('failures', () => {
     );
     const { auditLog } = inject('cluster');
     const logged = (await readFile(auditLog, 'utf8')).length;
-    const result = await under(sites, async () => {
+    const result = await underLoad(async () => {
       {
         using _in = drop('n1', `INPUT -s ${address},${pods} -p tcp --dport ${port}`);
         using _out = drop('n1', `OUTPUT -d ${address},${pods} -p tcp --sport ${port}`);
@@ -148,7 +181,7 @@ describe('failures', () => {
   it('a proxy loses all operators: it keeps serving, and catches up afterwards', async () => {
     const [cut, ...others] = await podsOf('proxy');
     const operators = (await podsOf('operator')).map(({ ip }) => ip).join();
-    const result = await under(sites, async () => {
+    const result = await underLoad(async () => {
       {
         using _ = drop(cut?.node ?? '', `FORWARD -s ${cut?.ip} -d ${operators}`);
         await sleep(25_000);
@@ -164,7 +197,7 @@ describe('failures', () => {
 
   it('the API server is down for 20 s: no request is lost, and changes arrive afterwards', async () => {
     const proxies = await podsOf('proxy');
-    const result = await under(sites, async () => {
+    const result = await underLoad(async () => {
       await control('kube-apiserver', 'stop');
       await sleep(20_000);
       await control('kube-apiserver', 'start');
@@ -184,17 +217,20 @@ describe('failures', () => {
       await settled();
     });
     const began = performance.now();
-    const during = await under(patient, async () => {
+    const dies = async () => {
       execFileSync('ip', ['link', 'set', node, 'down']);
       const ready = `jsonpath={.items[*].endpoints[?(@.nodeName=="${node}")].conditions.ready}`;
       const isNoticed = async () => !(await kubectl('get', 'endpointslices', '-A', '-o', ready)).includes('true');
       await until('no endpoint on the node is ready', isNoticed, 120);
       await sleep(1000);
-    });
-    report(`dead node, for ${Math.round((performance.now() - began) / 1000)} s`, during);
+      // conntrack remembers the dead Pod for connections that got no answer, and a new one from the same port would go there.
+      execFileSync('sysctl', ['-qw', 'net.ipv4.ip_local_port_range=61000 65535']);
+      seconds = Math.round((performance.now() - began) / 1000);
+    };
+    let seconds = 0;
+    const during = await underLoad(dies, patient, ['mqtt']);
+    report(`dead node, for ${seconds} s`, during);
     expect(during.ok).toBeGreaterThan(0);
-    // conntrack remembers the dead Pod for connections that got no answer, and a new one from the same port would go there.
-    execFileSync('sysctl', ['-qw', 'net.ipv4.ip_local_port_range=61000 65535']);
     expectNothingLost(report('after that', await under(patient, () => sleep(10_000))));
   });
 });

@@ -8,6 +8,7 @@ import { WebSocket } from 'ws';
 import { get, KeptConnection } from './answers.ts';
 
 export interface RollingLoad {
+  readonly address: string;
   readonly plain: number;
   readonly secure: number;
   readonly ca: string;
@@ -32,7 +33,7 @@ const pause = (): Promise<void> => sleep(Math.random() * pauseMs);
 
 /** Sends requests in sequence on a keep-alive connection. */
 export async function keptRequests(load: RollingLoad, counts: Tally): Promise<void> {
-  let connection = new KeptConnection(load.plain);
+  let connection = new KeptConnection(load.plain, load.address);
   for (let n = 0; !load.over; n++) {
     if (connection.raw.ended || connection.raw.closed) {
       // The connection was idle, and closed before the next request.
@@ -58,7 +59,7 @@ export async function keptRequests(load: RollingLoad, counts: Tally): Promise<vo
 
 async function anew(former: KeptConnection, load: RollingLoad): Promise<KeptConnection> {
   await former[Symbol.asyncDispose]();
-  return new KeptConnection(load.plain);
+  return new KeptConnection(load.plain, load.address);
 }
 
 /** A session that reconnects after a GOAWAY. */
@@ -78,8 +79,8 @@ class Sessions {
     const session = connectHttp2(`https://${load.host}:${load.secure}`, {
       ca: load.ca,
       servername: load.host,
-      host: '127.0.0.1',
-      lookup: (_name, _options, done) => done(null, [{ address: '127.0.0.1', family: 4 }]),
+      host: load.address,
+      lookup: (_name, _options, done) => done(null, [{ address: load.address, family: 4 }]),
     });
     session.on('error', (error) => counts.failures.push(`HTTP/2: ${String(error)}`));
     session.once('goaway', (code) => {
@@ -170,7 +171,7 @@ export async function calls(load: RollingLoad, counts: Tally): Promise<void> {
  * cleartext.
  */
 export async function webSockets(load: RollingLoad, counts: Tally): Promise<void> {
-  const urls = [`ws://127.0.0.1:${load.plain}/ws`, `wss://127.0.0.1:${load.secure}/ws`];
+  const urls = [`ws://${load.address}:${load.plain}/ws`, `wss://${load.address}:${load.secure}/ws`];
   for (let n = Math.round(Math.random()); !load.over; n++) {
     const options = { headers: { host: load.host }, ca: load.ca, servername: load.host };
     const socket = new WebSocket(urls[n % 2] ?? '', options);

@@ -5,7 +5,7 @@
 import { execFile } from 'node:child_process';
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { access, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { connect } from 'node:net';
+import { connect, isIPv6 } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,6 +13,7 @@ import { promisify } from 'node:util';
 import { ApiError, createApiClient, type ApiClient } from '#operator/kubernetes/client/client.ts';
 import { clusterFromKubeconfig } from '#operator/kubernetes/client/kubeconfig.ts';
 import { readYaml } from '#operator/resources/yaml/yaml.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { reservePort } from '../ports.ts';
 import { Program } from '../program.ts';
 import { testAuthority } from '../fixtures/tls.ts';
@@ -190,7 +191,7 @@ function serverFlags(dir: string, etcdPort: number, port: number, { address }: A
     `--cert-dir=${pki}`,
     '--anonymous-auth=false',
     '--authorization-mode=Node,RBAC',
-    '--service-cluster-ip-range=10.96.0.0/16',
+    `--service-cluster-ip-range=${isIPv6(address) ? 'fd00:96::/112' : '10.96.0.0/16'}`,
     // A loopback address may not be an Endpoint.
     `--endpoint-reconciler-type=${address === onLoopback.address ? 'none' : 'lease'}`,
     // Host names of nodes do not resolve here.
@@ -212,7 +213,8 @@ async function writeFiles(
   const pki = join(dir, 'pki');
   await mkdir(pki);
   const authority = testAuthority('test cluster');
-  const server = authority.server(address, '127.0.0.1', 'localhost', '10.96.0.1', 'kubernetes.default.svc');
+  const services = ['10.96.0.1', 'fd00:96::1', 'kubernetes.default.svc'];
+  const server = authority.server(address, '127.0.0.1', 'localhost', ...services);
   const accounts = generateKeyPairSync('ec', { namedCurve: 'prime256v1' }).privateKey;
   const token = randomBytes(16).toString('hex');
   const contents: Readonly<Record<string, string>> = {
@@ -222,7 +224,7 @@ async function writeFiles(
     'pki/accounts.key': accounts.export({ type: 'sec1', format: 'pem' }).toString(),
     'pki/tokens.csv': [`${token},admin,1,"system:masters"`, ...tokens, ''].join('\n'),
     'audit.yaml': auditPolicy,
-    'admin.kubeconfig': kubeconfigText(`https://${address}:${port}`, authority.ca, token),
+    'admin.kubeconfig': kubeconfigText(`https://${joinHostPort(address, port)}`, authority.ca, token),
   };
   for (const [name, text] of Object.entries(contents)) await writeFile(join(dir, name), text, { mode: 0o600 });
   return { port, kubeconfig: join(dir, 'admin.kubeconfig') };

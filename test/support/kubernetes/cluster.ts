@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { inject } from 'vitest';
 import { KeptConnection, get, type Answer } from '../clients/answers.ts';
 import { until } from '../gateway/fleet.ts';
+import { chartFolder } from './chart.ts';
 
 /** Plain values, so that they can be passed to test processes. */
 export interface ClusterAccess {
@@ -43,6 +44,12 @@ export function command(program: 'kubectl' | 'helm', args: readonly string[], in
 /** Runs in the chart's namespace. */
 export function kubectl(...args: string[]): Promise<string> {
   return command('kubectl', ['--namespace', inject('cluster').namespace, ...args]);
+}
+
+/** Upgrades the chart, and waits for it. Values that are not given return to their defaults. */
+export function upgradeTo(values: object = {}): Promise<string> {
+  const flags = ['--namespace', inject('cluster').namespace, '--reset-values', '--wait', '--timeout', '180s'];
+  return command('helm', ['upgrade', 'easegress', chartFolder, ...flags, '--values', '-'], JSON.stringify(values));
 }
 
 /** Controls a program of the node; `stop` simulates a crash. */

@@ -110,12 +110,17 @@ export class EchoServer implements AsyncDisposable {
     this.server.addService(service, echo);
   }
 
-  static async start(name: string, keyed: KeyedCertificate | null = null, port = 0): Promise<EchoServer> {
+  static async start(
+    name: string,
+    keyed: KeyedCertificate | null = null,
+    port = 0,
+    address = '127.0.0.1',
+  ): Promise<EchoServer> {
     const echo = new EchoServer(name);
     const pair = keyed && { cert_chain: Buffer.from(keyed.certificate), private_key: Buffer.from(keyed.key) };
     const secure = pair === null ? ServerCredentials.createInsecure() : ServerCredentials.createSsl(null, [pair]);
     echo.port_ = await new Promise<number>((resolve, reject) => {
-      echo.server.bindAsync(`127.0.0.1:${port}`, secure, (error, bound) => (error ? reject(error) : resolve(bound)));
+      echo.server.bindAsync(`${address}:${port}`, secure, (error, bound) => (error ? reject(error) : resolve(bound)));
     });
     return echo;
   }
@@ -144,11 +149,15 @@ export interface CallEnd {
 }
 
 export class EchoClient extends Client {
-  static open(port: number, ca: string | null = null): EchoClient {
+  static open(port: number, ca: string | null = null, address = '127.0.0.1', authority?: string): EchoClient {
     const secure: ChannelCredentials =
       ca === null ? credentials.createInsecure() : credentials.createSsl(Buffer.from(ca));
     // Node does not accept an IP address as a server name.
-    return new EchoClient(`127.0.0.1:${port}`, secure, { ...anySize, 'grpc.ssl_target_name_override': 'a.test' });
+    return new EchoClient(`${address}:${port}`, secure, {
+      ...anySize,
+      'grpc.ssl_target_name_override': 'a.test',
+      ...(authority && { 'grpc.default_authority': authority }),
+    });
   }
 
   ready(): Promise<void> {

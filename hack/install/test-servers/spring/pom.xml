@@ -42,6 +42,13 @@
       </dependencies>
     </profile>
     <profile>
+      <id>feign</id>
+      <dependencies>
+        <dependency><groupId>org.springframework.cloud</groupId><artifactId>spring-cloud-starter-netflix-eureka-client</artifactId></dependency>
+        <dependency><groupId>org.springframework.cloud</groupId><artifactId>spring-cloud-starter-openfeign</artifactId></dependency>
+      </dependencies>
+    </profile>
+    <profile>
       <id>consul</id>
       <dependencies>
         <dependency><groupId>org.springframework.cloud</groupId><artifactId>spring-cloud-starter-consul-discovery</artifactId></dependency>

@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# neighbour.sh NAME: builds a program that runs beside the product in a cluster, outside the tree, and prints the folder with
+# its binaries and manifests. Safe to run again. The first build of each takes two to five minutes.
+#
+#   network-policies   kube-network-policies, which enforces NetworkPolicies on a node
+#   knative-serving    Knative Serving
+#   cert-manager       the controller and the HTTP-01 solver of cert-manager
+set -euo pipefail
+. "$(dirname "$0")/build-suite.sh"
+cd "$(dirname "$0")/tools/$1"
+
+folder() { go list -m -f '{{.Dir}}' "$1"; }
+
+network-policies() {
+  nice go build "${flags[@]}" -o "$1/kube-network-policies" sigs.k8s.io/kube-network-policies/cmd
+}
+
+knative-serving() {
+  nice go build "${flags[@]}" -o "$1/" knative.dev/serving/cmd/{queue,activator,autoscaler,controller,webhook}
+  cp -r --no-preserve=mode "$(folder knative.dev/serving)/config/core" "$1/"
+  cp "$(folder knative.dev/networking)"/config/{certificate,domain-claim,ingress,serverlessservice}.yaml \
+    "$(folder knative.dev/caching)/config/image.yaml" "$1/core/300-resources/"
+}
+
+cert-manager() {
+  nice go build "${flags[@]}" -o "$1/cert-manager" .
+  cp -r --no-preserve=mode "$(folder github.com/cert-manager/cert-manager)/deploy/crds" "$1/"
+  cp -r --no-preserve=mode "$(folder sigs.k8s.io/gateway-api)/config/crd/standard" "$1/gateway-crds"
+}
+
+build_suite "$1" "$1"
