@@ -70,6 +70,8 @@ class ReconcileLoop implements Loop {
   private taken = 0;
   private acks: AckState | null = null;
   private ackedUnits: Set<string> | 'all' = new Set();
+  /** The earliest time for the next status update from acks. */
+  private acksResume = 0;
   private cancelAcks: (() => void) | null = null;
   private waiters: (() => void)[] = [];
   private ended = false;
@@ -114,7 +116,10 @@ class ReconcileLoop implements Loop {
     if (units === 'all') this.ackedUnits = 'all';
     else if (this.ackedUnits !== 'all') for (const unit of units) this.ackedUnits.add(unit);
     // A connecting fleet sends a burst of acks, so batch them into one status update.
-    this.cancelAcks ??= this.parts.clock.timer(this.holdOff.quiet, () => this.tellAcks());
+    this.cancelAcks ??= this.parts.clock.timer(
+      Math.max(this.holdOff.quiet, this.acksResume - this.parts.clock.now()),
+      () => this.tellAcks(),
+    );
   }
 
   [Symbol.dispose](): void {
@@ -207,7 +212,10 @@ class ReconcileLoop implements Loop {
     this.cancelAcks = null;
     const { acks, ackedUnits } = this;
     this.ackedUnits = new Set();
+    const began = this.parts.clock.now();
     if (acks !== null) this.parts.status({ acks, acked: ackedUnits });
+    // Each proxy that joins makes status look at every object, which must not take more than a quarter of the time.
+    this.acksResume = ackedUnits === 'all' ? this.parts.clock.now() + 3 * (this.parts.clock.now() - began) : 0;
     this.wake();
   }
 

@@ -8,7 +8,7 @@
 //   Programmed    it serves requests, and every counted proxy runs what was compiled from it (live units aside)
 
 import type { Diagnostic, DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
-import type { AckState, SessionAcks } from '#operator/fleet/publish/acks.ts';
+import { type AckState, groupsOf, type SessionAcks, type SessionGroup } from '#operator/fleet/publish/acks.ts';
 import { counted, truncated } from '#proxy/common/primitives/text/wording.ts';
 import type { WantedUnits } from './unit-index.ts';
 
@@ -157,16 +157,20 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
       ? no(conditionReasons.refused, 'The object has errors, so no proxy runs it.')
       : no(conditionReasons.unused, 'Not in use: no other object refers to it.');
   }
-  const relevant = acks.sessions.filter((session) => !session.quarantined && holdsAny(session, units));
-  const rejection = firstRejection(relevant, units);
+  const relevant = groupsOf(acks).filter(({ first }) => holdsAny(first, units));
+  const proxies = sizeOf(relevant);
+  const rejection = firstRejection(
+    relevant.map(({ first }) => first),
+    units,
+  );
   if (rejection !== null) {
     const { diagnostics, by } = rejection;
     const [first] = diagnostics;
     const why = first === undefined ? conditionReasons.of('BuildFailed') : conditionReasons.of(first.code);
-    return no(why, `${told(diagnostics)} (${by} of ${counted(relevant.length, 'proxy', 'proxies')})`);
+    return no(why, `${told(diagnostics)} (${by} of ${counted(proxies, 'proxy', 'proxies')})`);
   }
-  const current = relevant.filter((session) => runsAll(session, units)).length;
-  if (relevant.length > 0 && current === relevant.length) {
+  const current = sizeOf(relevant.filter(({ first }) => runsAll(first, units)));
+  if (proxies > 0 && current === proxies) {
     return { ...about, status: 'True', reason: conditionReasons.programmed, message: '' };
   }
   const before = input.previous.find(
@@ -174,8 +178,8 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
       type === conditionTypes.programmed && status === 'True' && observedGeneration === generation,
   );
   if (before !== undefined) return before;
-  if (relevant.length > 0) {
-    const message = `${current} of ${counted(relevant.length, 'proxy', 'proxies')} ${current === 1 ? 'runs' : 'run'} the current version.`;
+  if (proxies > 0) {
+    const message = `${current} of ${counted(proxies, 'proxy', 'proxies')} ${current === 1 ? 'runs' : 'run'} the current version.`;
     return { ...about, status: 'Unknown', reason: conditionReasons.pending, message };
   }
   const fleet = acks.sessions.filter(({ noProxy }) => noProxy !== true);
@@ -183,6 +187,10 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
   return fleet.every(({ quarantined }) => quarantined)
     ? no(conditionReasons.noProxy, 'No proxy has acknowledged the last change within 10 s.')
     : no(conditionReasons.unused, 'Not in use: no route refers to this object.');
+}
+
+function sizeOf(groups: readonly SessionGroup[]): number {
+  return groups.reduce((sum, { size }) => sum + size, 0);
 }
 
 export function holdsAny(session: SessionAcks, units: WantedUnits): boolean {

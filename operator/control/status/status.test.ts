@@ -67,6 +67,28 @@ describe('status table', () => {
     ]);
   });
 
+  it('asks one of many proxies that are alike, counts them all, and notices when they part', () => {
+    const { compiler, table, change } = start(server('a', 'p'), pipeline('p', 'x'));
+    const isCurrent = Array.from({ length: 1000 }, () => false);
+    let asked = 0;
+    const sessions = isCurrent.map((_, n): SessionAcks => ({
+      id: `${n}`,
+      proxy: `${n}`,
+      quarantined: false,
+      rejected: new Map(),
+      progress: () => `${isCurrent[n]}`,
+      holds: () => ++asked > 0,
+      applied: (name) => (isCurrent[n] ? compiler.units().get(name)?.inputs : undefined),
+    }));
+    table.update({ acks: { sessions }, acked: 'all' });
+    expect(asked).toBeLessThan(20);
+    isCurrent.fill(true, 0, 400);
+    const changed = change(upsert({ ...pipeline('p', 'y'), generation: 2 }));
+    expect(changed.get('Pipeline/default/p')?.conditions[2]?.message).toBe(
+      '400 of 1000 proxies run the current version.',
+    );
+  });
+
   it('reports only the objects that a change affects', () => {
     const { change, ack } = start(server('a', 'p'), server('b', 'q'), pipeline('p', 'x'), pipeline('q', 'x'));
     const changed = change(upsert({ ...pipeline('p', 'y'), generation: 2 }));

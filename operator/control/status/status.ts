@@ -162,7 +162,8 @@ export function createStatusTable(options: StatusTableOptions): StatusTable {
     update(change) {
       const { objects = [], delta, acks: newAcks, acked = [], clock = false, stale = [] } = change;
       const dirty = new Set([...stale, ...options.statuses.flatMap((each) => [...(each.take?.(change) ?? [])])]);
-      acks = newAcks ?? acks;
+      // A new object, because sessions that were alike at the last update may differ by now.
+      acks = { sessions: (newAcks ?? acks).sessions };
       takeObjects(objects, dirty);
       if (delta !== undefined) takeDelta(delta, dirty);
       takeAcked(acked, dirty);

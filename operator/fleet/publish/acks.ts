@@ -23,6 +23,8 @@ export interface SessionAcks {
   readonly names?: () => Iterable<string>;
   /** The inputs of the unit that the proxy reports running (operator/compile/result.ts); undefined = none yet. */
   readonly applied: (unit: string) => string | undefined;
+  /** Sessions with the same text give the same answers to `holds` and `applied` at this moment. */
+  readonly progress?: () => string;
   /** The units rejected in the last ack. An older build of such a unit may still be running. */
   readonly rejected: ReadonlyMap<string, readonly Diagnostic[]>;
 }
@@ -32,3 +34,29 @@ export interface AckState {
 }
 
 export const noAcks: AckState = { sessions: [] };
+
+export interface SessionGroup {
+  readonly first: SessionAcks;
+  readonly size: number;
+}
+
+const groups = new WeakMap<AckState, readonly SessionGroup[]>();
+
+/**
+ * Groups the sessions that count and are alike, so that status need only ask the first of each group. The result is kept,
+ * so `acks` must not be older than the last ack.
+ */
+export function groupsOf(acks: AckState): readonly SessionGroup[] {
+  const keyOf = (session: SessionAcks): unknown =>
+    session.rejected.size > 0 ? session : (session.progress?.() ?? session);
+  const known =
+    groups.get(acks) ??
+    [
+      ...Map.groupBy(
+        acks.sessions.filter(({ quarantined }) => !quarantined),
+        keyOf,
+      ).values(),
+    ].flatMap((all) => all.slice(0, 1).map((first) => ({ first, size: all.length })));
+  groups.set(acks, known);
+  return known;
+}

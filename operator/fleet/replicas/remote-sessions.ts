@@ -37,6 +37,7 @@ interface RemoteSession {
 
 /** The state that a replica reported on one connection. */
 class Replica {
+  readonly id = crypto.randomUUID();
   identity = '';
   complete = false;
   connected = true;
@@ -160,6 +161,7 @@ export class RemoteSessions {
       ...standingOf(view),
       quarantined,
       applied: (unit) => (behind === null || behind.has(unit) ? undefined : replica.inputs.get(unit)),
+      progress: () => JSON.stringify([replica.id, report.audiences, report.behind]),
       rejected: new Map(rejected.map(({ unit, diagnostics }) => [unit, diagnostics.map(ours)])),
     };
     const session = { report, view, acks, behind };

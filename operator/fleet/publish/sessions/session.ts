@@ -79,7 +79,7 @@ export interface SessionInit {
 
 export type SessionPhase = 'hello' | 'table' | 'open' | 'closed';
 
-/** Limits on a proxy's table: this many entries and characters, plus twice those of the current units. */
+/** Limits on a proxy's table: this many entries and characters, plus room for twice the current units. */
 const tableBounds = { entries: 100_000, characters: 32 * 1024 * 1024 };
 
 export class Session {
@@ -289,7 +289,8 @@ export class Session {
       this.tableCharacters += name.length + hash.length;
     }
     const tooMany = this.table.size > tableBounds.entries + 2 * this.view.size;
-    if (tooMany || this.tableCharacters > tableBounds.characters) return this.end('table too large');
+    if (tooMany || this.tableCharacters > tableBounds.characters + 512 * this.view.size)
+      return this.end('table too large');
     // A long table takes a while, because reading is rate-limited.
     if (!done) return this.awaitTable();
     this.timer('answer', 0, null);

@@ -223,7 +223,7 @@ export class Sessions {
 
   /** Called by the observer when acks from other replicas' proxies change. */
   othersChanged(units: readonly string[] | 'all'): void {
-    this.options.onAcks(this.acks(), units);
+    this.options.onAcks(this.lazyAcks(), units);
   }
 
   rows(who: Who = 'proxies'): SessionRow[] {
@@ -248,7 +248,18 @@ export class Sessions {
 
   private tell(units: readonly string[] | 'all'): void {
     this.observer?.acked();
-    this.options.onAcks(this.acks(), units);
+    this.options.onAcks(this.lazyAcks(), units);
+  }
+
+  /** Only the last state of a burst of acks is read. Building each would take the square of the fleet's size. */
+  private lazyAcks(): AckState {
+    let known: AckState | undefined;
+    const read = (): AckState => (known ??= this.acks());
+    return {
+      get sessions() {
+        return read().sessions;
+      },
+    };
   }
 
   private of(who: Who): Session[] {
@@ -272,6 +283,7 @@ function acksOf(session: Session): SessionAcks {
     ...standingOf(session.view),
     quarantined: session.quarantined,
     applied: (unit) => session.applied(unit),
+    progress: () => JSON.stringify([session.view.audiences, session.minor, session.ackedSeq]),
     rejected: session.rejected,
   };
 }
