@@ -136,6 +136,9 @@ export const proxySettingsSchema = z.strictObject({
   maxSeries: numberField(0, 1_000_000)
     .prefault('20000')
     .describe('maximum number of names, such as routes, with their own metrics; others are counted together'),
+  compactMetrics: switchField
+    .prefault('false')
+    .describe('show only the request metrics that the dashboards and alerts need, with fewer buckets'),
   easegressMetrics: switchField
     .prefault('false')
     .describe('add the metrics of Easegress, such as httpserver_total_requests, to /metrics'),

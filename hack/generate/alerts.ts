@@ -38,7 +38,7 @@ const alerts: readonly Alert[] = [
     alert: 'EasegressRouteSlow',
     expr:
       '1 - sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{le="2.5"}[5m])) / ' +
-      '(sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_count{}[5m])) > 1) > 0.1',
+      '(sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{le="+Inf"}[5m])) > 1) > 0.1',
     for: '15m',
     severity: 'warning',
     summary: 'More than 10 % of the requests of a busy route take over 2.5 seconds.',

@@ -5,14 +5,21 @@ import { upstreamReasons } from './failures.ts';
 
 const families = {
   listener: { prefix: 'easegress_http', label: 'listener', what: 'received by the listener', bytes: true },
-  owner: { prefix: 'easegress_owner', label: 'owner', what: 'for hosts of the owner', bytes: true },
-  rule: { prefix: 'easegress_route', label: 'route', what: 'matched by the route', bytes: true },
-  pipeline: { prefix: 'easegress_pipeline', label: 'pipeline', what: 'processed by the pipeline', bytes: true },
+  owner: { prefix: 'easegress_owner', label: 'owner', what: 'for hosts of the owner', bytes: true, compact: 'omitted' },
+  rule: { prefix: 'easegress_route', label: 'route', what: 'matched by the route', bytes: true, compact: 'brief' },
+  pipeline: {
+    prefix: 'easegress_pipeline',
+    label: 'pipeline',
+    what: 'processed by the pipeline',
+    bytes: true,
+    compact: 'omitted',
+  },
   upstream: {
     prefix: 'easegress_upstream',
     label: 'upstream',
     what: 'sent to the upstream',
     bytes: false,
+    compact: 'brief',
     failures: upstreamReasons,
   },
 } as const satisfies Record<string, SeriesFamily>;

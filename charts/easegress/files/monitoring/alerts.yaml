@@ -10,7 +10,7 @@ groups:
           summary: "More than 5 % of the requests of a route get a 5xx response."
           description: "Route {{ $labels.route }} fails {{ $value | humanizePercentage }} of its requests. The console shows the last failures with their cause."
       - alert: EasegressRouteSlow
-        expr: 1 - sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{namespace="NAMESPACE",le="2.5"}[5m])) / (sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_count{namespace="NAMESPACE"}[5m])) > 1) > 0.1
+        expr: 1 - sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{namespace="NAMESPACE",le="2.5"}[5m])) / (sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{namespace="NAMESPACE",le="+Inf"}[5m])) > 1) > 0.1
         for: 15m
         labels: { severity: warning }
         annotations:

@@ -126,6 +126,9 @@ spec:
             {{- with $proxy.clusterNetworks }}
             - --cluster-networks={{ join "," . }}
             {{- end }}
+            {{- if (.Values.metrics).compact }}
+            - --compact-metrics=true
+            {{- end }}
             {{- if (.Values.metrics).easegressNames }}
             - --easegress-metrics=true
             {{- end }}

@@ -44,6 +44,8 @@ class Slot implements Row {
 export interface SeriesTableOptions {
   readonly families: readonly SeriesFamily[];
   readonly cap: number;
+  /** See `compact` of SeriesFamily. */
+  readonly isCompact?: boolean | undefined;
   /** A separate maximum for the slots of filters, which do not count against `cap`. Default: 10,000. */
   readonly eventCap?: number;
   /** How long a removed name is still shown. */
@@ -188,7 +190,8 @@ export class SeriesTable {
   readonly collect = (format: Format): Iterable<string> => this.text(format);
 
   private *text(format: Format): Generator<string> {
-    for (const family of this.options.families) yield* familyText(family, this.rows(family), format);
+    const { families, isCompact } = this.options;
+    for (const family of families) yield* familyText(family, this.rows(family), format, isCompact);
     if (this.filters === 0) return;
     const slots = [...this.slots.values()];
     yield* eventsText('filter', slots, format);

@@ -13,6 +13,8 @@ export interface SeriesFamily {
   readonly what: string;
   /** Whether bytes are counted for it. */
   readonly bytes: boolean;
+  /** On a compact page it is left out, or has only what dashboards and alerts need. Default: it is complete. */
+  readonly compact?: 'omitted' | 'brief';
   /** The failure reasons that are counted, in cell order; at most 11. */
   readonly failures?: readonly string[];
   /** Counters in the cells after the failures; at most 19 with those. `labels` is preformatted. */
@@ -45,6 +47,7 @@ const eventMetrics = {
 
 const codeClasses = ['none', '1xx', '2xx', '3xx', '4xx', '5xx'];
 const bounds = [...durationBuckets.map(String), '+Inf'];
+const briefBounds = ['0.1', '0.5', '2.5', '+Inf'];
 
 export function requestsOf(row: Row): number {
   let total = 0;
@@ -52,7 +55,14 @@ export function requestsOf(row: Row): number {
   return total;
 }
 
-export function* familyText(family: SeriesFamily, rows: readonly Row[], format: Format): Generator<string> {
+export function* familyText(
+  family: SeriesFamily,
+  rows: readonly Row[],
+  format: Format,
+  isCompact = false,
+): Generator<string> {
+  if (isCompact && family.compact === 'omitted') return;
+  const isBrief = isCompact && family.compact === 'brief';
   const { prefix, what, failures = [] } = family;
   const busy: { readonly row: Row; readonly label: string }[] = [];
   for (const row of rows) {
@@ -79,12 +89,12 @@ export function* familyText(family: SeriesFamily, rows: readonly Row[], format: 
   yield* split(requests, 'code_class', codeClasses, cell.code);
   const name = `${prefix}_request_duration_seconds`;
   yield familyHead({ name, help: `Duration of requests ${what}.` }, 'histogram', format);
-  for (const { row, label } of busy) yield histogramText(row, { name, label }, format);
+  for (const { row, label } of busy) yield histogramText(row, { name, label, isBrief }, format);
   if (failures.length > 0) {
     const failed = { name: `${prefix}_failures_total`, help: `Failed requests ${what}, by reason.` };
     yield* split(failed, 'reason', failures, cell.failure);
   }
-  if (family.bytes) {
+  if (family.bytes && !isBrief) {
     yield* single(
       { name: `${prefix}_received_bytes_total`, help: `Bytes received in requests ${what}.` },
       cell.bytesIn,
@@ -114,16 +124,25 @@ export function* eventsText(
   }
 }
 
-function histogramText(row: Row, { name, label }: { name: string; label: string }, format: Format): string {
+/** A brief histogram appears with the first request that is slower than its first bound. */
+function histogramText(
+  row: Row,
+  { name, label, isBrief }: { name: string; label: string; isBrief: boolean },
+  format: Format,
+): string {
   const beginning = `${name}_bucket{${label},le="`;
   let total = 0;
+  let fast = 0;
   let lines = '';
-  for (let bucket = 0; bucket < bounds.length; bucket++) {
+  for (const [bucket, bound] of bounds.entries()) {
     const requests = row.value(cell.bucket + bucket);
     total += requests;
+    if (bound === briefBounds[0]) fast = total;
+    if (isBrief && !briefBounds.includes(bound)) continue;
     const exemplar = requests > 0 && format === 'openmetrics' ? row.exemplar(bucket) : null;
-    lines += `${beginning}${bounds[bucket]}"} ${total}${exemplar === null ? '' : exemplarText(exemplar)}\n`;
+    lines += `${beginning}${bound}"} ${total}${exemplar === null ? '' : exemplarText(exemplar)}\n`;
   }
+  if (isBrief) return total === fast ? '' : lines;
   return `${lines}${name}_sum{${label}} ${numberText(row.value(cell.durationSum))}\n${name}_count{${label}} ${total}\n`;
 }
 
