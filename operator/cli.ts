@@ -137,7 +137,7 @@ async function runRunnerCommand(argv: readonly string[]): Promise<number> {
 
 async function runSidecarCommand(argv: readonly string[]): Promise<number> {
   // runSidecar() resumes them.
-  const { suspendCompilers } = await import('#proxy/runtime/threads/engine-flags.ts');
+  const { suspendCompilers } = await import('#proxy/common/process/engine-flags.ts');
   suspendCompilers();
   const { readSidecarSettings } = await import('#proxy/features/mesh/sidecar/settings.ts');
   const settings = readSidecarSettings(argv, process.env);

@@ -7,6 +7,7 @@ import { startAdmin } from '#proxy/common/process/admin.ts';
 import { build } from '#proxy/common/process/build.ts';
 import { watchClockJumps } from '#proxy/common/process/clock-jumps.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
+import { scavengeAlone } from '#proxy/common/process/engine-flags.ts';
 import { logFaults } from '#proxy/common/process/faults.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { createLogger, lineOutlet, linePrinter } from '#proxy/common/process/logger.ts';
@@ -190,6 +191,7 @@ export async function runOperator(settings: OperatorSettings, loadRouter: LoadRo
   using _faults = settings.logFormat === 'json' ? logFaults(log, () => process.exit(1)) : null;
   // The signals that make a proxy reopen its access log must not end an operator, which has none.
   using _reopen = onReopen(() => log.info({}, 'the operator has no log file to reopen'));
+  scavengeAlone();
   const { signal } = shutdown;
   try {
     await using operator = await startOperator(settings, { loadRouter, log, signal });

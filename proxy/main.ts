@@ -6,7 +6,7 @@ import { onShutdown, onReopen } from '#proxy/common/process/shutdown.ts';
 import { trimAfterStart } from '#proxy/common/process/trim.ts';
 import { type Proxy, type ProxyOptions, startProxyWith } from '#proxy/runtime/start-proxy.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
-import { keepHeapsSmall } from '#proxy/runtime/threads/engine-flags.ts';
+import { keepHeapsSmall } from '#proxy/common/process/engine-flags.ts';
 import { features } from './features/index.ts';
 
 export function startProxy(settings: ProxySettings, options: Partial<ProxyOptions> = {}): Promise<Proxy> {
@@ -20,7 +20,7 @@ export async function runProxy(settings: ProxySettings, options: Partial<ProxyOp
   using _faults = settings.logFormat === 'json' ? logFaults(log, () => process.exit(1)) : null;
   keepHeapsSmall();
   await using proxy = await startProxy(settings, { ...options, log });
-  if (settings.threads === 0) trimAfterStart();
+  trimAfterStart();
   using _reopen = onReopen(() => {
     proxy.runtime.threads.post({ type: 'reopenLog' });
     proxy.log.info({ file: settings.accessLog }, 'reopened the access log');

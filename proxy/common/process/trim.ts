@@ -18,8 +18,12 @@ export function trimHeap(): void {
   if (typeof collect === 'function') collect({ type: 'major', flavor: 'last-resort' });
 }
 
+/** A larger heap is still being filled, and is trimmed after that. */
+const smallHeapBytes = 64 * 1024 * 1024;
+
+/** Each thread calls it for its own heap. */
 export function trimAfterStart(): void {
-  setTimeout(trimHeap, 1000).unref();
+  setTimeout(() => getHeapStatistics().used_heap_size < smallHeapBytes && trimHeap(), 1000).unref();
 }
 
 /** The number of objects or units in a change that makes the pause worthwhile. */

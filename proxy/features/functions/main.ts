@@ -13,6 +13,7 @@ import { build } from '#proxy/common/process/build.ts';
 import { logFaults } from '#proxy/common/process/faults.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import { keepRequestsYoung, scavengeAlone } from '#proxy/common/process/engine-flags.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { createMetrics, type Metrics, type Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
@@ -84,6 +85,8 @@ export async function startRunner(settings: RunnerSettings, options: RunnerOptio
 
 /** `easegress runner`: from start to signal. Returns the exit code. */
 export async function runRunner(settings: RunnerSettings): Promise<number> {
+  keepRequestsYoung();
+  scavengeAlone();
   using shutdown = onShutdown(() => process.exit(1));
   const isChild = settings.operator.length === 0 && process.send !== undefined;
   const log = isChild ? parentLog : createLogger({ level: settings.logLevel, format: settings.logFormat });

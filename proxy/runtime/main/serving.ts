@@ -22,7 +22,7 @@ import { threadCell } from '#proxy/common/process/metrics/series.ts';
 import { trimAfter } from '#proxy/common/process/trim.ts';
 import { checkAccessLog } from '#proxy/telemetry/access-log/access-log-settings.ts';
 import { seriesFamilies } from '#proxy/telemetry/metrics/series-names.ts';
-import { keepRequestsYoung } from '#proxy/runtime/threads/engine-flags.ts';
+import { keepRequestsYoung } from '#proxy/common/process/engine-flags.ts';
 import { localPort, workerPort } from '#proxy/runtime/threads/thread-port.ts';
 import { ThreadGroup } from '#proxy/runtime/threads/threads.ts';
 import { MeshClient } from '#proxy/upstream/connections/mesh-client.ts';
@@ -47,6 +47,7 @@ export interface ServingSettings extends ThreadSettings {
   readonly cacheSize?: number;
   readonly grace: number;
   readonly maxSeries: number;
+  readonly compactMetrics?: boolean;
   /** See RuntimeSettings. */
   readonly retryMs?: number;
   /** See RuntimeSettings. */
@@ -80,6 +81,7 @@ export async function startServing(
   const series = new SeriesTable(Math.max(1, count), {
     families: [...seriesFamilies, ...filterFamilies],
     cap: settings.maxSeries,
+    isCompact: settings.compactMetrics,
     keepMs: keepSeriesMs,
     now,
   });

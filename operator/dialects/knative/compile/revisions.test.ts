@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { functionsOfFiles } from '#operator/features/functions/compile/options.ts';
 import { knativeClassFor } from '../options.ts';
+import type { RawObject } from '#operator/resources/object.ts';
 import { createCompiler, readDocument } from '#test/support/extensions.ts';
 import { hostRule, ingress } from '#test/support/fixtures/ingress-manifests.ts';
 import { knativeIngress, privateRule, publicRule, split } from '#test/support/fixtures/knative-manifests.ts';
@@ -29,7 +30,7 @@ const others = [
 ].flat();
 
 /** The addresses that the pool of the Service `a` may connect to, and the pipelines as text. */
-function compiled(routes: readonly object[], address: string, port = 8012, more: readonly object[] = []) {
+function compiled(routes: readonly object[], address: string, port = 8012, more: readonly RawObject[] = []) {
   const functions = { ...functionsOfFiles, namespaces: ['default'], runtimes: ['knative' as const] };
   const compiler = createCompiler({
     portMode: 'files',
@@ -44,10 +45,12 @@ function compiled(routes: readonly object[], address: string, port = 8012, more:
   const units = new Map(Array.from(compiler.units(), ([name, { unit }]) => [name, unit]));
   const all = [...units.values()];
   const endpoints = all.flatMap(({ kind, content }) =>
-    kind === 'upstream' ? (units.get(content.endpoints) ?? []) : [],
+    kind === 'upstream' ? (units.get(content.endpoints ?? '') ?? []) : [],
   );
   return {
-    allowed: endpoints.flatMap(({ content }) => content.addresses.flatMap(({ ip, outside }) => (outside ? [] : ip))),
+    allowed: endpoints
+      .flatMap((unit) => (unit.kind === 'endpoints' ? unit.content.addresses : []))
+      .flatMap(({ ip, outside }) => (outside ? [] : ip)),
     pipelines: JSON.stringify(all.filter(({ kind }) => kind === 'pipeline')),
   };
 }

@@ -21,7 +21,7 @@ import { trimAfterStart, trimAtRest, trimHeap } from '#proxy/common/process/trim
 import type { MainPart, MainContext } from '#proxy/runtime/feature.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import { startProxyWith, type Proxy } from '#proxy/runtime/start-proxy.ts';
-import { compileWhenBusy, keepHeapsSmall } from '#proxy/runtime/threads/engine-flags.ts';
+import { compileWhenBusy, keepHeapsSmall } from '#proxy/common/process/engine-flags.ts';
 import { Announcer } from './announcer.ts';
 import { CallMetrics } from './call-metrics.ts';
 import { incomingFailures, outgoingFailures } from './failures.ts';

@@ -26,7 +26,13 @@ const calmMs = 2000;
 /** The V8 version of Node 26. Older versions warn about the flag. */
 const knowsCalm = 14;
 
+/** Helper threads spend more CPU on waiting for each other than they save in a young collection. */
+export function scavengeAlone(): void {
+  setFlagsFromString('--no-parallel-scavenge');
+}
+
 export function keepHeapsSmall(): void {
+  scavengeAlone();
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
   if (Number.parseInt(process.versions.v8, 10) >= knowsCalm) {
     setFlagsFromString(`--gc-memory-reducer-start-delay-ms=${calmMs}`);
