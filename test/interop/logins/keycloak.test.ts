@@ -13,7 +13,7 @@ import { until } from '#test/support/gateway/fleet.ts';
 import { GatewayProcess } from '#test/support/gateway/gateway-process.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { Program } from '#test/support/program.ts';
-import { readMirrored, startMirror } from '#test/support/servers/mirror.ts';
+import { type Mirrored, readMirrored, startMirror } from '#test/support/servers/mirror.ts';
 
 const secret = 'a-secret-of-thirty-two-letters-x';
 const tokenSeconds = 5;
@@ -38,7 +38,7 @@ async function startUntil(program: Program, url: string): Promise<void> {
 async function token(realm: string, fields: Record<string, string>): Promise<string> {
   const body = new URLSearchParams({ grant_type: 'password', ...fields });
   const response = await fetch(`${keycloak}/realms/${realm}/protocol/openid-connect/token`, { method: 'POST', body });
-  return (await response.json()).access_token;
+  return JSON.parse(await response.text()).access_token;
 }
 
 async function administer(path: string, body: object): Promise<void> {
@@ -106,7 +106,9 @@ beforeAll(async () => {
     ...flags,
     ...admin,
   ];
-  await startUntil(new Program('keycloak', 'env', command, dir), `${keycloak}/realms/master`);
+  // The script starts Java as a child, which must end with it.
+  const contained = ['--map-root-user', '--pid', '--fork', '--kill-child', 'env', ...command];
+  await startUntil(new Program('keycloak', 'unshare', contained, dir), `${keycloak}/realms/master`);
   await administer('', {
     realm: 'shop',
     enabled: true,
@@ -158,7 +160,8 @@ async function logIn(path: string, username: string): Promise<Page> {
 /** What the server gets for a request by a script, which cannot follow a redirect to the login page. */
 const fetched = async (page: Page) =>
   readMirrored(await page.evaluate<string>('fetch(location).then((r) => r.text())'));
-const userOf = ({ headers }) => JSON.parse(Buffer.from(headers['x-user-info'], 'base64').toString()).name;
+const userOf = ({ headers }: Mirrored) =>
+  JSON.parse(Buffer.from(headers['x-user-info'] ?? '', 'base64').toString()).name;
 
 it('OIDCAdaptor returns to the page, keeps users apart, renews tokens and logs out', async () => {
   const [ada, bob] = [await logIn('/oidc/cart?item=%C3%A4', 'ada'), await logIn('/oidc/cart?item=%C3%A4', 'bob')];

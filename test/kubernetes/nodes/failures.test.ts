@@ -38,9 +38,9 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
+  await run.disposeAsync();
   await space.leave();
   await upgradeTo();
-  await run.disposeAsync();
 });
 
 async function podsOf(component: string): Promise<{ name: string; uid: string; node: string; ip: string }[]> {
@@ -96,6 +96,18 @@ async function underLoad(during: () => Promise<void>, targets = sites, kinds?: r
       .map(([kind, { done }]) => `${kind}: ${done}`)
       .join(', '),
   );
+  if (result.failed.length > 0) {
+    const log = await kubectl('logs', '-l', 'app.kubernetes.io/component=proxy', '--tail=-1', '--ignore-errors').catch(
+      String,
+    );
+    console.log(
+      log
+        .split('\n')
+        .filter((line) => /[ :]50[234][ ,]|"level":"(warn|error)"/.test(line))
+        .slice(0, 20)
+        .join('\n'),
+    );
+  }
   for (const [kind, { done, failures }] of Object.entries(counts)) {
     expect.soft(failures, kind).toEqual([]);
     expect.soft(done, kind).toBeGreaterThan(0);

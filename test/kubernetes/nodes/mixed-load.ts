@@ -64,9 +64,9 @@ export async function openMixedLoad(run: AsyncDisposableStack, space: TestSpace)
   await space.kubectl('wait', 'function/f', '--for=condition=Ready', '--timeout=90s');
   await space.kubectl('wait', 'ingress/mixed', '--for=jsonpath={.status.loadBalancer.ingress[0].ip}');
   const address = await proxyAddress();
-  return async (during, kinds = Object.keys(clients)) => {
+  return async (during, kinds = Object.keys(clients) as Kind[]) => {
     const load = { address, plain: 80, secure: 443, ca: authority.ca, host, over: false };
-    const counts = Object.fromEntries(kinds.map((kind) => [kind, tally()]));
+    const counts = Object.fromEntries(kinds.map((kind) => [kind, tally()])) as Record<Kind, Tally>;
     const running = kinds.map((kind) => clients[kind](load, counts[kind]));
     try {
       await until('the clients are connected', () => kinds.every((kind) => kind === 'calls' || counts[kind].done > 0));
@@ -121,11 +121,11 @@ async function mqtt(load: Load, counts: Tally): Promise<void> {
     connectTimeout: 3000,
     resubscribe: false,
   };
-  const [publisher, subscriber] = ['pub', 'sub'].map((role) =>
+  const device = (role: string) =>
     connect(`mqtt://${load.address}`, { ...options, clientId: `${role}-${topic}`, reconnectOnConnackError: true })
       // Errors of connections only lead to new ones.
-      .on('error', () => {}),
-  );
+      .on('error', () => {});
+  const [publisher, subscriber] = [device('pub'), device('sub')];
   const received = new Set<string>();
   subscriber.on('message', (_, payload) => received.add(payload.toString()));
   await subscriber.subscribeAsync(topic, { qos: 1 });
