@@ -8,13 +8,14 @@ import { join } from 'node:path';
 import { get } from '#test/support/clients/answers.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
+import { atMost, type Figure, median } from './figures.ts';
 
 const serviceMs = 20;
 const warmUp = 100;
 const measured = 100;
 
-/** The median in milliseconds, including a new client connection. */
-export async function measureAggregation(): Promise<number> {
+/** Includes a new client connection. */
+export async function measureAggregation(): Promise<Figure[]> {
   await using stack = new AsyncDisposableStack();
   const port = await reservePort();
   const ports: Record<string, number> = { 8080: port };
@@ -36,5 +37,5 @@ export async function measureAggregation(): Promise<number> {
     if (i >= warmUp) times.push(performance.now() - began);
     if (body !== '{"news":"9003","orders":"9002","users":"9001"}') throw new Error(`incomplete response: ${body}`);
   }
-  return times.toSorted((a, b) => a - b)[measured / 2] ?? Number.NaN;
+  return [atMost('three parallel services of 20 ms: median', 25, median(times), ' ms')];
 }

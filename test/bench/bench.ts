@@ -1,201 +1,109 @@
-// `npm run bench`: our gateway beside nginx, haproxy, Caddy, Envoy and npm http-proxy, in interleaved rounds of one run.
-// Wrong responses fail the run, and with `--check` missed targets do too;
-// `--short` is the quick form of `.ci/run --all`; `--only NAME,…` runs some of the
-// rows (those of rows.ts, and those of `further` below); `--write` puts the tables into the README.
-// `bench propagation` is in propagation.ts.
+// `npm run bench`: measures every row and prints one table. README.md has the method and the flags.
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpus, tmpdir } from 'node:os';
 import path from 'node:path';
+import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
-import { saveBenchResults } from '#test/support/bench-results.ts';
-import { checkBars, looseFactor, peersOfShortRun, type Measured } from './compare/bars.ts';
-import { makeCertificates } from './compare/certificates.ts';
-import { runRow, type RowResult } from './compare/contest.ts';
-import { measureAggregation } from './aggregation.ts';
-import { measureFilterMemory } from './in-process/filter-memory.ts';
-import { measureFilters } from './in-process/filters.ts';
-import { measureFunctions } from './functions.ts';
-import { idleKinds, idleMemory, type IdleMemory } from './idle-memory.ts';
-import { measureKafka } from './kafka.ts';
-import { measureLookups } from './in-process/lookup.ts';
-import { measureManySidecars } from './many-sidecars.ts';
-import { measureMemory } from './compare/memory.ts';
-import { measureObserver } from './in-process/observer.ts';
-import { startOrigin, type Origin } from './compare/origin.ts';
-import type { Peer } from './peers/peer.ts';
-import { measureRegistries } from './registries.ts';
-import { measureRest } from './compare/rest.ts';
-import { rows, type Row } from './compare/rows.ts';
-import { measureScrape } from './scrape.ts';
-import { measureSidecars } from './sidecars.ts';
-import { renderSections, verdictLines } from './compare/table.ts';
-import { versionsOf } from './compare/versions.ts';
-import { measureTracing } from './in-process/tracing.ts';
+import { type Figure, type Settings, tableLine } from './figures.ts';
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
+const { values: flags } = parseArgs({
   options: {
     check: { type: 'boolean', default: false },
     short: { type: 'boolean', default: false },
+    write: { type: 'boolean', default: false },
     rounds: { type: 'string' },
     seconds: { type: 'string' },
     only: { type: 'string' },
     peers: { type: 'string' },
-    write: { type: 'boolean', default: false },
+    bundle: { type: 'string' },
   },
 });
 
-const { short } = values;
-const rounds = Number(values.rounds ?? (short ? 3 : 5));
-const seconds = Number(values.seconds ?? (short ? 1 : 3));
-/** Rows that have their own table in the README, and check their own results. */
-const ownTables: Readonly<Record<string, (dir: string) => Promise<{ text: string; passed: boolean }>>> = {
-  functions: (dir) => measureFunctions(dir, rounds, seconds),
-  observer: (dir) => measureObserver(dir, short ? looseFactor : 1),
-  sidecars: (dir) => measureSidecars(dir, { rounds, seconds, factor: short ? looseFactor : 1 }),
-  'many-sidecars': (dir) => measureManySidecars(dir, short ? looseFactor : 1),
-  tracing: () => measureTracing(short ? looseFactor : 1),
-  // The browser's library is large, so only this row loads it.
-  console: async () => (await import('./console.ts')).measureConsole(short ? looseFactor : 1),
-  registries: (dir) => measureRegistries(dir, short ? looseFactor : 1),
-  scrape: (dir) => measureScrape(dir, short ? 1 : rounds, short ? looseFactor : 1),
+const root = path.join(import.meta.dirname, '../..');
+const git = (...args: string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim();
+const commit = git('rev-parse', '--short=8', 'HEAD');
+if (flags.write && (process.argv.length > 3 || git('status', '--porcelain') !== '')) {
+  throw new Error('--write needs a clean commit and no other flag, because the page holds one whole run');
+}
+
+using scratch = mkdtempDisposableSync(path.join(tmpdir(), 'bench-'));
+const bundle = path.resolve(flags.bundle ?? path.join(scratch.path, 'bundle'));
+if (flags.bundle === undefined) execFileSync(process.execPath, [path.join(root, 'hack/build/bundle.ts'), bundle]);
+// As in the image. The rows read the command when they are loaded.
+process.env['MALLOC_ARENA_MAX'] = '2';
+process.env['EASEGRESS_TEST_COMMAND'] = path.join(bundle, 'easegress.js');
+
+const { short } = flags;
+const settings: Omit<Settings, 'dir'> = {
+  short,
+  rounds: Number(flags.rounds ?? (short ? 3 : 5)),
+  seconds: Number(flags.seconds ?? (short ? 1 : 2)),
 };
-const further = ['idle', 'rest', 'memory', 'lookup', 'kafka', 'filters', ...Object.keys(ownTables)];
+const { comparedRows, plainCost } = await import('./compare/compare.ts');
+const { versions } = await import('./compare/versions.ts');
 
-if (positionals[0] === 'propagation') {
-  const { runPropagation } = await import('./propagation/propagation.ts');
-  process.exitCode = await runPropagation({ short, check: values.check, write: values.write });
-} else {
-  process.exitCode = await main();
-}
+const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Figure[]>>> = {
+  ...comparedRows(flags.peers?.split(',')),
+  memory: async (own) => (await import('./compare/memory.ts')).measureMemory(own),
+  connections: async (own) => (await import('./idle-memory.ts')).measureConnections(own),
+  sidecars: async (own) => (await import('./sidecars.ts')).measureSidecars(own),
+  http3: () => program('http3.ts'),
+  mqtt: () => program('mqtt.ts'),
+  filters: async (own) => (await import('./in-process/filters.ts')).measureFilters(await plainCost(own)),
+  observer: async (own) => (await import('./in-process/observer.ts')).measureObserver(own.dir, await plainCost(own)),
+  tracing: async (own) => (await import('./in-process/tracing.ts')).measureTracing(await plainCost(own)),
+  lookup: async (own) => (await import('./in-process/lookup.ts')).lookupFigures(await plainCost(own)),
+  aggregation: async () => (await import('./aggregation.ts')).measureAggregation(),
+  kafka: async (own) => (await import('./kafka.ts')).measureKafka(own),
+  functions: async (own) => (await import('./functions.ts')).measureFunctions(own),
+  scrape: async (own) => (await import('./scrape.ts')).measureScrape(own),
+  console: async () => (await import('./console.ts')).measureConsole(),
+  'dying-server': () => program('dying-server.ts'),
+  'shared-limits': () => program('shared-limits.ts'),
+  propagation: async (own) => (await import('./propagation/propagation.ts')).measurePropagation(own),
+  registries: async (own) => (await import('./registries.ts')).measureRegistries(own.dir),
+  'many-sidecars': async (own) => (await import('./many-sidecars.ts')).measureManySidecars(own.dir),
+  scale: async (own) => (await import('./scale.ts')).measureScale(own),
+  cluster: () => program('cluster.ts', path.join(root, 'hack/cluster/pod-network.sh')),
+};
 
-async function main(): Promise<number> {
-  const strangers = (values.only?.split(',') ?? []).filter((name) => !isRow(name));
-  if (strangers.length > 0) {
-    console.log(
-      `no such row: ${strangers.join(', ')}; there are ${[...rows.map(({ name }) => name), ...further].join(', ')}`,
-    );
-    return 1;
-  }
-  const dir = mkdtempSync(path.join(tmpdir(), 'bench-'));
-  try {
-    const tablesPass = await measureOwnTables(dir);
-    if (values.only?.split(',').every((name) => name in ownTables) === true) return values.check && !tablesPass ? 1 : 0;
-    await using origin = await startOrigin(dir);
-    const results = await contests(dir, origin, wanted);
-    if (short && values.check) await measureAgain(results, dir, origin);
-    const upstreamPort = origin.port;
-    const measured: Measured = {
-      results,
-      idle: wanted('idle') ? await idleConnections() : [],
-      rest: wanted('rest') ? await afterRest(dir, upstreamPort) : null,
-      lookups: wanted('lookup') ? measureLookups() : [],
-      filters: wanted('filters') ? await measureFilters() : [],
-      kafka: wanted('kafka') ? await measureKafka(dir, rounds) : [],
-      filterMemory: wanted('filters') ? await measureFilterMemory() : null,
-      ...(wanted('filters') ? { aggregation: await measureAggregation() } : {}),
-    };
-    const [base] = rows;
-    const memory =
-      wanted('memory') && !short && base !== undefined
-        ? await measureMemory({ dir, upstreamPort, peers: peersOf(base) })
-        : [];
-    const verdicts = checkBars(measured, { loose: short });
-    const versions = versionsOf([...new Set(results.flatMap((result) => [...result.rounds.keys()]))]);
-    for (const [section, text] of renderSections({ ...measured, memory, verdicts, rounds, seconds, versions })) {
-      console.log(`\n${text}`);
-      if (values.write) saveBenchResults(section, text);
-    }
-    console.log(`\n${verdictLines(verdicts, { loose: short })}`);
-    const faults = results.flatMap((result) => result.faults);
-    for (const fault of faults) console.log(`FAULT ${fault}`);
-    const isMissed = !tablesPass || verdicts.some(({ passed }) => !passed);
-    return faults.length > 0 || (values.check && isMissed) ? 1 : 0;
-  } finally {
-    rmSync(dir, { recursive: true, force: true });
-  }
-}
+const wanted = flags.only?.split(',') ?? Object.keys(rows);
+const unknown = wanted.filter((name) => !Object.hasOwn(rows, name));
+if (unknown.length > 0)
+  throw new Error(`no such row: ${unknown.join(', ')}; there are ${Object.keys(rows).join(', ')}`);
 
-/** One-second rounds are easily disturbed by other work on the machine, so a row that misses is measured once more. */
-async function measureAgain(results: RowResult[], dir: string, origin: Origin): Promise<void> {
-  const missed = (result: RowResult): boolean =>
-    result.faults.length > 0 ||
-    checkBars(
-      { results: [result], idle: [], rest: null, lookups: [], filters: [], filterMemory: null },
-      { loose: true },
-    ).some(({ passed }) => !passed);
-  const names = results.filter(missed).map(({ row }) => row.name);
-  if (names.length === 0) return;
-  console.log(`measured once more: ${names.join(', ')}`);
-  for (const again of await contests(dir, origin, (name) => names.includes(name))) {
-    results[results.findIndex(({ row }) => row.name === again.row.name)] = again;
-  }
-}
-
-async function contests(dir: string, origin: Origin, chosen: (name: string) => boolean): Promise<RowResult[]> {
-  const certificates = makeCertificates(dir);
-  const results: RowResult[] = [];
-  for (const row of rows.filter(({ name }) => chosen(name))) {
-    // The short run skips rows that it does not check.
-    const peers = peersOf(row);
-    if (peers.length === 0) continue;
-    console.log(`row ${row.name}: ${row.title}`);
-    try {
-      results.push(await runRow(row, { dir, origin, certificates, rounds, seconds, peers }));
-    } catch (error) {
-      results.push(unmeasured(row, peers, error));
-    }
-  }
-  return results;
-}
-
-/** A gateway that does not start or respond fails its row, not the run. The bars of that row count as missed. */
-function unmeasured(row: Row, peers: readonly Peer[], error: unknown): RowResult {
-  const fault = `${row.name}: ${error instanceof Error ? error.message : String(error)}`;
-  return { row, rounds: new Map(peers.map(({ name }) => [name, []])), memoryAfter: new Map(), faults: [fault] };
-}
-
-async function measureOwnTables(dir: string): Promise<boolean> {
-  let allPassed = true;
-  for (const [name, measure] of Object.entries(ownTables)) {
-    if (!wanted(name)) continue;
-    console.log(`row ${name}`);
-    const { text, passed } = await measure(dir);
-    console.log(`\n${text}\n\n${name}: ${passed ? 'PASS' : 'FAIL'}\n`);
-    if (values.write) saveBenchResults(name, text);
-    allPassed &&= passed;
-  }
-  return allPassed;
-}
-
-async function idleConnections(): Promise<IdleMemory[]> {
-  const stats: IdleMemory[] = [];
-  for (const kind of idleKinds) {
-    console.log(`row idle: ${kind} connections`);
-    stats.push(await idleMemory(kind, short && kind !== 'plain' ? 4000 : 10_000));
-  }
-  return stats;
-}
-
-function afterRest(dir: string, upstreamPort: number): ReturnType<typeof measureRest> {
-  console.log('row rest: load, then rest');
-  return measureRest({ dir, upstreamPort, loadSeconds: short ? 8 : 60, restSeconds: short ? 8 : 60 });
-}
-
-function isRow(name: string): boolean {
-  return further.includes(name) || rows.some((row) => row.name === name);
-}
-
-function wanted(name: string): boolean {
-  if ((name === 'file' || name === 'kafka') && wanted('filters')) return true;
-  return values.only === undefined || values.only.split(',').includes(name);
-}
-
-function peersOf(row: Row): readonly Peer[] {
-  const checkedPeers = peersOfShortRun(row.name);
-  return row.peers.filter(({ name }) => {
-    if (values.peers !== undefined) return values.peers.split(',').includes(name);
-    return !short || checkedPeers.includes(name);
+const table = ['| Row | Figure | Result | Target | | Detail |', '|---|---|---|---|---|---|'];
+for (const [name, measure] of Object.entries(rows).filter(([row]) => wanted.includes(row))) {
+  using folder = mkdtempDisposableSync(path.join(scratch.path, 'row-'));
+  // A row that fails does not end the run, and cannot pass for a result.
+  const figures = await measure({ ...settings, dir: folder.path }).catch((error: unknown): Figure[] => {
+    console.error(error);
+    process.exitCode = 1;
+    return [{ what: 'could not be measured', value: '', passed: false }];
   });
+  if (flags.check && figures.some(({ passed }) => passed === false)) process.exitCode = 1;
+  for (const figure of figures) console.log(table[table.push(tableLine(name, figure)) - 1]);
+}
+
+if (flags.write) {
+  const page = path.join(import.meta.dirname, 'README.md');
+  const machine = `${cpus().length} cores of ${cpus()[0]?.model.trim()}, Node ${process.versions.node}`;
+  const run = `${new Date().toISOString().slice(0, 10)}, commit ${commit}, ${machine}; ${versions().join(', ')}.`;
+  const [method] = readFileSync(page, 'utf8').split('## Results');
+  writeFileSync(page, `${method}## Results\n\n${run}\n\n${table.join('\n')}\n`);
+}
+
+/** These rows pin their own process or need their own network. */
+async function program(file: string, wrapper = 'env'): Promise<Figure[]> {
+  const args = [process.execPath, path.join(import.meta.dirname, file), ...(short ? ['--short'] : [])];
+  const child = spawn(wrapper, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const [output, [code]] = await Promise.all([text(child.stdout), once(child, 'exit')]);
+  if (code !== 0) throw new Error(`${file} ended with ${code}:\n${output}`);
+  return output
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
 }

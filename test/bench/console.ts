@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { launchChromium, openConsole } from '#test/support/clients/console-browser.ts';
 import { manyRoutes } from '#test/support/fixtures/console-shop.ts';
-import { measuredOn } from '#test/support/bench-results.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { atMost, type Figure, median } from './figures.ts';
 
 /** Milliseconds from the start of the navigation until the graph is painted. */
 const paintTime = `new Promise((resolve) => {
@@ -23,8 +23,7 @@ const searchTime = (text: string): string => `new Promise((resolve) => {
   requestAnimationFrame(look);
 })`;
 
-/** `factor` widens the bars. */
-export async function measureConsole(factor: number): Promise<{ text: string; passed: boolean }> {
+export async function measureConsole(): Promise<Figure[]> {
   await using browser = await launchChromium();
   await using opened = await openConsole(browser, manyRoutes(await reservePort()));
   const { page } = opened;
@@ -45,20 +44,8 @@ export async function measureConsole(factor: number): Promise<{ text: string; pa
   for (const number of [9876, 1234, 5555, 142, 7001])
     searches.push(await page.evaluate(searchTime(`/item-${number}/`)));
 
-  const rows = [
-    { name: 'open the page until the graph is painted', times: paints, bar: 1000 },
-    { name: 'search until the result is painted', times: searches, bar: 100 },
-  ].map(({ times, ...row }) => ({
-    ...row,
-    median: times.toSorted((a, b) => a - b)[2] ?? NaN,
-    maxMs: Math.max(...times),
-  }));
-  const text = [
-    `Measured ${measuredOn()}, Chromium ${browser.version()}.`,
-    '',
-    '| | median, ms | slowest, ms | bar, ms |',
-    '|---|---|---|---|',
-    ...rows.map(({ name, median, maxMs, bar }) => `| ${name} | ${median.toFixed(0)} | ${maxMs.toFixed(0)} | ${bar} |`),
-  ].join('\n');
-  return { text, passed: rows.every(({ median, bar }) => median <= bar * factor) };
+  return [
+    atMost('10,000 routes: from opening the page to the painted graph', 1000, median(paints), ' ms'),
+    atMost('from a search to its painted result', 100, median(searches), ' ms'),
+  ];
 }

@@ -1,7 +1,5 @@
 // Counts the GET requests that fail when one of five servers is killed, hangs or answers 500. Each of 600 clients sends its
 // next request as soon as it has a response. The server dies after a fifth of the time and stays in the pool.
-//
-//   node test/bench/dying-server.ts [--check] [--write] [--seconds 10]
 
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,36 +7,31 @@ import { Agent, get } from 'node:http';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
-import { saveBenchResults, measuredOn } from '#test/support/bench-results.ts';
 import { Fleet, until } from '#test/support/gateway/fleet.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { accepts } from './processes.ts';
+import { atMost, report, shown } from './figures.ts';
 
 interface Setup {
   readonly title: string;
   readonly pool: Readonly<Record<string, unknown>>;
   readonly resilience?: readonly object[];
-  /** Absent if the result is only shown for comparison. */
-  readonly isMet?: (failedShare: number) => boolean;
+  /** The percentage of requests that may fail. */
+  readonly target: number;
 }
 
-const { values: flags } = parseArgs({
-  options: { check: { type: 'boolean' }, write: { type: 'boolean' }, seconds: { type: 'string', default: '10' } },
-});
 const clients = 600;
-const durationMs = Number(flags.seconds) * 1000;
+const durationMs = 10_000;
 const faults = { 'is killed': 'SIGKILL', hangs: 'SIGSTOP', 'answers 500': 'SIGUSR2' } as const;
 const setups: readonly Setup[] = [
   {
     title: 'Retry',
     pool: { retryPolicy: 'again' },
     resilience: [{ name: 'again', kind: 'Retry' }],
-    isMet: (share) => share === 0,
+    target: 0,
   },
-  { title: '`outlierDetection`', pool: { outlierDetection: {} }, isMet: (share) => share < 0.001 },
-  { title: 'neither', pool: {} },
+  { title: '`outlierDetection`', pool: { outlierDetection: {} }, target: 0.1 },
 ];
 
 async function startServers(ports: readonly number[]): Promise<ReturnType<typeof spawn>> {
@@ -99,25 +92,21 @@ writeFileSync(path.join(fleet.manifests, 'web.yaml'), manifest(server('web', por
 await startServers(healthy);
 await fleet.startOperator();
 await fleet.startProxy(1);
-// Cold processes could make healthy servers time out. The last case has no state that this could change.
-await load(`/case${cases.length - 1}`);
+// Cold processes could make healthy servers time out. The first case has no state that this could change.
+await load('/case0');
 
-console.log(`Measured on ${measuredOn()}.\n`);
-const lines = ['| The pool has | One server | Requests | Failed | With | Target |', '|---|---|---|---|---|---|'];
-console.log(lines.join('\n'));
-for (const { name, title, fault, signal, dyingPort, isMet } of cases) {
+for (const { name, title, fault, signal, dyingPort, target } of cases) {
   const dying = await startServers([dyingPort]);
   const [{ sent, failed, causes }] = await Promise.all([
     load(`/${name}`),
     sleep(durationMs / 5).then(() => dying.kill(signal)),
   ]);
   dying.kill('SIGKILL');
-  const met = isMet?.(failed / sent);
-  const verdict = met === undefined ? 'none' : met ? 'met' : 'missed';
-  lines.push(
-    `| ${title} | ${fault} | ${sent} | ${failed} (${((100 * failed) / sent).toFixed(3)} %) | ${[...causes].join(', ')} | ${verdict} |`,
+  const figure = atMost(
+    `failed requests with ${title} while one of five servers ${fault}`,
+    target,
+    (100 * failed) / sent,
+    ' %',
   );
-  console.log(lines.at(-1));
-  if (flags.check === true && met === false) process.exitCode = 1;
+  report({ ...figure, detail: [`${failed} of ${shown(sent)}`, ...causes].join('; ') });
 }
-if (flags.write === true) saveBenchResults('dying-server', `Measured on ${measuredOn()}.\n\n${lines.join('\n')}`);

@@ -1,4 +1,4 @@
-// `node test/bench/http3.ts`: CPU of the gateway, nginx and Caddy for HTTP/3, each with one worker, an upstream server and
+// The row `http3`: CPU of the gateway, nginx and Caddy for HTTP/3, each with one worker, an upstream server and
 // an access log. It runs in a network namespace whose loopback has an MTU of 1,500, so it needs root.
 
 import { execFile, execFileSync } from 'node:child_process';
@@ -16,6 +16,7 @@ import { easegress } from './peers/easegress.ts';
 import { nginx } from './peers/nginx.ts';
 import { plainTask } from './peers/peer.ts';
 import { cpuMicros, startPinned } from './processes.ts';
+import { median, ratioOf, report, shown } from './figures.ts';
 
 const bin = execFileSync(path.join(import.meta.dirname, '../../hack/install/test-servers/http3.sh'), {
   encoding: 'utf8',
@@ -30,8 +31,8 @@ if (process.argv[2] !== 'inside') {
 const rounds = 3;
 const mib = 2 ** 20;
 const rows = [
-  { name: 'request of 1 KiB, 4 × 16 at once', path: '/small', connections: 4, streams: 16, per: 'ok' },
-  { name: 'MiB of downloads', path: '/large', connections: 1, streams: 1, per: 'bytes' },
+  { name: 'HTTP/3, 1 KiB, 4 × 16 streams', targets: [2, 0.5], path: '/small', connections: 4, streams: 16, per: 'ok' },
+  { name: 'HTTP/3, per MiB', targets: [undefined, 3], path: '/large', connections: 1, streams: 1, per: 'bytes' },
 ] as const;
 
 await using parts = new AsyncDisposableStack();
@@ -66,7 +67,6 @@ for (const [index, [peer, file, from, to]] of peers.entries()) {
 }
 await sleep(1000);
 
-console.log('| CPU in µs per | easegress | nginx | Caddy | ÷ nginx | ÷ Caddy |\n|---|---|---|---|---|---|');
 for (const row of rows) {
   const costs: number[][] = running.map(() => []);
   // The first round warms up.
@@ -77,7 +77,7 @@ for (const row of rows) {
         name: 'bench.test',
         address: `127.0.0.1:${port}`,
         url: `https://bench.test${row.path}`,
-        seconds: 3,
+        seconds: 2,
       };
       const before = cpuMicros(pid);
       const { stdout } = await promisify(execFile)('taskset', ['-c', '1', client, 'load', JSON.stringify(load)]);
@@ -86,10 +86,10 @@ for (const row of rows) {
       if (round > 0) costs[index]?.push((cpuMicros(pid) - before) / (row.per === 'ok' ? tally.ok : tally.bytes / mib));
     }
   }
-  const [ours = 0, ...others] = costs.map((each) => each.toSorted((a, b) => a - b)[rounds >> 1] ?? 0);
-  const cells = [
-    ...[ours, ...others].map((each) => each.toFixed(0)),
-    ...others.map((each) => (ours / each).toFixed(2)),
-  ];
-  console.log(`| ${row.name} | ${cells.join(' | ')} |`);
+  const [ours = [], ...others] = costs;
+  for (const [index, name] of ['nginx 1.26', 'caddy'].entries()) {
+    const theirs = others[index] ?? [];
+    const detail = `${shown(median(ours), ' µs')} ÷ ${shown(median(theirs), ' µs')}`;
+    report({ ...ratioOf(`${row.name}: CPU ÷ ${name}`, row.targets[index], ours, theirs), detail });
+  }
 }

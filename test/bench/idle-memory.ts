@@ -1,12 +1,11 @@
 // What an idle keep-alive connection costs above a bare Node server, in the same run: `idleMemory(kind, count)`. The
 // server and its clients are separate processes (idle-memory-process.ts). Every connection carries one request and then
 // stays idle. Resident memory is read after forced collections, without and with the connections.
-//
-//   node test/bench/idle-memory.ts [plain|tls|http2] [connections]
 
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
+import { atMost, type Figure, type Settings, shown } from './figures.ts';
 
 export const idleKinds = ['plain', 'tls', 'http2'] as const;
 /** `http2` runs over TLS, and is compared with a bare TLS server. */
@@ -22,8 +21,22 @@ export interface IdleMemory {
   readonly above: number;
 }
 
-/** The maximum that a connection may cost above a bare server, in bytes. */
-export const idleBars: Readonly<Record<IdleKind, number>> = { plain: 10 * 1024, tls: 12 * 1024, http2: 16 * 1024 };
+const targetsKb = { plain: 10, tls: 12, http2: 16 };
+
+export async function measureConnections({ short }: Settings): Promise<Figure[]> {
+  const figures: Figure[] = [];
+  for (const kind of idleKinds) {
+    const { above, bare } = await idleMemory(kind, short ? 4000 : 10_000);
+    const figure = atMost(
+      `idle connection, ${kind}: memory above a bare Node server`,
+      targetsKb[kind],
+      above / 1024,
+      ' KB',
+    );
+    figures.push({ ...figure, detail: `bare: ${shown(bare / 1024, ' KB')}` });
+  }
+  return figures;
+}
 
 export async function idleMemory(kind: IdleKind, connections: number): Promise<IdleMemory> {
   const bare = await measure('bare', kind, connections);
@@ -76,17 +89,4 @@ function start(role: string, kind: IdleKind): Process {
 async function failed(child: ChildProcess): Promise<never> {
   const [code] = (await once(child, 'exit')) as [number | null];
   throw new Error(`a process of the measurement ended with ${code}`);
-}
-
-if (import.meta.main) {
-  const [kind, count = '2000'] = process.argv.slice(2);
-  for (const each of idleKinds.filter((known) => kind === undefined || known === kind)) {
-    const { connections, bare, gateway, above } = await idleMemory(each, Number(count));
-    const kb = (bytes: number): string => (bytes / 1024).toFixed(1);
-    const bar = idleBars[each];
-    console.log(
-      `${each}: ${connections} connections, bare ${kb(bare)} KB, gateway ${kb(gateway)} KB, above ${kb(above)} KB, ` +
-        `bar ${kb(bar)} KB, ${above <= bar ? 'PASS' : 'FAIL'}`,
-    );
-  }
 }

@@ -11,14 +11,13 @@ import { installKafka, startKafka } from '#test/support/servers/kafka-server.ts'
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { accepts } from './processes.ts';
+import { atMost, type Figure, median, type Settings } from './figures.ts';
 
 const count = 30_000;
 
-/** Messages per second, for each round. Zero if Kafka cannot be installed or a message fails. */
-export async function measureKafka(dir: string, rounds: number): Promise<number[]> {
+export async function measureKafka({ dir, rounds }: Settings): Promise<Figure[]> {
   const installed = installKafka();
-  console.log(`row kafka: ${'reason' in installed ? installed.reason : 'acknowledged messages, 512 connections'}`);
-  if ('reason' in installed) return [0];
+  if ('reason' in installed) throw new Error(installed.reason);
   await using broker = await startKafka(installed.jars);
   const port = await reservePort();
   const filter = { name: 'kafka', kind: 'Kafka', backend: [broker.address], topic: { default: 'bench' }, sync: true };
@@ -35,5 +34,5 @@ export async function measureKafka(dir: string, rounds: number): Promise<number[
     rates.push(stdout.includes(`status codes: ${count} 2xx`) ? Number(/([\d.]+) req\/s/.exec(stdout)?.[1]) : 0);
   }
   // The first round creates the topic and warms up.
-  return rates.slice(1);
+  return [atMost('10,000 acknowledged messages of 200 bytes', 1, 10_000 / median(rates.slice(1)), ' s')];
 }

@@ -1,7 +1,7 @@
 // The row `many-sidecars`: one operator with 200 services of five instances, each of which calls ten others. The sidecars are
 // simulated: they hold real sessions, acknowledge every change and announce their instances, but serve nothing.
 
-import { mkdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { protocolVersion } from '#proxy/common/contract/messages.ts';
@@ -9,7 +9,8 @@ import { instanceTopic, serviceClaimHeader, type InstanceReport } from '#proxy/c
 import { Fleet, until } from '#test/support/gateway/fleet.ts';
 import { PushClient, type PushClientOptions } from '#test/support/clients/push-client.ts';
 import { cpuMicros, peakMb } from './processes.ts';
-import { bundleIn, tableOf, writeMesh, type Line, type Table } from './sidecars.ts';
+import { atMost, exactly, type Figure, shown } from './figures.ts';
+import { writeMesh } from './sidecars.ts';
 
 const serviceCount = 200;
 const instanceCount = 5;
@@ -50,10 +51,8 @@ class Simulated implements AsyncDisposable {
   }
 }
 
-export async function measureManySidecars(parent: string, factor: number): Promise<Table> {
-  const dir = path.join(parent, 'many-sidecars');
-  mkdirSync(dir);
-  await using fleet = new Fleet({ dir, threads: 0, core: 1, debug: false, command: bundleIn(parent) });
+export async function measureManySidecars(dir: string): Promise<Figure[]> {
+  await using fleet = new Fleet({ dir, threads: 0, core: 1, debug: false });
   writeMesh(fleet, servicesWith({}));
   const { pid } = await fleet.startOperator();
   const read = (file: string): string => readFileSync(path.join(dir, 'operator', file), 'utf8').trim();
@@ -76,7 +75,7 @@ export async function measureManySidecars(parent: string, factor: number): Promi
   const idleShare = (cpuMicros(pid) - before) / heartbeatMs / 10;
 
   const callers = all.filter(({ service }) => calledBy(service).includes(0));
-  const change = async (title: string, make: () => void): Promise<Line[]> => {
+  const change = async (title: string, make: () => void): Promise<Figure[]> => {
     for (const sidecar of all) sidecar.changedAt = 0;
     const from = performance.now();
     make();
@@ -85,8 +84,8 @@ export async function measureManySidecars(parent: string, factor: number): Promi
     const ms = Math.max(...callers.map(({ changedAt }) => changedAt)) - from;
     const others = all.filter((one) => one.changedAt > 0 && one.service !== 0 && !callers.includes(one)).length;
     return [
-      [`${title}: until its ${callers.length} callers have it`, '< 1 s', `${ms.toFixed(0)} ms`, ms < 1000 * factor],
-      [`${title}: sidecars of other services that get anything`, '0', String(others), others === 0],
+      atMost(`${title}: until its ${callers.length} callers have it`, 1000, ms, ' ms'),
+      exactly(`${title}: other sidecars that get anything`, 0, others),
     ];
   };
   const edited = await change('a new policy of a service', () =>
@@ -98,14 +97,12 @@ export async function measureManySidecars(parent: string, factor: number): Promi
       sidecar.report();
     }
   });
-  const mb = peakMb(pid);
-  return tableOf(`${all.length.toLocaleString('en')} sidecars`, [
-    ['peak memory of the operator', '< 1 GB', `${mb.toFixed(0)} MB`, mb < 1024],
-    ['CPU of the operator until all have connected and have their views', '', `${joinSeconds.toFixed(1)} s`, true],
-    ['CPU of the operator without changes', '', `${idleShare.toFixed(1)} % of a core`, true],
+  const detail = `${shown(joinSeconds, ' s')} of CPU to connect all; ${shown(idleShare, ' %')} of a core at rest`;
+  return [
+    { ...atMost('1,000 simulated sidecars: peak of the operator', 1024, peakMb(pid), ' MB'), detail },
     ...edited,
     ...left,
-  ]);
+  ];
 }
 
 function calledBy(service: number): number[] {

@@ -6,21 +6,19 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
-import { measuredOn } from '#test/support/bench-results.ts';
 import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { type EtcdServer, startEtcd } from '#test/support/servers/registries/etcd-server.ts';
-import { cpuMicros, peakMb, residentMb, startPinned } from './processes.ts';
-import { bundleIn } from './sidecars.ts';
+import { residentMb, startPinned } from './processes.ts';
+import { cli } from '#test/support/command.ts';
+import { atMost, type Figure } from './figures.ts';
 
 const services = Array.from({ length: 2000 }, (_, n) => `s${n}`);
 const instances = 5;
 /** An idle operator frees the garbage of a large change within this time. */
 const restMs = 7000;
 
-/** `slack` multiplies the time bars, for a noisy machine. */
-export async function measureRegistries(dir: string, slack: number): Promise<{ text: string; passed: boolean }> {
-  const cli = bundleIn(dir);
+export async function measureRegistries(dir: string): Promise<Figure[]> {
   await using etcd = await startEtcd();
   await using origins = new AsyncDisposableStack();
   const ports: number[] = [];
@@ -44,14 +42,12 @@ export async function measureRegistries(dir: string, slack: number): Promise<{ t
   const trust = [`--operator=127.0.0.1:${push}`, `--ca-file=${state}/ca.pem`, `--token-file=${state}/token`];
   await using _proxy = await start(['proxy', ...trust, '--admin=127.0.0.1:0', '--threads=1', '--grace=0s'], port);
   await sleep(restMs);
-  const before = { memory: residentMb(operator.pid), cpu: cpuMicros(operator.pid) };
 
   const answers = async (service: string, name: string): Promise<boolean> =>
     (await ask(port, get(`/${service}/`))).body.includes(`"${name}"`);
   const spec = { type: 'etcd', endpoints: [`127.0.0.1:${etcd.ports[0]}`] };
   writeFileSync(path.join(files, 'etcd.yaml'), manifest(object('ServiceRegistry', 'etcd', spec)));
   const syncMs = await timeUntil(async () => (await answers('s0', 'first')) && answers('s999', 'first'));
-  const cpuMs = (cpuMicros(operator.pid) - before.cpu) / 1000;
   for (const name of services) if (!(await answers(name, 'first'))) throw new Error(`${name} has no instances`);
   let changeMs = 0;
   for (const name of services.slice(0, 10)) {
@@ -59,21 +55,11 @@ export async function measureRegistries(dir: string, slack: number): Promise<{ t
     changeMs = Math.max(changeMs, await timeUntil(() => written.then(() => answers(name, 'second'))));
   }
   await sleep(restMs);
-  const memory = residentMb(operator.pid);
-  const rows: readonly (readonly [title: string, value: number, unit: string, bar?: number])[] = [
-    ['first sync, until a proxy uses the instances', syncMs, 'ms', 5000 * slack],
-    ['CPU time of the operator for it', cpuMs, 'ms'],
-    ['resident memory of the operator at rest, with its 2,000 pipelines', memory, 'MB', 150],
-    ['of that, for the registry and its instances', memory - before.memory, 'MB'],
-    ['peak of the operator since its start', peakMb(operator.pid), 'MB'],
-    ['one change, the slowest of ten', changeMs, 'ms', 1000 * slack],
+  return [
+    atMost('2,000 services of five instances in etcd: first sync', 5000, syncMs, ' ms'),
+    atMost('one change, the slowest of ten', 1000, changeMs, ' ms'),
+    atMost('the operator at rest, with 2,000 pipelines', 150, residentMb(operator.pid), ' MB'),
   ];
-  const lines = rows.map(([title, value, unit, bar]) => {
-    const verdict = bar === undefined ? '' : value < bar ? 'PASS' : 'FAIL';
-    return `| ${title} | ${bar === undefined ? '' : `< ${bar} ${unit}`} | ${Math.round(value)} ${unit} | ${verdict} |`;
-  });
-  const text = [measuredOn(), '', '| registries | bar | value | |', '|---|---|---|---|', ...lines].join('\n');
-  return { text, passed: rows.every(([, value, , bar = Number.POSITIVE_INFINITY]) => value < bar) };
 }
 
 async function fill(etcd: EtcdServer, ports: readonly number[]): Promise<void> {

@@ -8,18 +8,17 @@ import { Agent, get } from 'node:http';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { measuredOn } from '#test/support/bench-results.ts';
 import { manifest, object, route } from '#test/support/fixtures/manifests.ts';
 import { startContestant } from './compare/contestant.ts';
 import { load } from './compare/load.ts';
 import { startOrigin } from './compare/origin.ts';
 import { easegress } from './peers/easegress.ts';
 import { hostNames, plainTask, type Peer } from './peers/peer.ts';
-import { rows } from './compare/rows.ts';
+import { baseRow } from './compare/rows.ts';
+import { atMost, type Figure, median, ratioOf, type Settings, shown } from './figures.ts';
 
 const routes = 10_000;
 const roundSeconds = 5;
-const bars = { seconds: 1, p99Ratio: 1.1 };
 
 /** The hosts are rules of 20 HTTPServers, so that all of them have metrics within the default `--max-series`. */
 const manyRoutes: Peer = {
@@ -40,12 +39,8 @@ const manyRoutes: Peer = {
   },
 };
 
-/** `factor` widens the bars. */
-export async function measureScrape(
-  dir: string,
-  rounds: number,
-  factor: number,
-): Promise<{ text: string; passed: boolean }> {
+export async function measureScrape({ dir, short }: Settings): Promise<Figure[]> {
+  const rounds = short ? 1 : 3;
   await using origin = await startOrigin(dir);
   await using gateway = await startContestant(manyRoutes, {
     task: plainTask,
@@ -54,15 +49,13 @@ export async function measureScrape(
     cores: '0,1',
   });
   const { port, adminPort } = gateway;
-  const [base] = rows;
-  if (base === undefined) throw new Error('the bench has no rows');
-  const target = { row: { ...base, hosts: routes }, port, dir };
+  const target = { row: { ...baseRow, hosts: routes }, port, dir };
   await askEveryRoute(port);
   const page = await (await fetch(`http://127.0.0.1:${adminPort}/metrics`)).text();
-  const shown = page.match(/^easegress_route_request_duration_seconds_count/gm)?.length ?? 0;
+  const listed = page.match(/^easegress_route_request_duration_seconds_count/gm)?.length ?? 0;
   await load(target, 2);
 
-  const stats = { idle: [] as number[], loaded: [] as number[], quiet: [] as number[], scraped: [] as number[] };
+  const stats = { loaded: [] as number[], quiet: [] as number[], scraped: [] as number[] };
   let wireBytes = 0;
   let failed = 0;
   for (let round = 0; round < rounds; round++) {
@@ -74,28 +67,15 @@ export async function measureScrape(
     stats.quiet.push(quiet.p99Ms);
     stats.scraped.push(scraped.p99Ms);
     stats.loaded.push(during.seconds);
-    stats.idle.push((await scrape(adminPort)).seconds);
     wireBytes = during.bytes;
     failed += quiet.unexpected + quiet.socketErrors + scraped.unexpected + scraped.socketErrors;
   }
-  const ratios = stats.scraped.map((p99, round) => p99 / (stats.quiet[round] ?? 0));
-  const lines = [
-    `${measuredOn()}. ${shown} routes in a page of ${(page.length / 1e6).toFixed(1)} MB, ${(wireBytes / 1e6).toFixed(1)} MB with gzip.`,
-    `Medians of ${rounds} rounds (lowest–highest); ${failed} requests failed.`,
-    '',
-    '| Figure | Value | Bar |',
-    '|---|---|---|',
-    `| seconds for a scrape, no traffic | ${spread(stats.idle)} | ${bars.seconds} |`,
-    `| seconds for a scrape, full load | ${spread(stats.loaded)} | ${bars.seconds} |`,
-    `| p99 in ms without a scrape | ${spread(stats.quiet)} | |`,
-    `| p99 in ms with a scrape every ${roundSeconds} s | ${spread(stats.scraped)} | |`,
-    `| ratio of the two | ${spread(ratios)} | ${bars.p99Ratio} |`,
+  if (listed !== routes || failed > 0) throw new Error(`${listed} routes have metrics, and ${failed} requests failed`);
+  const detail = `${shown(page.length / 1e6, ' MB')}, ${shown(wireBytes / 1e6, ' MB')} with gzip`;
+  return [
+    { ...atMost('a scrape of 10,000 routes under full load', 1, median(stats.loaded), ' s'), detail },
+    ratioOf('p99 with a scrape every 5 s ÷ without', 1.1, stats.scraped, stats.quiet),
   ];
-  const isFast = Math.max(median(stats.idle), median(stats.loaded)) < bars.seconds * factor;
-  return {
-    text: lines.join('\n'),
-    passed: shown === routes && failed === 0 && isFast && median(ratios) <= bars.p99Ratio * factor,
-  };
 }
 
 async function askEveryRoute(port: number): Promise<void> {
@@ -120,12 +100,4 @@ async function scrape(port: number): Promise<{ seconds: number; bytes: number }>
   const { stdout } = await promisify(execFile)('curl', [...headers, ...output, `http://127.0.0.1:${port}/metrics`]);
   const [seconds = Number.NaN, bytes = 0] = stdout.split(' ').map(Number);
   return { seconds, bytes };
-}
-
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
-}
-
-function spread(values: readonly number[]): string {
-  return `${median(values).toFixed(2)} (${Math.min(...values).toFixed(2)}–${Math.max(...values).toFixed(2)})`;
 }

@@ -1,24 +1,18 @@
 // Rate limits over three proxy processes: how accurately a limit of 1,000 a second is enforced, and the memory of
 // 10,000 clients.
-//
-//   node test/bench/shared-limits.ts [--check] [--write]
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent, get } from 'node:http';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { RateLimit } from '#proxy/upstream/limits/rate-limit.ts';
-import { saveBenchResults, measuredOn } from '#test/support/bench-results.ts';
 import { debugPage, Fleet, type Member } from '#test/support/gateway/fleet.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
+import { atMost, type Figure, report } from './figures.ts';
 
-type Row = readonly [what: string, stat: string, met: boolean];
-
-const { values: flags } = parseArgs({ options: { check: { type: 'boolean' }, write: { type: 'boolean' } } });
 const port = await reservePort(3);
 const agent = new Agent({ keepAlive: true, maxSockets: 32 });
 const windowMs = 10_000;
@@ -56,7 +50,7 @@ class Load implements Disposable {
   private last = performance.now();
 
   /** Checks every 10 s window that overlaps with `act` or the 10 s after it. */
-  async measure(what: string, act: () => unknown): Promise<Row> {
+  async measure(what: string, act: () => unknown): Promise<Figure> {
     const from = performance.now() - windowMs;
     await act();
     const to = performance.now();
@@ -65,8 +59,8 @@ class Load implements Disposable {
     for (let start = from; start <= to; start += 100) {
       rates.push(this.admitted.reduce((sum, at) => sum + Number(at >= start && at < start + windowMs), 0) / 10);
     }
-    const [least, maxRate] = [Math.min(...rates), Math.max(...rates)];
-    return [what, `${least.toFixed(0)} to ${maxRate.toFixed(0)} a second`, least >= 950 && maxRate <= 1050];
+    const error = Math.max(...rates.map((rate) => Math.abs(rate - 1000))) / 10;
+    return atMost(`error of a limit over three proxies: ${what}`, 5, error, ' %');
   }
 
   [Symbol.dispose](): void {
@@ -84,7 +78,7 @@ class Load implements Disposable {
   }
 }
 
-async function accuracy(fleet: Fleet, operator: Member, third: Member): Promise<Row[]> {
+async function accuracy(fleet: Fleet, operator: Member, third: Member): Promise<Figure[]> {
   using load = new Load();
   await sleep(windowMs + 2000);
   return [
@@ -101,7 +95,7 @@ async function accuracy(fleet: Fleet, operator: Member, third: Member): Promise<
 }
 
 /** Compared with the same number of requests from a single client. */
-async function memory(proxy: Member, scope: string): Promise<Row> {
+async function memory(proxy: Member, scope: string): Promise<Figure> {
   const after = async (clients: number): Promise<number> => {
     for (let first = 0; first < 10_000; first += 20) {
       await Promise.all(Array.from({ length: 20 }, (_, n) => ask(0, `/${scope}`, `${(first + n) % clients}`)));
@@ -111,8 +105,7 @@ async function memory(proxy: Member, scope: string): Promise<Row> {
   const before = await after(1);
   const heap = Math.max(0, (await after(10_000)) - before) / 1e6;
   const tables = tableBytes(scope) / 1e6;
-  const stat = `${tables.toFixed(1)} MB of tables, ${heap.toFixed(1)} MB of heap`;
-  return [`memory of 10,000 clients, \`scope: ${scope}\``, stat, tables + heap <= 10];
+  return atMost(`memory of 10,000 clients, \`scope: ${scope}\``, 10, tables + heap, ' MB');
 }
 
 /** The pages of shared memory that 10,000 clients write to; the others are never resident. */
@@ -135,16 +128,7 @@ try {
   writeFileSync(path.join(fleet.manifests, 'web.yaml'), objects());
   const operator = await fleet.startOperator();
   const [first, , third] = await Promise.all([fleet.startProxy(1), fleet.startProxy(2), fleet.startProxy(3)]);
-  const rows = [
-    await memory(first, 'proxy'),
-    await memory(first, 'fleet'),
-    ...(await accuracy(fleet, operator, third)),
-  ];
-  const lines = rows.map(([what, stat, met]) => `| ${what} | ${stat} | ${met ? 'met' : 'missed'} |`);
-  const text = [`Measured on ${measuredOn()}.`, '', '| Case | Result | Target |', '|---|---|---|', ...lines].join('\n');
-  console.log(text);
-  if (flags.write === true) saveBenchResults('shared-limits', text);
-  if (flags.check === true && rows.some(([, , met]) => !met)) process.exitCode = 1;
+  report(await memory(first, 'proxy'), await memory(first, 'fleet'), ...(await accuracy(fleet, operator, third)));
 } finally {
   agent.destroy();
   rmSync(dir, { recursive: true, force: true });

@@ -1,12 +1,11 @@
 // The row `sidecars`: what a call through two sidecars with mutual TLS costs. All processes run the bundle. The sidecars share
 // core 1; the load and the origin share core 0.
 
-import { execFile, execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { measuredOn } from '#test/support/bench-results.ts';
 import { Fleet, until } from '#test/support/gateway/fleet.ts';
 import { callPort } from '#test/support/gateway/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -14,26 +13,11 @@ import { parseH2load, parseWrk, type LoadResult } from './compare/load.ts';
 import { startOrigin } from './compare/origin.ts';
 import { startNginxHops, type Hops } from './peers/nginx-hops.ts';
 import { cpuMicros, residentMb } from './processes.ts';
+import { atMost, type Figure, median, ratioOf, type Settings, shown } from './figures.ts';
 
-export type Line = readonly [title: string, bar: string, value: string, passed: boolean];
-
-export interface Table {
-  readonly text: string;
-  readonly passed: boolean;
-}
-
-export interface Rounds {
-  readonly rounds: number;
-  readonly seconds: number;
-  /** Widens the time bars. */
-  readonly factor: number;
-}
-
-export async function measureSidecars(parent: string, { rounds, seconds, factor }: Rounds): Promise<Table> {
-  const dir = path.join(parent, 'sidecars');
-  mkdirSync(dir);
+export async function measureSidecars({ dir, rounds, seconds }: Settings): Promise<Figure[]> {
   await using origin = await startOrigin(dir);
-  await using fleet = new Fleet({ dir, threads: 0, core: 1, debug: false, command: bundleIn(parent) });
+  await using fleet = new Fleet({ dir, threads: 0, core: 1, debug: false });
   writeMesh(fleet, [{ name: 'orders' }, { name: 'stock' }]);
   await fleet.startOperator();
   const outgoing = await reservePort();
@@ -71,23 +55,23 @@ export async function measureSidecars(parent: string, { rounds, seconds, factor 
   const loadedMb = largestMb();
   await sleep(25_000);
   const failed = [cold, ...our, ...their].reduce((sum, round) => sum + round.failed, 0);
-  const [p50, perCall] = [medianOf(our, 'addedMs'), medianOf(our, 'micros')];
-  return tableOf(`${rounds} rounds of ${seconds} s`, [
-    ['added at p50, one connection', '≤ 0.4 ms', `${p50.toFixed(2)} ms`, p50 <= 0.4 * factor],
-    ['the same for two nginx', '', `${medianOf(their, 'addedMs').toFixed(2)} ms`, true],
-    [
-      'CPU of both sidecars for a call, 64 connections',
-      '≤ 120 µs',
-      `${perCall.toFixed(0)} µs`,
-      perCall <= 120 * factor,
-    ],
-    ['the same for two nginx', '', `${medianOf(their, 'micros').toFixed(0)} µs`, true],
-    ['the same for the sidecars during the warm-up', '', `${cold.micros.toFixed(0)} µs`, true],
-    ['resident memory of an idle sidecar', '≤ 80 MB', `${idleMb.toFixed(1)} MB`, idleMb <= 80],
-    ['resident memory right after the load', '', `${loadedMb.toFixed(0)} MB`, true],
-    ['resident memory 25 s later', '', `${largestMb().toFixed(0)} MB`, true],
-    ['failed calls', '0', String(failed), failed === 0],
-  ]);
+  if (failed > 0) throw new Error(`${failed} calls failed`);
+  const compared = (what: string, target: number, stat: 'micros' | 'addedMs', unit: string): Figure => {
+    const [own = [], other = []] = [our, their].map((all) => all.map((round) => round[stat]));
+    return {
+      ...ratioOf(what, target, own, other),
+      detail: `${shown(median(own), unit)} ÷ ${shown(median(other), unit)}`,
+    };
+  };
+  return [
+    compared('two sidecars with mutual TLS: CPU ÷ two nginx', 1.4, 'micros', ' µs'),
+    compared('the same: added latency at p50', 1.6, 'addedMs', ' ms'),
+    atMost('idle sidecar: RSS', 80, idleMb, ' MB'),
+    {
+      ...atMost('sidecar 25 s after load: RSS', 90, largestMb(), ' MB'),
+      detail: `under load ${shown(loadedMb, ' MB')}`,
+    },
+  ];
 }
 
 /** V8 optimises a function after a number of calls, so a slower machine needs a longer warm-up. */
@@ -123,23 +107,6 @@ export function writeMesh({ manifests }: Fleet, services: readonly object[]): vo
   writeFileSync(path.join(manifests, 'mesh.yaml'), JSON.stringify({ ...mesh, spec: { services } }));
 }
 
-/** Builds the bundle only once. */
-export function bundleIn(dir: string): string {
-  const folder = path.join(dir, 'bundle');
-  const script = path.join(import.meta.dirname, '../../hack/build/bundle.ts');
-  if (!existsSync(folder)) execFileSync(process.execPath, [script, folder], { stdio: 'inherit' });
-  return path.join(folder, 'easegress.js');
-}
-
-export function tableOf(method: string, lines: readonly Line[]): Table {
-  const rows = lines.map(([title, bar, value, passed]) => {
-    const verdict = passed ? 'PASS' : 'FAIL';
-    return `| ${title} | ${bar} | ${value} | ${bar === '' ? '' : verdict} |`;
-  });
-  const head = [`Measured on ${measuredOn()}; ${method}.`, '', '| figure | bar | value | |', '|---|---|---|---|'];
-  return { text: [...head, ...rows].join('\n'), passed: lines.every(([, , , passed]) => passed) };
-}
-
 async function wrk(port: number, seconds: number): Promise<LoadResult> {
   const load = ['wrk', '-t', '1', '-c', '1', '-d', `${seconds}s`, '--latency', '-H', 'Host: stock'];
   const result = parseWrk(await runLoad(load, port));
@@ -149,8 +116,4 @@ async function wrk(port: number, seconds: number): Promise<LoadResult> {
 
 async function runLoad(command: readonly string[], port: number): Promise<string> {
   return (await promisify(execFile)('taskset', ['-c', '0', ...command, `http://127.0.0.1:${port}/`])).stdout;
-}
-
-function medianOf(rounds: readonly Round[], stat: keyof Round): number {
-  return rounds.map((round) => round[stat]).toSorted((a, b) => a - b)[Math.floor(rounds.length / 2)] ?? Number.NaN;
 }

@@ -4,9 +4,9 @@
 import { nginxPrefix } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
 import { startServing } from './cold-start.ts';
 import { type Bench, Gateway } from './gateway.ts';
-import { below, type Outcome, shown } from './verdict.ts';
+import { atMost, type Figure } from '../figures.ts';
 
-export async function annotations(bench: Bench): Promise<Outcome> {
+export async function annotations(bench: Bench): Promise<Figure[]> {
   const { world, short } = bench;
   await world.grow(short ? 2000 : 5000);
   const plain = await quickestStart(bench);
@@ -14,13 +14,7 @@ export async function annotations(bench: Bench): Promise<Outcome> {
   const annotated = await quickestStart(bench);
   await annotate(bench, false);
   const title = `cold start, ${world.size} Ingresses`;
-  return {
-    // A short run is noisy, so its bar is wider.
-    verdicts: [below(`${title}: five annotations each add`, short ? 30 : 10, (annotated / plain - 1) * 100, ' %')],
-    measurements: [
-      { what: `${title}: without and with annotations`, value: `${shown(plain)} and ${shown(annotated, ' s')}` },
-    ],
-  };
+  return [atMost(`${title}: five annotations each add`, 10, (annotated / plain - 1) * 100, ' %')];
 }
 
 async function quickestStart(bench: Bench): Promise<number> {

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { KeptConnection } from '#test/support/clients/answers.ts';
 import type { Member } from '#test/support/gateway/fleet.ts';
 import { Gateway, untilBody, used, type Bench, type Used } from './gateway.ts';
-import { atMost, below, quantile, shown, type Outcome } from './verdict.ts';
+import { atMost, quantile, shown, type Figure } from '../figures.ts';
 import { otherAddress } from './world.ts';
 
 interface Changed {
@@ -14,24 +14,15 @@ interface Changed {
   readonly cpuMs: number;
 }
 
-export async function change(bench: Bench): Promise<Outcome> {
-  const sizes = bench.short ? [1000] : [1000, 5000, 10_000];
-  const all: Changed[] = [];
-  for (const size of sizes) all.push(await among(bench, size));
-  const verdicts = all.flatMap(({ size, p50, p99 }) => [
-    below(`one Ingress changed among ${size}: p50`, 100, p50, ' ms'),
-    below(`one Ingress changed among ${size}: p99`, 1000, p99, ' ms'),
-  ]);
-  const [first] = all;
-  const last = all.at(-1);
-  if (first !== undefined && last !== undefined && first !== last) {
-    verdicts.push(atMost(`CPU of it among ${last.size} / among ${first.size}`, 2, last.cpuMs / first.cpuMs));
-  }
-  const measurements = all.map(({ size, cpuMs }) => ({
-    what: `CPU of operator and proxy for one change among ${size}`,
-    value: shown(cpuMs, ' ms'),
-  }));
-  return { verdicts, measurements };
+export async function change(bench: Bench): Promise<Figure[]> {
+  const few = await among(bench, 1000);
+  const many = bench.short ? few : await among(bench, 10_000);
+  const title = `one changed Ingress among ${shown(many.size)}`;
+  return [
+    atMost(`${title} is served after, p50`, 100, many.p50, ' ms'),
+    atMost('the same, p99', 1000, many.p99, ' ms'),
+    atMost('its CPU ÷ that among 1,000', 2, many.cpuMs / few.cpuMs),
+  ];
 }
 
 async function among(bench: Bench, size: number): Promise<Changed> {

@@ -4,35 +4,37 @@
 import { connect } from 'node:tls';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { get, KeptConnection } from '#test/support/clients/answers.ts';
-import { accepts, cpuNanos } from '#test/bench/processes.ts';
-import { until, type Member } from '#test/support/gateway/fleet.ts';
+import { accepts } from '#test/bench/processes.ts';
+import { until } from '#test/support/gateway/fleet.ts';
+import { installed } from '../peers/peer.ts';
 import { Gateway, memoryOf, type Bench } from './gateway.ts';
-import { below, shown, type Outcome } from './verdict.ts';
+import { atMost, median, noted, ratioOf, shown, type Figure } from '../figures.ts';
 import type { App } from './world.ts';
 
-export async function coldStart({ world, ...bench }: Bench, size: number): Promise<Outcome> {
-  await world.grow(size);
-  await using gateway = await Gateway.create({ world, ...bench });
-  const { operator, proxy, ready, all, rounds } = await startServing(gateway, world.apps());
-  const peaks = [memoryOf(operator).peak, memoryOf(proxy).peak];
-  await sleep(restMs);
-  const [ofOperator, ofProxy] = [memoryOf(operator), memoryOf(proxy)];
-  // A short run is noisy, so its bar is wider.
-  const bars = { seconds: bench.short ? 30 : 15, operator: size <= 1000 ? 150 : 400, proxy: 300 };
-  const title = `cold start, ${world.size} Ingresses and ${world.size / 10} TLS Secrets`;
-  return {
-    verdicts: [
-      below(`${title}: all answer 200 after`, bars.seconds, all, ' s'),
-      below(`${title}: operator`, bars.operator, ofOperator.now, ' MiB'),
-      below(`${title}: proxy`, bars.proxy, ofProxy.now, ' MiB'),
-    ],
-    measurements: [
-      { what: `${title}: proxy ready after`, value: shown(ready, ' s') },
-      { what: `${title}: rounds of asking`, value: String(rounds) },
-      { what: `${title}: CPU of operator and proxy`, value: [operator, proxy].map(secondsOf).join(' and ') },
-      { what: `${title}: peaks of operator and proxy`, value: `${peaks.map((peak) => shown(peak)).join(' and ')} MiB` },
-    ],
-  };
+export async function coldStart(bench: Bench, size: number): Promise<Figure[]> {
+  await bench.world.grow(size);
+  const title = `cold start, ${shown(size)} Ingresses`;
+  const first = await start(bench, restMs);
+  const memory = [
+    atMost(`${title}: operator at rest`, size <= 1000 ? 150 : 400, first.operator.now, ' MiB'),
+    atMost(`${title}: proxy at rest`, 300, first.proxy.now, ' MiB'),
+    atMost(`${title}: peak of the operator`, 350, first.operator.peak, ' MiB'),
+    atMost(`${title}: peak of the proxy`, 350, first.proxy.peak, ' MiB'),
+  ];
+  if (size <= 1000) return [noted(`${title}: all hosts have answered after`, first.seconds, ' s'), ...memory];
+  const released = { ...bench, command: installed('release-14c99a5e/easegress.js') };
+  const former = [(await start(released, 0)).seconds];
+  const own = [first.seconds, (await start(bench, 0)).seconds];
+  former.push((await start(released, 0)).seconds);
+  const detail = `${shown(median(own), ' s')} ÷ ${shown(median(former), ' s')}; ready after ${shown(first.ready, ' s')}`;
+  return [{ ...ratioOf(`${title}: until all hosts have answered ÷ release 0.1`, 0.6, own, former), detail }, ...memory];
+}
+
+async function start(bench: Bench, waitMs: number) {
+  await using gateway = await Gateway.create(bench);
+  const { operator, proxy, ready, all } = await startServing(gateway, bench.world.apps());
+  await sleep(waitMs);
+  return { ready, seconds: all, operator: memoryOf(operator), proxy: memoryOf(proxy) };
 }
 
 /** `ready` and `all`: seconds until the proxy is ready, and until every host has answered. */
@@ -48,10 +50,6 @@ export async function startServing(gateway: Gateway, apps: readonly App[]) {
 
 /** Memory is measured this long after the last response. The connections to all Pods are then idle but still open. */
 const restMs = 10_000;
-
-function secondsOf({ pid }: Member): string {
-  return shown(cpuNanos(pid) / 1e9, ' s');
-}
 
 /** Concurrent requests. With fewer, they would wait for one another while a core is idle. */
 const askers = 64;

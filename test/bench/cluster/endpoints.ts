@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { get, KeptConnection, post } from '#test/support/clients/answers.ts';
 import { Gateway, type Bench } from './gateway.ts';
 import { Pod } from './pods.ts';
-import { below, exactly, quantile, shown, type Outcome } from './verdict.ts';
+import { atMost, exactly, quantile, type Figure } from '../figures.ts';
 import { ready, terminating, type World } from './world.ts';
 
 const name = 'rolling';
@@ -15,7 +15,7 @@ const podCount = 10;
 /** Differs from the port of the server that responds for all other addresses. */
 const podPort = 8090;
 
-export async function endpoints(bench: Bench): Promise<Outcome> {
+export async function endpoints(bench: Bench): Promise<Figure[]> {
   const { world, short } = bench;
   await world.grow(1000);
   await using gateway = await Gateway.create(bench);
@@ -33,30 +33,14 @@ export async function endpoints(bench: Bench): Promise<Outcome> {
   const gentle = await rolling(world, backend, { gateway, preStopMs: (seconds[0] ?? 5) * 1000 });
   const rough = await rolling(world, backend, { gateway, preStopMs: 0 });
   const title = 'rolling update of 10 Pods';
-  return {
-    verdicts: [
-      below('endpoint out of rotation after the answer: p50', 50, quantile(delays, 0.5), ' ms'),
-      exactly(
-        `${title}, preStop of ${seconds[0]} s: requests that failed`,
-        0,
-        gentle.gets.failed + gentle.posts.failed,
-      ),
-      exactly(`${title}, ended at SIGTERM: GET that failed`, 0, rough.gets.failed),
-    ],
-    measurements: [
-      { what: 'endpoint out of rotation: p99', value: shown(quantile(delays, 0.99), ' ms') },
-      { what: `${title}, preStop: requests sent`, value: String(gentle.gets.sent + gentle.posts.sent) },
-      { what: `${title}, SIGTERM: GET sent`, value: String(rough.gets.sent) },
-      {
-        what: `${title}, SIGTERM: POST that failed of those sent`,
-        value: `${rough.posts.failed} of ${rough.posts.sent}`,
-      },
-      {
-        what: `${title}: what failed first`,
-        value: [...new Set([...gentle.faults, ...rough.faults])].slice(0, 3).join('; ') || 'nothing',
-      },
-    ],
-  };
+  return [
+    atMost('an endpoint is out of rotation after, p50', 50, quantile(delays, 0.5), ' ms'),
+    exactly(`${title}, preStop of ${seconds[0]} s: requests that failed`, 0, gentle.gets.failed + gentle.posts.failed),
+    {
+      ...exactly(`${title}, ended at SIGTERM: GET that failed`, 0, rough.gets.failed),
+      detail: `POST: ${rough.posts.failed} of ${rough.posts.sent}`,
+    },
+  ];
 }
 
 async function startBoth(addresses: readonly string[]): Promise<AsyncDisposable> {

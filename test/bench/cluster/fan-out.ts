@@ -10,9 +10,9 @@ import { StreamSource } from '#proxy/runtime/sources/stream.ts';
 import { pushAudience, release } from '#test/support/kubernetes/cluster-fleet.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 import { Gateway, type Bench } from './gateway.ts';
-import { below, quantile, shown, type Outcome } from './verdict.ts';
+import { atMost, type Figure } from '../figures.ts';
 
-export async function fanOut(bench: Bench): Promise<Outcome> {
+export async function fanOut(bench: Bench): Promise<Figure[]> {
   const { world, short } = bench;
   await world.grow(1000);
   const sessions = short ? 20 : 100;
@@ -47,14 +47,7 @@ export async function fanOut(bench: Bench): Promise<Outcome> {
     await all;
     delays.push(performance.now() - began);
   }
-  return {
-    verdicts: [
-      below(`a change reaches all of ${sessions} proxies: the slowest of all`, 500, Math.max(...delays), ' ms'),
-    ],
-    measurements: [
-      { what: `a change reaches all of ${sessions} proxies: p50`, value: shown(quantile(delays, 0.5), ' ms') },
-    ],
-  };
+  return [atMost(`a change reaches all of ${sessions} proxies, at worst`, 500, Math.max(...delays), ' ms')];
 }
 
 /** The tables of all sessions, and which of them have seen the awaited change. */

@@ -16,13 +16,13 @@ import { until } from '#test/support/gateway/fleet.ts';
 import { grantRoles } from '#test/support/kubernetes/granted-roles.ts';
 import { queueOf } from '#test/support/kubernetes/written-status.ts';
 import { type Bench, Gateway, memoryOf, untilBody } from './gateway.ts';
-import { below, type Outcome, quantile, shown } from './verdict.ts';
+import { atMost, noted, quantile, type Figure } from '../figures.ts';
 import { otherAddress, type World } from './world.ts';
 
 const size = 1000;
 const api = '/apis/gateway.networking.k8s.io/v1';
 
-export async function routes(bench: Bench): Promise<Outcome> {
+export async function routes(bench: Bench): Promise<Figure[]> {
   const { world } = bench;
   const namespace = `${world.prefix}-routes`;
   await installGatewayCrds(bench.kubeconfig);
@@ -47,7 +47,7 @@ export async function routes(bench: Bench): Promise<Outcome> {
   }
 }
 
-async function measure({ world, short }: Bench, gateway: Gateway, namespace: string): Promise<Outcome> {
+async function measure({ world, short }: Bench, gateway: Gateway, namespace: string): Promise<Figure[]> {
   const { operator, proxy } = await gateway.start();
   await until('the listener is open', () => accepts(gateway.port));
   await using connection = new KeptConnection(gateway.port);
@@ -69,21 +69,19 @@ async function measure({ world, short }: Bench, gateway: Gateway, namespace: str
     await sleep(30);
   }
   const title = `${size} HTTPRoutes`;
-  return {
-    verdicts: [
-      below(`${title}: operator`, 200, memoryOf(operator).now, ' MiB'),
-      below(`${title}: one changed, p50`, 30, quantile(delays, 0.5), ' ms'),
-    ],
-    measurements: [
-      { what: `${title}: one changed, p99`, value: shown(quantile(delays, 0.99), ' ms') },
-      { what: `${title}: peak of the operator`, value: shown(memoryOf(operator).peak, ' MiB') },
-      { what: `${title}: proxy`, value: shown(memoryOf(proxy).now, ' MiB') },
-    ],
-  };
+  return [
+    atMost(`${title}: operator`, 200, memoryOf(operator).now, ' MiB'),
+    noted(`${title}: proxy`, memoryOf(proxy).now, ' MiB'),
+    atMost(`${title}: one changed, p50`, 30, quantile(delays, 0.5), ' ms'),
+  ];
 }
 
 async function installGatewayCrds(kubeconfig: string): Promise<void> {
-  const suite = execFileSync(join(import.meta.dirname, '../../../hack/cluster/gateway-suite.sh'), { encoding: 'utf8' });
+  const cwd = join(import.meta.dirname, '../../../hack/cluster/tools/gateway-api');
+  const folder = execFileSync('go', ['list', '-m', '-f', '{{.Dir}}', 'sigs.k8s.io/gateway-api'], {
+    cwd,
+    encoding: 'utf8',
+  });
   const kubectl = join(await clusterPrograms('kubectl'), 'kubectl');
   execFileSync(kubectl, [
     '--kubeconfig',
@@ -91,7 +89,7 @@ async function installGatewayCrds(kubeconfig: string): Promise<void> {
     'apply',
     '--server-side',
     '-f',
-    join(suite.trim(), 'crds', 'standard'),
+    join(folder.trim(), 'config/crd/standard'),
   ]);
   execFileSync(kubectl, ['--kubeconfig', kubeconfig, 'wait', '--for=condition=Established', 'crd', '--all']);
 }

@@ -7,9 +7,9 @@ import { until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { registerWebhook, webhookConfigurations } from '#test/support/kubernetes/webhook-configuration.ts';
 import { Gateway, type Bench } from './gateway.ts';
-import { below, quantile, shown, type Outcome } from './verdict.ts';
+import { atMost, quantile, shown, type Figure } from '../figures.ts';
 
-export async function webhook(bench: Bench): Promise<Outcome> {
+export async function webhook(bench: Bench): Promise<Figure[]> {
   const { world, short } = bench;
   const size = short ? 1000 : 10_000;
   await world.grow(size);
@@ -25,24 +25,8 @@ export async function webhook(bench: Bench): Promise<Outcome> {
     const count = short ? 300 : 2000;
     const without = await timed(bench, namespace, { count, labels: { unjudged: 'yes' } });
     const asked = await timed(bench, namespace, { count, labels: {} });
-    return {
-      verdicts: [
-        // A short run is noisy, so its bar is wider.
-        below(
-          `webhook among ${size} objects: p99 of a request that asks it`,
-          short ? 100 : 50,
-          quantile(asked, 0.99),
-          ' ms',
-        ),
-      ],
-      measurements: [
-        { what: 'webhook: p50 of a request that asks it', value: shown(quantile(asked, 0.5), ' ms') },
-        {
-          what: 'webhook: p50 and p99 without it',
-          value: `${shown(quantile(without, 0.5))} / ${shown(quantile(without, 0.99), ' ms')}`,
-        },
-      ],
-    };
+    const figure = atMost(`webhook among ${shown(size)} objects: p99 of a request`, 50, quantile(asked, 0.99), ' ms');
+    return [{ ...figure, detail: `without it ${shown(quantile(without, 0.99), ' ms')}` }];
   } finally {
     await world.client.request({ method: 'DELETE', path: `${webhookConfigurations}/${name}` });
   }

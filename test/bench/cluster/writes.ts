@@ -4,11 +4,11 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '#test/support/gateway/fleet.ts';
 import { Gateway, type Bench } from './gateway.ts';
-import { exactly, shown, type Outcome } from './verdict.ts';
+import { exactly, noted, type Figure } from '../figures.ts';
 
 const publishAddress = '203.0.113.10';
 
-export async function writes(bench: Bench): Promise<Outcome> {
+export async function writes(bench: Bench): Promise<Figure[]> {
   const { world, auditLog, short } = bench;
   await world.grow(short ? 1000 : 2000);
   await using gateway = await Gateway.create(bench, 1, ['--publish-status-address', publishAddress]);
@@ -24,12 +24,10 @@ export async function writes(bench: Bench): Promise<Outcome> {
   const all = performance.now() - began - created;
   await quiet(auditLog);
   const found = (await statusWrites(auditLog)).slice(from);
-  return {
-    verdicts: [exactly(`${made} new Ingresses: writes of status`, made, found.length)],
-    measurements: [
-      { what: `${made} new Ingresses: all have an address after the last was made`, value: shown(all / 1000, ' s') },
-    ],
-  };
+  return [
+    exactly(`${made} new Ingresses: writes of status`, made, found.length),
+    noted(`${made} new Ingresses: all have an address after`, all / 1000, ' s'),
+  ];
 }
 
 /** Ingresses of the bench that have the address. */

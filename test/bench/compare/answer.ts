@@ -41,6 +41,8 @@ async function overHttp1(row: Row, port: number): Promise<Answer> {
 async function overHttp2(row: Row, port: number): Promise<Answer> {
   const scheme = row.tls === 'none' ? 'http' : 'https';
   const session = connect(`${scheme}://127.0.0.1:${port}`, { rejectUnauthorized: false });
+  // The stream gets the error too.
+  session.on('error', () => {});
   const call = row.traffic === 'calls';
   const more = call ? { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' } : {};
   const stream = session.request({ ':path': row.path, ...more });

@@ -3,13 +3,17 @@
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import type { BenchCertificates } from './certificates.ts';
+import { until } from '#test/support/gateway/fleet.ts';
+import type { Settings } from '../figures.ts';
+import { nodeFloor } from '../peers/node-floor.ts';
+import { answerOf } from './answer.ts';
+import { type BenchCertificates, makeCertificates } from './certificates.ts';
 import { brokenPromises } from './checks.ts';
 import { startContestant, type Contestant } from './contestant.ts';
 import { load, type LoadResult } from './load.ts';
-import { bodies, type Origin } from './origin.ts';
+import { bodies, startOrigin } from './origin.ts';
 import type { Peer, Task } from '../peers/peer.ts';
-import { cpuMicros, memoryMb } from '../processes.ts';
+import { cpuMicros } from '../processes.ts';
 import type { Row } from './rows.ts';
 
 export interface Round {
@@ -17,54 +21,47 @@ export interface Round {
   readonly load: LoadResult;
 }
 
-export interface RowResult {
-  readonly row: Row;
-  readonly rounds: ReadonlyMap<string, readonly Round[]>;
-  /** PSS in MB after the load. */
-  readonly memoryAfter: ReadonlyMap<string, number>;
-  /** Conditions that did not hold: the row does not count. */
-  readonly faults: readonly string[];
-}
-
-export interface RunOptions {
-  readonly dir: string;
-  readonly origin: Origin;
-  readonly certificates: BenchCertificates;
-  readonly rounds: number;
-  readonly seconds: number;
-  readonly peers: readonly Peer[];
-}
-
 /** Not measured: gateways open their pools, and JIT-compiled gateways reach full speed. */
-const warmUpSeconds = 2;
+const warmUpSeconds = 5;
 
-export async function runRow(row: Row, options: RunOptions): Promise<RowResult> {
+/** The rounds of each peer. Throws if a condition does not hold. */
+export async function runRow(row: Row, peers: readonly Peer[], settings: Settings): Promise<Round[][]> {
   await using stack = new AsyncDisposableStack();
-  const { dir, origin } = options;
-  const faults: string[] = [];
-  const rounds = new Map<string, Round[]>(options.peers.map((peer) => [peer.name, []]));
-  const task = { ...taskOf(row, options.certificates), ...(row.name === 'file' ? { root: siteFor(row, dir) } : {}) };
+  const { dir } = settings;
+  const origin = stack.use(await startOrigin(dir));
+  const task = { ...taskOf(row, makeCertificates(dir)), ...(row.name === 'file' ? { root: siteFor(row, dir) } : {}) };
   const start = { task, dir, cores: row.cores, upstreamPort: task.grpc ? origin.grpcPort : origin.port };
   const contestants: Contestant[] = [];
-  for (const peer of options.peers) contestants.push(stack.use(await startContestant(peer, start)));
-  for (const contestant of contestants) await ask(contestant, row, { dir, seconds: warmUpSeconds });
-  for (let round = 0; round < options.rounds; round++) {
-    for (const contestant of contestants) {
-      const result = await ask(contestant, row, options);
-      const { unexpected, socketErrors } = result.load;
-      const { name } = contestant.peer;
-      if (unexpected > 0) faults.push(`${row.name}: ${name} gave ${unexpected} unexpected answers`);
-      if (socketErrors > 0) faults.push(`${row.name}: ${name} had ${socketErrors} socket errors`);
-      rounds.get(name)?.push(result);
+  for (const peer of peers) contestants.push(stack.use(await startContestant(peer, start)));
+  for (const { port } of contestants) {
+    await until('it responds', () =>
+      answerOf(row, port).then(
+        ({ body }) => body.length > 100,
+        () => false,
+      ),
+    );
+  }
+  for (const contestant of contestants)
+    await ask(contestant, row, { dir, seconds: contestant.peer.isCompiled === true ? 1 : warmUpSeconds });
+  const faults: string[] = [];
+  const rounds = peers.map((): Round[] => []);
+  for (let round = 0; round < settings.rounds; round++) {
+    for (const [index, contestant] of contestants.entries()) {
+      const result = await ask(contestant, row, settings);
+      const failed = result.load.unexpected + result.load.socketErrors;
+      if (failed > 0) faults.push(`${contestant.peer.name} failed ${failed} requests`);
+      rounds[index]?.push(result);
     }
   }
-  const memoryAfter = new Map(contestants.map(({ peer, pid }) => [peer.name, memoryMb(pid)]));
-  faults.push(...(await brokenPromises(contestants, row, dir)));
-  return { row, rounds, memoryAfter, faults };
+  const gateways = contestants.filter(({ peer }) => peer !== nodeFloor);
+  faults.push(...(await brokenPromises(gateways, row, dir)));
+  if (faults.length > 0) throw new Error(faults.join('\n'));
+  return rounds;
 }
 
 function taskOf(row: Row, certificates: BenchCertificates): Task {
   return {
+    path: row.path,
     hosts: row.hosts,
     gzip: row.gzip,
     cached: row.cached === true,

@@ -5,7 +5,7 @@
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { hostNames } from '../peers/peer.ts';
+import { annotatedPath, hostNames } from '../peers/peer.ts';
 import type { Row } from './rows.ts';
 
 export interface LoadResult {
@@ -61,6 +61,7 @@ export async function exactly(count: number, target: Target): Promise<number> {
 async function wrk({ row, port, dir }: Target, seconds: number): Promise<LoadResult> {
   const script = row.hosts === 0 ? [] : ['-s', hostScript(dir, row.hosts, row.path)];
   const args = ['-t', '1', '-c', String(row.connections), '-d', `${seconds}s`, '--timeout', '20s', '--latency'];
+  if (row.path === annotatedPath) args.push('-H', 'Origin: https://shop.example');
   if (row.gzip !== undefined) args.push('-H', 'Accept-Encoding: gzip');
   return parseWrk(await run(['wrk', ...args, ...script, url(row, port)], dir));
 }

@@ -6,10 +6,9 @@ import path from 'node:path';
 import { reservePort } from '#test/support/ports.ts';
 import { grpcMessage } from './load.ts';
 import { startPinned } from '../processes.ts';
-import type { Row } from './rows.ts';
+import { annotatedPath, functionPath } from '../peers/peer.ts';
 
-/** The bodies that the origin serves. The bench compares responses with them. */
-export const bodies: Readonly<Record<Row['path'], Buffer>> = {
+const files = {
   '/': Buffer.from('x'.repeat(109) + '\n'),
   '/10k': Buffer.alloc(10_000, 'f'),
   '/1k': Buffer.from('k'.repeat(1023) + '\n'),
@@ -18,6 +17,9 @@ export const bodies: Readonly<Record<Row['path'], Buffer>> = {
   '/10m': Buffer.from('z'.repeat(10_000_000 - 1) + '\n'),
   '/bench.Echo/Unary.call': grpcMessage('answer '.repeat(14)),
 };
+
+/** The bench compares responses with these. */
+export const bodies = { ...files, [annotatedPath]: files['/'], [functionPath]: files['/'] };
 
 /** Varied enough to compress like the response of an API. */
 function order(id: number): object {
@@ -39,7 +41,7 @@ export interface Origin extends AsyncDisposable {
 export async function startOrigin(dir: string): Promise<Origin> {
   const www = path.join(dir, 'www');
   mkdirSync(path.join(www, 'bench.Echo'), { recursive: true });
-  for (const [target, body] of Object.entries(bodies))
+  for (const [target, body] of Object.entries(files))
     writeFileSync(path.join(www, target === '/' ? 'index.html' : target), body);
   await using stack = new AsyncDisposableStack();
   const port = await reservePort();

@@ -7,9 +7,6 @@ import path from 'node:path';
 
 const routes = 10_000;
 
-/** In MB. */
-export const filterMemoryBar = 200;
-
 /** Resident megabytes of 10,000 routes with ten filters each. */
 export async function measureFilterMemory(): Promise<number> {
   const program = path.join(import.meta.dirname, 'filter-memory-process.ts');

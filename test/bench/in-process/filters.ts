@@ -24,13 +24,8 @@ import {
 } from '#test/support/harness/pipeline-deps.ts';
 import { measurePolicies } from './policies.ts';
 import { measureSelection } from './selection.ts';
-
-export interface FilterStats {
-  readonly what: string;
-  readonly micros: number;
-  /** The maximum allowed value. */
-  readonly bar: number;
-}
+import { atMost, type Figure, type PlainCost, shareOf } from '../figures.ts';
+import { measureFilterMemory } from './filter-memory.ts';
 
 const batch = 5000;
 const batches = 12;
@@ -82,52 +77,27 @@ const light = [
 const threeFields =
   'headers:\n  X-User: [{{ .req.Header.Get "X-User" }}]\nmethod: {{ .req.Method }}\nurl: {{ .req.URL.Path }}\n';
 
-export async function measureFilters(): Promise<FilterStats[]> {
+export async function measureFilters(plain: PlainCost): Promise<Figure[]> {
   const bearer = (user: number): [string, string] => ['Authorization', `Bearer ${token(user)}`];
+  const someone = (i: number): [string, string] => ['X-User', `user${i}`];
   let user = 0;
+  const costs: [what: string, percent: number, micros: number][] = [
+    ['header check, adaptor, CORS, rate limiter and proxy', 17, await measure(light, () => ['X-Tenant', 'a'])],
+    ['a new JWT with HS256', 42, await measure([validator], () => bearer(user++))],
+    ['a JWT seen before', 8, await measure([validator], (i) => bearer(i % 500))],
+    ['a template with three fields', 8, await measure([{ kind: rendering.schema.kind }], someone)],
+    ['retry, circuit breaker and time limit', 3, measurePolicies(answering)],
+    ['least requests, outlier detection and a concurrency limit', 3, measureSelection()],
+    ['the defaults of the class nginx', 8, await measureAnnotations({}, true)],
+    ['a decision of OPAFilter', 42, await measure([policy], () => ['X-User', 'ada'])],
+    ['a custom filter of ten lines', 3, await measure([own], () => ['User-Agent', 'shop-app/4'])],
+    ['a WebAssembly filter that reads a header and sets two', 14, await measure([wasm], someone)],
+  ];
   return [
-    {
-      what: 'header check, adaptor, CORS, rate limiter and proxy',
-      bar: 6,
-      micros: await measure(light, () => ['X-Tenant', 'a']),
-    },
-    { what: 'JSON Web Token with HS256, new', bar: 15, micros: await measure([validator], () => bearer(user++)) },
-    { what: 'JSON Web Token, seen before', bar: 3, micros: await measure([validator], (i) => bearer(i % 500)) },
-    {
-      what: 'template with three fields',
-      bar: 3,
-      micros: await measure([{ kind: rendering.schema.kind }], (i) => ['X-User', `user${i}`]),
-    },
-    { what: 'retry, circuit breaker and time limit that do not trigger', bar: 1, micros: measurePolicies(answering) },
-    { what: 'least requests, outlier detection and concurrency limit', bar: 1, micros: measureSelection() },
-    {
-      what: 'ten annotations of ingress-nginx, with rewrite, CORS, address list and limit',
-      bar: 3,
-      micros: await measureAnnotations(tenAnnotations, false),
-    },
-    { what: 'default headers and checks of the class nginx', bar: 3, micros: await measureAnnotations({}, true) },
-    { what: 'decision of a policy', bar: 15, micros: await measure([policy], () => ['X-User', 'ada']) },
-    { what: 'custom filter of ten lines', bar: 1, micros: await measure([own], () => ['User-Agent', 'shop-app/4']) },
-    {
-      what: 'WebAssembly filter that reads a header and sets two',
-      bar: 5,
-      micros: await measure([wasm], (i) => ['X-User', `user${i}`]),
-    },
+    ...costs.map(([what, percent, micros]) => shareOf(what, micros, plain, percent)),
+    atMost('10,000 routes with ten filters each', 200, await measureFilterMemory(), ' MB'),
   ];
 }
-
-const tenAnnotations = {
-  'use-regex': 'true',
-  'rewrite-target': '/$2',
-  'enable-cors': 'true',
-  'cors-allow-origin': 'https://shop.example',
-  'denylist-source-range': '203.0.113.0/24',
-  'limit-rps': '1000000',
-  'upstream-vhost': 'shop.internal',
-  'proxy-body-size': '8m',
-  'proxy-read-timeout': '600',
-  'ssl-redirect': 'false',
-};
 
 /** Compared with a plain Ingress. */
 async function measureAnnotations(annotations: Record<string, string>, isNginxClass: boolean): Promise<number> {

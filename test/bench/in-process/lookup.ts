@@ -8,8 +8,9 @@ import { compileOwner } from '#proxy/router/owner.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
 import { compileRule } from '#proxy/router/rule.ts';
 import { hosts, ownerContent, path, readySlot, rule } from '#test/support/fixtures/routes.ts';
+import { type Figure, type PlainCost, shareOf } from '../figures.ts';
 
-export interface LookupStats {
+interface LookupStats {
   readonly what: string;
   readonly micros: number;
 }
@@ -17,7 +18,11 @@ export interface LookupStats {
 const routes = 10_000;
 const batch = 20_000;
 
-export function measureLookups(): LookupStats[] {
+export function lookupFigures(plain: PlainCost): Figure[] {
+  return measureLookups().map(({ what, micros }) => shareOf(`a look-up, ${what}`, micros, plain, 6));
+}
+
+function measureLookups(): LookupStats[] {
   return [
     { what: '10,000 servers with a host each', micros: measure(manyOwners(), (i) => [`h${i}.test`, '/']) },
     { what: 'one host with 10,000 exact paths', micros: measure(manyPaths('path'), (i) => ['a.test', `/p${i}`]) },

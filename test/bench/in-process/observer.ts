@@ -1,11 +1,10 @@
 // The CPU that the metrics, the stats and the access log cost per finished request in this process, including garbage
 // collection and the writes to a file. The result is the minimum of several batches, because the machine is noisy. Also
-// measures the memory of the stats, and the cost of querying them.
+// measures the memory of the stats.
 
 import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { trafficQuery } from '#proxy/common/contract/reports/traffic.ts';
 import { openAccessLog } from '#proxy/runtime/worker/open-access-log.ts';
 import { maxStatsBytes, openStats } from '#proxy/telemetry/traffic/open-stats.ts';
 import { logTo } from '#proxy/common/process/log.ts';
@@ -15,11 +14,11 @@ import { trimHeap } from '#proxy/common/process/trim.ts';
 import { createObserver } from '#proxy/telemetry/observer.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { familyOf, seriesFamilies } from '#proxy/telemetry/metrics/series-names.ts';
-import { keepRequestsYoung } from '#proxy/runtime/threads/engine-flags.ts';
+import { keepRequestsYoung } from '#proxy/common/process/engine-flags.ts';
 import { createArena, SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { measuredOn } from '#test/support/bench-results.ts';
 import { requestTo } from '#test/support/clients/traffic.ts';
+import { atMost, type Figure, type PlainCost, shareOf } from '../figures.ts';
 
 interface Setup {
   readonly title: string;
@@ -28,9 +27,6 @@ interface Setup {
   readonly log?: 'text' | 'json';
 }
 
-type Line = readonly [title: string, bar: string, value: string, passed: boolean | null];
-
-const barMicros = 4;
 const manyRoutes = 10_000;
 const batch = 20_000;
 const batches = 8;
@@ -41,30 +37,19 @@ const maxWaiting = 900;
 const mebibyte = 1024 * 1024;
 
 const setups: readonly Setup[] = [
-  { title: 'metrics', routes: 10, stats: false },
-  { title: 'metrics and figures', routes: 10, stats: true },
-  { title: 'metrics, figures and the access log as text', routes: 10, stats: true, log: 'text' },
-  { title: 'metrics, figures and the access log as JSON', routes: 10, stats: true, log: 'json' },
-  { title: 'metrics, 10,000 routes in turn', routes: manyRoutes, stats: false },
-  { title: 'metrics and figures, 10,000 routes in turn', routes: manyRoutes, stats: true },
+  { title: 'metrics, statistics and a text log', routes: 10, stats: true, log: 'text' },
+  { title: 'metrics, statistics and a JSON log', routes: 10, stats: true, log: 'json' },
+  { title: 'metrics and statistics of 10,000 routes in turn', routes: manyRoutes, stats: true },
 ];
 
-/** `slack` multiplies the time bar, for a noisy machine. */
-export async function measureObserver(dir: string, slack = 1): Promise<{ text: string; passed: boolean }> {
+export async function measureObserver(dir: string, plain: PlainCost): Promise<Figure[]> {
   keepRequestsYoung();
-  const lines: Line[] = [];
+  const figures: Figure[] = [];
   for (const setup of setups) {
     const micros = await microsOf(setup, path.join(dir, 'observer.log'));
-    const isChecked = setup.log !== undefined;
-    const bar = isChecked ? `≤ ${barMicros * slack} µs` : '';
-    lines.push([setup.title, bar, `${micros.toFixed(2)} µs`, isChecked ? micros <= barMicros * slack : null]);
+    figures.push(shareOf(setup.title, micros, plain, setup.log === undefined ? undefined : 11));
   }
-  lines.push(...(await manyBusyRoutes()));
-  const table = lines.map(([title, bar, value, passed]) => {
-    return `| ${title} | ${bar} | ${value} | ${passed === null ? '' : passed ? 'PASS' : 'FAIL'} |`;
-  });
-  const head = [`Measured on ${measuredOn()}.`, '', '| figure | bar | value | |', '|---|---|---|---|'];
-  return { text: [...head, ...table].join('\n'), passed: lines.every(([, , , passed]) => passed !== false) };
+  return [...figures, await manyBusyRoutes()];
 }
 
 async function microsOf({ routes, stats, log }: Setup, file: string): Promise<number> {
@@ -102,32 +87,21 @@ async function microsOf({ routes, stats, log }: Setup, file: string): Promise<nu
 }
 
 /** Every route has a request in every step of 15 minutes. */
-async function manyBusyRoutes(): Promise<Line[]> {
+async function manyBusyRoutes(): Promise<Figure> {
   const records = recordsFor(manyRoutes);
   const series = seriesFor(records);
   const clock = new FakeClock();
   const before = usedBytes();
-  const { counter, answer } = openStats({ series, now: clock.now, timer: clock.timer });
+  const { counter } = openStats({ series, now: clock.now, timer: clock.timer });
   for (let step = 0; step <= 60; step++) {
     for (let n = 0; n < manyRoutes; n++) counter.done(varied(records, step * manyRoutes + n));
     clock.advance(15_000);
     while (clock.pending === 0) await nextTurn();
   }
-  const bytes = usedBytes() - before;
-  const query = trafficQuery.parse({ history: true });
-  const { isPartial } = await answer(query);
-  const times: number[] = [];
-  for (let round = 0; round < 5; round++) {
-    const began = process.threadCpuUsage();
-    await answer(query);
-    const { user, system } = process.threadCpuUsage(began);
-    times.push((user + system) / 1000);
-  }
-  const memory = `${(bytes / mebibyte).toFixed(0)} MiB${isPartial ? '; the quietest were dropped' : ''}`;
-  return [
-    ['memory of the figures, 10,000 busy routes', `≤ ${maxStatsBytes / mebibyte} MiB`, memory, bytes <= maxStatsBytes],
-    ['CPU for finding the 20 busiest of each kind among them', '', `${Math.min(...times).toFixed(0)} ms`, null],
-  ];
+  const mib = (usedBytes() - before) / mebibyte;
+  // Keeps the statistics alive until they are measured.
+  counter.done(varied(records, 0));
+  return atMost('statistics of 10,000 busy routes', maxStatsBytes / mebibyte, mib, ' MiB');
 }
 
 function recordsFor(routes: number): RequestRecord[] {

@@ -7,31 +7,26 @@ import type { TracingContent } from '#proxy/common/contract/units/tracing.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { logTo } from '#proxy/common/process/log.ts';
-import { keepRequestsYoung } from '#proxy/runtime/threads/engine-flags.ts';
+import { keepRequestsYoung } from '#proxy/common/process/engine-flags.ts';
 import { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
-import { measuredOn } from '#test/support/bench-results.ts';
 import { serveLocally } from '#test/support/servers/spans.ts';
 import { requestTo } from '#test/support/clients/traffic.ts';
+import { type Figure, type PlainCost, shareOf } from '../figures.ts';
 
 interface Setup {
   readonly title: string;
   readonly settings: TracingContent | null;
   /** Clients send `traceparent`, and have sampled 1 % of their traces. */
   readonly hasParent?: true;
-  /** Microseconds. */
-  readonly bar?: number;
+  /** In percent of a plain request. */
+  readonly target?: number;
 }
 
 const setups: readonly Setup[] = [
-  { title: 'off', settings: null, bar: 0.05 },
-  { title: '1 % sampled', settings: { sampleRate: 0.01 }, bar: 0.7 },
-  { title: '1 % sampled by clients', settings: { sampleRate: 0.01 }, hasParent: true },
-  {
-    title: '1 % sampled, slow and failed requests kept',
-    settings: { sampleRate: 0.01, keepFailed: true, keepSlowerThan: 1000 },
-  },
-  { title: 'all sampled', settings: { sampleRate: 1 } },
+  { title: 'tracing, 1 % sampled', settings: { sampleRate: 0.01 }, target: 2 },
+  { title: 'tracing, 1 % sampled by clients', settings: { sampleRate: 0.01 }, hasParent: true },
+  { title: 'tracing, all sampled', settings: { sampleRate: 1 } },
 ];
 
 const batches = 10;
@@ -42,21 +37,14 @@ const values = names.map((name) => `value of ${name}`);
 const parents = ['00', '01'].map((flags) => `00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-${flags}`);
 const match = { owner: null, path: null };
 
-/** `slack` multiplies the bars, for a noisy machine. */
-export async function measureTracing(slack = 1): Promise<{ text: string; passed: boolean }> {
+export async function measureTracing(plain: PlainCost): Promise<Figure[]> {
   keepRequestsYoung();
   using collector = await serveLocally((request, response) => request.resume().on('end', () => response.end()));
-  const lines = [`Measured on ${measuredOn()}.`, '', '| tracing | bar | CPU per request | |', '|---|---|---|---|'];
-  let passed = true;
+  const figures: Figure[] = [];
   for (const setup of setups) {
-    const micros = await costOf(setup, `http://127.0.0.1:${collector.port}`);
-    const bar = (setup.bar ?? Number.POSITIVE_INFINITY) * slack;
-    const [limit, verdict] =
-      setup.bar === undefined ? ['', ''] : [`≤ ${bar.toFixed(2)} µs`, micros <= bar ? 'PASS' : 'FAIL'];
-    passed &&= micros <= bar;
-    lines.push(`| ${setup.title} | ${limit} | ${micros.toFixed(2)} µs | ${verdict} |`);
+    figures.push(shareOf(setup.title, await costOf(setup, `http://127.0.0.1:${collector.port}`), plain, setup.target));
   }
-  return { text: lines.join('\n'), passed };
+  return figures;
 }
 
 async function costOf(setup: Setup, url: string): Promise<number> {

@@ -1,12 +1,12 @@
 // Caddy with one processor. With 1,000 hosts, each host is a separate site, as a user would write it.
 
-import { homedir } from 'node:os';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { hostNames, type Peer } from './peer.ts';
+import { hostNames, installed, type Peer } from './peer.ts';
 
 export const caddy: Peer = {
   name: 'caddy',
+  isCompiled: true,
   prepare({ task, dir, port, upstreamPort, logFile }) {
     const { certificate, grpc, hosts } = task;
     const scheme = certificate === null ? 'http' : 'https';
@@ -51,8 +51,4 @@ ${sites.map((site) => `${site} {\n  import site\n}`).join('\n')}
   },
 };
 
-/** Where hack/install/bench-peers.sh puts it. */
-export function caddyBinary(): string {
-  const cache = process.env['EASEGRESS_CACHE'] ?? path.join(homedir(), '.cache', 'easegress');
-  return path.join(cache, 'caddy', 'caddy');
-}
+export const caddyBinary = (): string => installed('caddy-2.11.2/bin/caddy');

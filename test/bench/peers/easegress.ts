@@ -2,32 +2,66 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { hostNames, type Peer, type PeerArgs, type Task } from './peer.ts';
+import { cli } from '#test/support/command.ts';
+import { ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
+import { manifest, object } from '#test/support/fixtures/manifests.ts';
+import {
+  annotatedPath,
+  functionCode,
+  functionPath,
+  hostNames,
+  tenAnnotations,
+  type Peer,
+  type PeerArgs,
+  type Task,
+} from './peer.ts';
 
-const cli = path.join(import.meta.dirname, '..', '..', '..', 'operator', 'cli.ts');
-
-export const easegress: Peer = withThreads('easegress', 1);
+/** With the default number of threads. */
+export const easegress: Peer = withThreads('easegress');
+export const easegressOne: Peer = withThreads('one', 1);
 export const easegressTwo: Peer = withThreads('easegress, 2 threads', 2);
 
-function withThreads(name: string, threads: number): Peer {
+function withThreads(name: string, threads?: number): Peer {
   return {
     name,
     metrics: true,
     prepare(args) {
       const folder = path.join(args.dir, 'manifests');
       mkdirSync(folder, { recursive: true });
-      const names = args.task.hosts === 0 ? [''] : hostNames(args.task.hosts);
-      writeFileSync(
-        path.join(folder, 'origin.yaml'),
-        args.task.root === undefined ? pipeline(args) : fileServer(args.task.root),
-      );
-      for (const [i, host] of names.entries())
-        writeFileSync(path.join(folder, `route-${i}.yaml`), server(`r${i}`, host, args));
-      const admin = `127.0.0.1:${args.adminPort}`;
-      const flags = ['--threads', String(threads), '--access-log', args.logFile, '--admin', admin, '--grace', '0s'];
+      const routed = routedByPath(args);
+      if (routed !== null) writeFileSync(path.join(folder, 'route.yaml'), routed);
+      else writeServers(folder, args);
+      const flags = ['--access-log', args.logFile, `--admin=127.0.0.1:${args.adminPort}`, '--grace=0s'];
+      if (threads !== undefined) flags.push(`--threads=${threads}`);
+      if (routed !== null) flags.push(`--ingress-ports=${args.port},${args.port + 1}`);
       return [process.execPath, cli, 'run', '-f', folder, ...flags];
     },
   };
+}
+
+function routedByPath({ task, upstreamPort }: PeerArgs): string | null {
+  if (task.path === functionPath) {
+    return manifest(
+      object('FunctionSpec', 'hi', { runtime: 'inline', source: { inline: functionCode }, scale: { max: 1 } }),
+    );
+  }
+  if (task.path !== annotatedPath) return null;
+  const annotations = Object.entries(tenAnnotations).map(([name, value]) => [
+    `nginx.ingress.kubernetes.io/${name}`,
+    value,
+  ]);
+  const backend = { service: { name: 'origin', port: { number: 80 } } };
+  const paths = [{ path: '/data(/|$)(.*)', pathType: 'ImplementationSpecific', backend }];
+  const annotated = ingress('shop', { rules: [{ http: { paths } }] }, { annotations: Object.fromEntries(annotations) });
+  return manifest(annotated, ...service('origin', upstreamPort));
+}
+
+function writeServers(folder: string, args: PeerArgs): void {
+  const { hosts, root } = args.task;
+  writeFileSync(path.join(folder, 'origin.yaml'), root === undefined ? pipeline(args) : fileServer(root));
+  for (const [i, host] of (hosts === 0 ? [''] : hostNames(hosts)).entries()) {
+    writeFileSync(path.join(folder, `route-${i}.yaml`), server(`r${i}`, host, args));
+  }
 }
 
 /** One HTTPServer, as a user would write it. As with the other gateways, all hosts share one upstream. */

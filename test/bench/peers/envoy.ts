@@ -7,6 +7,7 @@ const types = 'type.googleapis.com/envoy.extensions';
 
 export const envoy: Peer = {
   name: 'envoy',
+  isCompiled: true,
   prepare(args) {
     const { dir, port } = args;
     const listener = {

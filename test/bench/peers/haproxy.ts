@@ -6,6 +6,7 @@ import { hostNames, type Peer } from './peer.ts';
 
 export const haproxy: Peer = {
   name: 'haproxy',
+  isCompiled: true,
   prepare({ task, dir, port, upstreamPort, logFile }) {
     const map = path.join(dir, 'hosts.map');
     const lines = hostNames(task.hosts).map((host) => `${host} origin\n`);

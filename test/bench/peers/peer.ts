@@ -1,7 +1,12 @@
 // What the bench knows of a gateway under test: how to start it for a task, and where its log is.
 
+import { homedir } from 'node:os';
+import path from 'node:path';
+
 /** What to serve. All gateways get the same task, with one worker and a log line for every request. */
 export interface Task {
+  /** What is requested. Two paths ask for more than proxying. */
+  readonly path: string;
   /** 0 = one route for any host; else that many exact hosts `h<i>.test`, each with a route of its own. */
   readonly hosts: number;
   /** Responses are cached for an hour. */
@@ -26,7 +31,26 @@ export interface CertificateFiles {
   readonly both: string;
 }
 
-export const plainTask: Task = { hosts: 0, certificate: null, grpc: false, large: false };
+export const plainTask: Task = { path: '/', hosts: 0, certificate: null, grpc: false, large: false };
+
+/** Served with ten annotations of ingress-nginx, one of which rewrites it to `/`. */
+export const annotatedPath = '/data/';
+/** Served by a function that responds with `functionCode`. */
+export const functionPath = '/fn/default/hi';
+export const functionCode = `const text = 'x'.repeat(109) + '\\n'; export default { fetch: () => new Response(text) };`;
+
+export const tenAnnotations = {
+  'use-regex': 'true',
+  'rewrite-target': '/$2',
+  'enable-cors': 'true',
+  'cors-allow-origin': 'https://shop.example',
+  'denylist-source-range': '203.0.113.0/24',
+  'limit-rps': '1000000',
+  'upstream-vhost': 'shop.internal',
+  'proxy-body-size': '8m',
+  'proxy-read-timeout': '600',
+  'ssl-redirect': 'false',
+};
 
 export interface PeerArgs {
   readonly task: Task;
@@ -35,7 +59,7 @@ export interface PeerArgs {
   readonly port: number;
   readonly upstreamPort: number;
   readonly logFile: string;
-  /** A free port for a metrics page. Only our gateway has one. */
+  /** A free port, for our metrics page or for a second process. */
   readonly adminPort: number;
 }
 
@@ -43,10 +67,17 @@ export interface Peer {
   readonly name: string;
   /** Whether it counts its requests on a page that the bench can read. */
   readonly metrics?: boolean;
+  /** It has no JIT compiler, so it needs little warm-up. */
+  readonly isCompiled?: true;
   /** Writes the configuration and returns the command that runs the gateway in the foreground. */
   prepare(args: PeerArgs): string[];
 }
 
 export function hostNames(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `h${i}.test`);
+}
+
+/** Where hack/install/bench-peers.sh puts a file. */
+export function installed(file: string): string {
+  return path.join(process.env['EASEGRESS_CACHE'] ?? path.join(homedir(), '.cache', 'easegress'), file);
 }

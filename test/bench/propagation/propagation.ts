@@ -1,54 +1,41 @@
-// `npm run bench -- propagation`: how long one change takes from the file to the first new response, and what it costs,
-// through a real operator and a real proxy. Then measures what a restarted operator sends to 20 sessions.
+// How long one change takes from the file to the first new response, and what it costs, through a real operator and proxy.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { saveBenchResults, measuredOn } from '#test/support/bench-results.ts';
 import { Fleet, until, type Member } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { median } from '../compare/bars.ts';
-import { cpuNanos, memoryMb } from '../processes.ts';
+import { atMost, type Figure, median, noted, type Settings, shown } from '../figures.ts';
+import { cpuNanos } from '../processes.ts';
 import { startRelay } from './relay.ts';
-import { restartBytes } from './restart.ts';
-import { objects, paths, rules, type World } from './worlds.ts';
+import { objects, paths, type World } from './worlds.ts';
 
 interface PropagationStats {
-  readonly title: string;
-  readonly routes: number;
-  readonly startSeconds: number;
   readonly p50Ms: number;
-  readonly p99Ms: number;
   readonly cpuMs: number;
   readonly bytes: number;
   readonly steadyP50Ms: number;
-  readonly operatorMb: number;
-  readonly proxyMb: number;
 }
 
-export interface PropagationOptions {
-  readonly short: boolean;
-  readonly check: boolean;
-  readonly write: boolean;
-}
-
-export async function runPropagation({ short, check, write }: PropagationOptions): Promise<number> {
-  const worlds = short
-    ? [objects(100), objects(2000)]
-    : [objects(100), objects(1000), objects(10_000), paths(10_000), rules(500)];
-  const stats: PropagationStats[] = [];
-  for (const world of worlds) {
-    console.log(`propagation: ${world.title}`);
-    stats.push(await measure(world, short ? 20 : 50));
-  }
-  const restart = await restartBytes(short ? 1000 : 10_000, short ? 5 : 20);
-  const verdicts = checkBars(stats, restart, short);
-  const text = render(stats, restart, verdicts);
-  console.log(text);
-  if (write) saveBenchResults('propagation', `${measuredOn()}.\n\n${text}`);
-  return check && verdicts.some(([, , , passed]) => !passed) ? 1 : 0;
+export async function measurePropagation({ short }: Settings): Promise<Figure[]> {
+  const [size, changes] = short ? [2000, 20] : [10_000, 50];
+  const few = await measure(objects(100), changes);
+  const hosts = await measure(objects(size), changes);
+  const oneHost = await measure(paths(size), changes);
+  const ratio = atMost(
+    `one change in a host with ${shown(size)} paths ÷ among as many hosts`,
+    1.5,
+    oneHost.p50Ms / hosts.p50Ms,
+  );
+  return [
+    atMost(`one changed file among ${shown(size)} hosts is served after, p50`, 100, hosts.p50Ms, ' ms'),
+    noted('the same at 50 changes a second', hosts.steadyP50Ms, ' ms'),
+    atMost('its CPU ÷ that among 100 hosts', 3, hosts.cpuMs / few.cpuMs),
+    atMost('what is pushed for it', 64, hosts.bytes / 1024, ' KiB'),
+    { ...ratio, detail: `${shown(oneHost.p50Ms, ' ms')}; ${shown(oneHost.bytes / 1024, ' KiB')} pushed` },
+  ];
 }
 
 async function measure(world: World, changes: number): Promise<PropagationStats> {
@@ -57,7 +44,6 @@ async function measure(world: World, changes: number): Promise<PropagationStats>
     await using fleet = new Fleet({ dir, threads: 1, core: null });
     const port = await reservePort();
     world.create(fleet.manifests, port);
-    const began = performance.now();
     const operator = await fleet.startOperator();
     await using relay = await startRelay(fleet.operatorPort);
     const proxy = await fleet.startProxy(1, relay.port);
@@ -67,7 +53,6 @@ async function measure(world: World, changes: number): Promise<PropagationStats>
       async () => (await client.ask(world.address(world.routes - 1))) === 'red',
       120,
     );
-    const startSeconds = (performance.now() - began) / 1000;
     await sleep(3000);
 
     const idle = await cpuOver([operator, proxy], () => sleep(2000));
@@ -82,17 +67,11 @@ async function measure(world: World, changes: number): Promise<PropagationStats>
     const bytes = (relay.counts.down - before) / changes;
     const steady = await steadily(world, fleet.manifests, port, client);
     return {
-      title: world.title,
-      routes: world.routes,
-      startSeconds,
       p50Ms: median(latencies),
-      p99Ms: latencies.toSorted((a, b) => a - b).at(Math.ceil(latencies.length * 0.99) - 1) ?? Number.NaN,
       // Subtracts what the processes use when nothing changes, which includes timers and the polling by this bench.
       cpuMs: Math.max(0, busy.cpuMs - idle.cpuMs * (busy.wallMs / idle.wallMs)) / changes,
       bytes,
       steadyP50Ms: median(steady),
-      operatorMb: memoryMb(operator.pid),
-      proxyMb: memoryMb(proxy.pid),
     };
   } finally {
     rmSync(dir, { recursive: true, force: true });
@@ -208,63 +187,4 @@ async function cpuOver(
   await work();
   const after = members.reduce((sum, member) => sum + cpuNanos(member.pid), 0);
   return { cpuMs: (after - before) / 1e6, wallMs: performance.now() - begin };
-}
-
-type Verdict = readonly [what: string, bar: string, value: string, passed: boolean];
-
-function checkBars(
-  stats: readonly PropagationStats[],
-  restart: { full: number; again: number },
-  short: boolean,
-): Verdict[] {
-  const objectWorlds = stats.filter(({ title }) => title.endsWith('objects'));
-  const small = objectWorlds[0];
-  const large = objectWorlds.at(-1);
-  if (small === undefined || large === undefined) return [];
-  const slack = short ? 3 : 1;
-  const cpuRatio = large.cpuMs / small.cpuMs;
-  const share = (restart.again / restart.full) * 100;
-  return [
-    [
-      `one change among ${large.routes} objects, p50`,
-      `< ${100 * slack} ms`,
-      `${large.p50Ms.toFixed(1)} ms`,
-      large.p50Ms < 100 * slack,
-    ],
-    [`CPU of it / among ${small.routes}`, `≤ ${3 * slack}`, cpuRatio.toFixed(2), cpuRatio <= 3 * slack],
-    ['bytes pushed for it', '< 64 KiB', `${(large.bytes / 1024).toFixed(1)} KiB`, large.bytes < 65_536],
-    ['operator restarted: share of the full bytes', '< 5 %', `${share.toFixed(2)} %`, share < 5],
-  ];
-}
-
-function render(
-  stats: readonly PropagationStats[],
-  restart: { full: number; again: number; sessions: number; routes: number },
-  verdicts: readonly Verdict[],
-): string {
-  const lines = stats.map((f) => {
-    const cells = [
-      f.title,
-      `${f.startSeconds.toFixed(1)} s`,
-      `${f.p50Ms.toFixed(1)}`,
-      f.p99Ms.toFixed(1),
-      f.steadyP50Ms.toFixed(1),
-      f.cpuMs.toFixed(1),
-      (f.bytes / 1024).toFixed(1),
-      f.operatorMb.toFixed(0),
-      f.proxyMb.toFixed(0),
-    ];
-    return `| ${cells.join(' | ')} |`;
-  });
-  return [
-    '| routes | start to last answer | one change p50 ms | p99 ms | at 50 changes/s, p50 ms | CPU ms per change | KiB pushed | operator MB | proxy MB |',
-    '|---|---|---|---|---|---|---|---|---|',
-    ...lines,
-    '',
-    `Operator restarted under ${restart.sessions} sessions with ${restart.routes} routes: ${(restart.full / 1024).toFixed(0)} KiB at first, ${(restart.again / 1024).toFixed(0)} KiB after the restart.`,
-    '',
-    '| number | bar | value | verdict |',
-    '|---|---|---|---|',
-    ...verdicts.map(([what, bar, value, passed]) => `| ${what} | ${bar} | ${value} | ${passed ? 'PASS' : 'FAIL'} |`),
-  ].join('\n');
 }

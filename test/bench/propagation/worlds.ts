@@ -1,10 +1,9 @@
-// The worlds of the propagation bench: n routes in three shapes, and how to change one of them.
+// The worlds of the propagation bench: n routes in two shapes, and how to change one of them.
 
 import { renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
 export interface World {
-  readonly title: string;
   readonly routes: number;
   /** Writes everything. */
   create(folder: string, port: number): void;
@@ -23,7 +22,6 @@ port: ${port}
 rules: [{ host: h${i}.test, paths: [{ pathPrefix: /, backend: ${text} }] }]
 `;
   return {
-    title: `${routes} objects`,
     routes,
     create(folder, port) {
       pipelines(folder);
@@ -52,7 +50,6 @@ export function paths(routes: number): World {
       })),
     });
   return {
-    title: `one host with ${routes} paths`,
     routes,
     create(folder, port) {
       pipelines(folder);
@@ -63,35 +60,6 @@ export function paths(routes: number): World {
       put(folder, 'paths.json', text(port));
     },
     address: (i) => ({ host: 'paths.test', path: `/p${i}` }),
-  };
-}
-
-/** One object with n rules, each with a host. */
-export function rules(routes: number): World {
-  const changed = new Map<number, string>();
-  const text = (port: number): string =>
-    JSON.stringify({
-      kind: 'HTTPServer',
-      name: 'rules',
-      address: '127.0.0.1',
-      port,
-      rules: Array.from({ length: routes }, (_, i) => ({
-        host: `r${i}.test`,
-        paths: [{ pathPrefix: '/', backend: changed.get(i) ?? 'red' }],
-      })),
-    });
-  return {
-    title: `one object with ${routes} rules`,
-    routes,
-    create(folder, port) {
-      pipelines(folder);
-      put(folder, 'rules.json', text(port));
-    },
-    change(folder, port, i, color) {
-      changed.set(i, color);
-      put(folder, 'rules.json', text(port));
-    },
-    address: (i) => ({ host: `r${i}.test`, path: '/' }),
   };
 }
 

@@ -1,6 +1,6 @@
 // `npm run chaos -- --minutes 5` sends all protocols through a real operator and proxy, with route and certificate
 // swaps, aborted requests and attacks. `-- --swaps 1000` runs fast swaps under HTTP/1.1 load, and `--kills` also kills
-// processes. `npm run soak` is the first run for an hour; `--write` saves its results in test/bench/README.md. Prints
+// processes. `npm run soak` is the first run for an hour. Prints
 // JSON, and fails unless all responses are correct, memory is flat and nothing is left open.
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -17,19 +17,18 @@ const { values } = parseArgs({
     minutes: { type: 'string' },
     rate: { type: 'string', default: '250' },
     threads: { type: 'string', default: '2' },
-    write: { type: 'boolean', default: false },
     keep: { type: 'boolean', default: false },
   },
 });
 
 const dir = mkdtempSync(path.join(tmpdir(), 'chaos-'));
-const { minutes, swaps, rate, kills, write } = values;
+const { minutes, swaps, rate, kills } = values;
 const threads = Number(values.threads);
 try {
   process.exitCode =
     minutes === undefined
       ? await runSwaps({ dir, swaps: Number(swaps), kills, threads })
-      : await runMixed({ dir, minutes: Number(minutes), perSecond: Number(rate), threads, write });
+      : await runMixed({ dir, minutes: Number(minutes), perSecond: Number(rate), threads });
 } finally {
   if (!values.keep) rmSync(dir, { recursive: true, force: true });
   else console.log(`kept ${dir}`);

@@ -18,7 +18,6 @@ import { Leavers, MixedOrigin } from './mixed-origin.ts';
 import { probe, type Probe } from './probe.ts';
 import { Pace } from './tally.ts';
 import { formatStats, minuteLine, problemsOf, type MixedOutcome } from './verdict.ts';
-import { writeStats } from './soak-table.ts';
 
 export interface MixedRun {
   readonly dir: string;
@@ -26,14 +25,12 @@ export interface MixedRun {
   /** Requests of all clients together. */
   readonly perSecond: number;
   readonly threads: number;
-  /** Save the results in test/bench/README.md. */
-  readonly write: boolean;
 }
 
 const swapPauseMs = 400;
 const rotationEvery = 10;
 
-export async function runMixed({ dir, minutes, perSecond, threads, write }: MixedRun): Promise<number> {
+export async function runMixed({ dir, minutes, perSecond, threads }: MixedRun): Promise<number> {
   const leavers = new Leavers();
   await using one = await MixedOrigin.start(leavers);
   await using two = await MixedOrigin.start(leavers);
@@ -80,7 +77,6 @@ export async function runMixed({ dir, minutes, perSecond, threads, write }: Mixe
   const outcome: MixedOutcome = { minutes, perSecond, load, swaps, before, early, late, rest, held, code };
   const problems = problemsOf(outcome);
   console.log(formatStats(outcome, problems));
-  if (write) writeStats(outcome, problems);
   return problems.length === 0 ? 0 : 1;
 }
 

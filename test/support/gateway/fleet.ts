@@ -24,6 +24,8 @@ export interface FleetOptions {
   /** Durations for the proxies. */
   readonly grace?: string;
   readonly deadline?: string;
+  /** How long a process may take to start. Default: a minute. */
+  readonly readySeconds?: number;
   readonly proxyFlags?: readonly string[];
 }
 
@@ -48,7 +50,7 @@ export class Fleet {
 
   async startOperator(): Promise<Member> {
     const member = await this.launchOperator();
-    await until('the operator listens', () => accepts(this.pushPort));
+    await until('the operator listens', () => accepts(this.pushPort), this.options.readySeconds);
     return member;
   }
 
@@ -96,10 +98,14 @@ export class Fleet {
       this.options.deadline ?? '20s',
       ...(this.options.proxyFlags ?? []),
     ]);
-    await until('the proxy is ready', async () => {
-      const response = await fetch(`http://127.0.0.1:${member.adminPort}/readyz`).catch(() => null);
-      return response?.status === 200;
-    });
+    await until(
+      'the proxy is ready',
+      async () => {
+        const response = await fetch(`http://127.0.0.1:${member.adminPort}/readyz`).catch(() => null);
+        return response?.status === 200;
+      },
+      this.options.readySeconds,
+    );
     return member;
   }
 

@@ -11,22 +11,31 @@ export interface Workerd extends AsyncDisposable {
   readonly port: number;
 }
 
-const configuration = `using Workerd = import "/workerd/workerd.capnp";
+const configuration = (port: number): string => `using Workerd = import "/workerd/workerd.capnp";
 const config :Workerd.Config = (
   services = [
     (name = "main", worker = (modules = [(name = "main.js", esModule = embed "main.js")], compatibilityDate = "2026-12-01")),
     (name = "internet", network = (allow = ["127.0.0.1/32"])),
   ],
-  sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")],
+  sockets = [(name = "http", address = "127.0.0.1:${port}", http = (), service = "main")],
 );`;
 
-export async function startWorkerd(code: string): Promise<Workerd> {
+/** Writes the module and its configuration into `folder`. */
+export function workerdCommand(folder: string, code: string, port = 0): [string, ...string[]] {
   const script = path.join(import.meta.dirname, '../../../hack/install/test-servers/workerd.sh');
-  const program = execFileSync('bash', [script], { encoding: 'utf8', stdio: 'pipe' }).trim();
-  const folder = mkdtempSync(path.join(tmpdir(), 'workerd-'));
   writeFileSync(path.join(folder, 'main.js'), code);
-  writeFileSync(path.join(folder, 'config.capnp'), configuration);
-  const child = spawn(program, ['serve', 'config.capnp', '--control-fd=3'], {
+  writeFileSync(path.join(folder, 'config.capnp'), configuration(port));
+  return [
+    execFileSync('bash', [script], { encoding: 'utf8', stdio: 'pipe' }).trim(),
+    'serve',
+    path.join(folder, 'config.capnp'),
+  ];
+}
+
+export async function startWorkerd(code: string): Promise<Workerd> {
+  const folder = mkdtempSync(path.join(tmpdir(), 'workerd-'));
+  const [program, ...args] = workerdCommand(folder, code);
+  const child = spawn(program, [...args, '--control-fd=3'], {
     cwd: folder,
     stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
   });

@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest';
+import { ratioOf, shareOf, tableLine } from './figures.ts';
+
+it('takes ratios within a round, so that a noisy round counts once', () => {
+  expect(ratioOf('cpu', 1.3, [12, 120, 20], [10, 100, 10])).toMatchObject({ value: '1.20 (1.20–2)', passed: true });
+  expect(ratioOf('cpu', 1.3, [12, 16, 17], [10, 10, 10]).passed).toBe(false);
+});
+
+it('misses a target if nothing was answered or measured', () => {
+  expect([ratioOf('cpu', 2, [0 / 0], [10]).passed, ratioOf('cpu', 2, [], []).passed]).toEqual([false, false]);
+});
+
+it('writes a miss as .ci/run looks for it', () => {
+  expect(tableLine('filters', shareOf('a token', 6, 40, 10))).toBe(
+    '| `filters` | CPU of a token, in plain requests | 15 % | ≤ 10 % | missed | 6 µs |',
+  );
+});
