@@ -96,7 +96,9 @@ async function repeat(load: Load, counts: Tally, attempt: () => Promise<string>)
 }
 
 async function grpc(load: Load, counts: Tally): Promise<void> {
-  const client = EchoClient.open(load.secure, load.ca, load.address, host);
+  // As by default, the client repeats a call that crossed a GOAWAY and was refused unprocessed, and no other.
+  const options = { 'grpc.default_authority': host, 'grpc.enable_retries': 1 };
+  const client = EchoClient.open(load.secure, load.ca, load.address, options);
   await repeat(load, counts, async () => {
     const { code, details, messages } = await client.unary('hello');
     return code === 0 && messages[0] === 'hello' ? '' : `gRPC: ${code} ${details}`;

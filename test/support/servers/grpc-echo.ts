@@ -149,14 +149,14 @@ export interface CallEnd {
 }
 
 export class EchoClient extends Client {
-  static open(port: number, ca: string | null = null, address = '127.0.0.1', authority?: string): EchoClient {
+  static open(port: number, ca: string | null = null, address = '127.0.0.1', options: object = {}): EchoClient {
     const secure: ChannelCredentials =
       ca === null ? credentials.createInsecure() : credentials.createSsl(Buffer.from(ca));
     // Node does not accept an IP address as a server name.
     return new EchoClient(`${address}:${port}`, secure, {
       ...anySize,
       'grpc.ssl_target_name_override': 'a.test',
-      ...(authority && { 'grpc.default_authority': authority }),
+      ...options,
     });
   }
 
