@@ -21,7 +21,7 @@ export function trimHeap(): void {
 /** A larger heap is still being filled, and is trimmed after that. */
 const smallHeapBytes = 64 * 1024 * 1024;
 
-/** Each thread calls it for its own heap. */
+/** Not for data threads: one that is trimmed while it warms up stays slower. */
 export function trimAfterStart(): void {
   setTimeout(() => getHeapStatistics().used_heap_size < smallHeapBytes && trimHeap(), 1000).unref();
 }
