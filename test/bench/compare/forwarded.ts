@@ -3,6 +3,7 @@
 
 import { connect, createServer, type AddressInfo } from 'node:net';
 import path from 'node:path';
+import { until } from '#test/support/gateway/fleet.ts';
 import { startContestant } from './contestant.ts';
 import { plainTask, type Peer } from '../peers/peer.ts';
 
@@ -34,7 +35,8 @@ export async function forwardedHeaders(peer: Peer, dir: string): Promise<string[
   try {
     const options = { task: plainTask, upstreamPort, dir: path.join(dir, 'headers'), cores: '1' };
     await using contestant = await startContestant(peer, options);
-    await request(contestant.port);
+    // Traefik listens before it has read its routes.
+    await until('the origin has a request', () => request(contestant.port).then(() => head !== ''));
   } finally {
     origin.close();
   }
