@@ -4,7 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   name: filters.easegress.megaease.com
   annotations:
-    easegress.megaease.com/bundle-version: 0.7.0
+    easegress.megaease.com/bundle-version: 0.8.0
 spec:
   group: easegress.megaease.com
   scope: Namespaced
@@ -286,6 +286,22 @@ spec:
                   type: string
                   maxLength: 8192
                   description: Depends on the filter kind.
+                service:
+                  description: Kubernetes Service whose endpoints are asked instead of the host in `url`.
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                  properties:
+                    name:
+                      type: string
+                      maxLength: 253
+                      description: Name of the Service.
+                    port:
+                      description: Port number or port name of the Service.
+                      x-kubernetes-int-or-string: true
+                    namespace:
+                      type: string
+                      maxLength: 253
+                      description: 'Namespace of the Service. Default: the namespace of this object.'
                 method:
                   type: string
                   description: Depends on the filter kind.
@@ -297,6 +313,15 @@ spec:
                   additionalProperties:
                     description: Depends on the filter kind.
                     x-kubernetes-preserve-unknown-fields: true
+                sendHeaders:
+                  maxItems: 128
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 1024
+                    description: A header name.
+                  description: 'The client''s headers that the server gets. Default: all.'
+                  x-kubernetes-list-type: atomic
                 copyHeaders:
                   maxItems: 64
                   type: array
@@ -306,6 +331,12 @@ spec:
                     description: A header name.
                   description: Headers of a 2xx response to set in the admitted request.
                   x-kubernetes-list-type: atomic
+                copyAllHeaders:
+                  type: boolean
+                  description: Also copies all other headers, except those that describe the response itself.
+                requireOk:
+                  type: boolean
+                  description: Only the status 200 admits a request. Other 2xx responses are failures.
                 variables:
                   type: object
                   description: Variables to set from the response, by name.

@@ -4,7 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   name: httpservers.easegress.megaease.com
   annotations:
-    easegress.megaease.com/bundle-version: 0.7.0
+    easegress.megaease.com/bundle-version: 0.8.0
 spec:
   group: easegress.megaease.com
   scope: Namespaced
@@ -140,7 +140,7 @@ spec:
                   x-kubernetes-list-type: atomic
                 autoCert:
                   type: boolean
-                  description: Requests certificates by ACME.
+                  description: Gets certificates for the hosts of the rules from an AutoCertManager.
                 caCertBase64:
                   type: string
                   maxLength: 262144

@@ -55,7 +55,7 @@ export interface FlagFault {
 }
 
 /** The flags of the core that extensions read (startup/settings). Flags that a command does not take have their defaults. */
-export interface Settings {
+export interface Settings extends ConnectSettings {
   readonly kubernetes: boolean;
   readonly kubeconfig: string;
   readonly context: string;
@@ -64,6 +64,7 @@ export interface Settings {
   readonly tenancy: Tenancy;
   readonly fleetPorts: readonly FleetPort[];
   readonly http3: boolean;
+  readonly configMaps: boolean;
   readonly webhookListen: Address | null;
   readonly stateDir: string;
   readonly release: string;

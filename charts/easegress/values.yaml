@@ -63,6 +63,10 @@ nginxClass:
   publish: false
   # Options of the controller's ConfigMap, as `easegress migrate nginx --configmap` prints them.
   config: {}
+  # ConfigMap (namespace/name) with TCP services. Each of its ports needs an entry of proxy.ports with `stream: tcp`.
+  tcpServices: ''
+  # The same for UDP services, with `stream: udp`.
+  udpServices: ''
 # Translate the snippet annotations of ingress-nginx into filters.
 nginxSnippets: false
 # The ports that serve Ingresses, by their names in proxy.ports.
@@ -78,6 +82,10 @@ externalNames: false
 references:
   # Allow filters to take values from ConfigMaps. The operator may then read all ConfigMaps in the namespaces it serves.
   configMaps: false
+acme:
+  # Read AutoCertManagers, which get certificates from Let's Encrypt or another CA. The operator may then change all Secrets in
+  # its own namespace. See docs/guides/acme.md.
+  enabled: false
 registries:
   # Read ServiceRegistries, so that pools can use instances in Consul, etcd, Eureka, Nacos and ZooKeeper.
   enabled: false
@@ -118,7 +126,7 @@ knative:
   enabled: false
   # `ingress-class` in Knative's ConfigMap config-network. Default: <name of the IngressClass>.ingress.networking.knative.dev.
   ingressClass: ''
-# Gateways, HTTPRoutes and GRPCRoutes. The chart does not install their CRDs. See docs/guides/gateway-api.md.
+# Gateways and their routes. The chart does not install their CRDs. See docs/guides/gateway-api.md.
 gatewayAPI:
   # Serve them. The operator may then read these kinds and write their status, and read ConfigMaps for CA certificates.
   enabled: false
@@ -154,6 +162,9 @@ gatewayAPI:
   # Keys of labels and annotations that Gateways may put on their Service, such as example.com/*. Empty: all, or none with
   # tenancy strict.
   infrastructureKeys: []
+  # Namespaces whose Gateways also get a Service of type ExternalName beside them, with the labels and annotations of
+  # spec.infrastructure. They must exist. The operator may then write Services there.
+  aliasNamespaces: []
 
 # -- Functions ----------------------------------------------------------------------------------------------------------
 

@@ -87,12 +87,19 @@ groups:
           summary: "Sidecars do not apply the newest configuration of the mesh."
           description: "{{ $value }} sidecars are behind. The console and easegress top name their services."
       - alert: EasegressCertificateExpiring
-        expr: min by (namespace, job, certificate) (easegress_certificate_expiry_seconds) < 7 * 86400
+        expr: min by (namespace, job, certificate) (easegress_certificate_expiry_seconds{certificate!~".*/autoCert/.*"}) < 7 * 86400 or min by (namespace, job, certificate) (easegress_certificate_expiry_seconds) < 86400
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "A certificate expires within seven days, or has expired."
           description: "Renew certificate {{ $labels.certificate }}. Time left: {{ $value | humanizeDuration }}."
+      - alert: EasegressCertificateNotIssued
+        expr: max by (namespace, job, manager, name, error) ((easegress_acme_failures >= 3) * 0 + on (namespace, job, instance, manager, name) group_left easegress_acme_next_attempt_timestamp_seconds)
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "An AutoCertManager has failed three times to get or renew a certificate."
+          description: "{{ $labels.name }}: {{ $labels.error }}. Next attempt: {{ $value | humanizeTimestamp }}."
       - alert: EasegressDown
         expr: up == 0 and last_over_time(easegress_metrics_failed_total[1d])
         for: 5m

@@ -141,11 +141,24 @@ const alerts: readonly Alert[] = [
   },
   {
     alert: 'EasegressCertificateExpiring',
-    expr: 'min by (namespace, job, certificate) (easegress_certificate_expiry_seconds{}) < 7 * 86400',
+    // A certificate by ACME may live for only six days.
+    expr:
+      'min by (namespace, job, certificate) (easegress_certificate_expiry_seconds{certificate!~".*/autoCert/.*"}) < 7 * 86400 or ' +
+      'min by (namespace, job, certificate) (easegress_certificate_expiry_seconds{}) < 86400',
     for: '15m',
     severity: 'warning',
     summary: 'A certificate expires within seven days, or has expired.',
     description: 'Renew certificate {{ $labels.certificate }}. Time left: {{ $value | humanizeDuration }}.',
+  },
+  {
+    alert: 'EasegressCertificateNotIssued',
+    expr:
+      'max by (namespace, job, manager, name, error) ((easegress_acme_failures{} >= 3) * 0 + on (namespace, job, instance, manager, name) ' +
+      'group_left easegress_acme_next_attempt_timestamp_seconds{})',
+    for: '1m',
+    severity: 'warning',
+    summary: 'An AutoCertManager has failed three times to get or renew a certificate.',
+    description: '{{ $labels.name }}: {{ $labels.error }}. Next attempt: {{ $value | humanizeTimestamp }}.',
   },
   {
     alert: 'EasegressDown',

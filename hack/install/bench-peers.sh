@@ -5,9 +5,10 @@ set -euo pipefail
 
 missing=()
 for tool in nginx haproxy wrk h2load nghttpd; do command -v "$tool" >/dev/null || missing+=("$tool"); done
+[ -e /usr/lib/nginx/modules/ngx_stream_module.so ] || missing+=(stream)
 if [ ${#missing[@]} -gt 0 ]; then
   apt-get update -qq
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends nginx-light haproxy wrk nghttp2-client nghttp2-server >/dev/null
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends nginx-light libnginx-mod-stream haproxy wrk nghttp2-client nghttp2-server >/dev/null
 fi
 
 root="${EASEGRESS_CACHE:-$HOME/.cache/easegress}"

@@ -58,8 +58,8 @@ describe('commands and the Gateway API', () => {
 
   it('validate only warns about similar kinds that are not read', async () => {
     const istio = { ...object('Gateway', 'istio', {}), apiVersion: 'networking.istio.io/v1' };
-    const { code, out } = await run(validate, istio, object('TCPRoute', 'tcp', {}));
-    expect([code, out.match(/\[ForeignKind\]/g)?.length]).toEqual([0, 2]);
+    const { code, out } = await run(validate, istio);
+    expect([code, out.match(/\[ForeignKind\]/g)?.length]).toEqual([0, 1]);
   });
 
   it('explain fails for a rule without a valid backend', async () => {

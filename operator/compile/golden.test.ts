@@ -139,6 +139,7 @@ function contentText(unit: AnyUnit): Record<string, unknown> {
     case 'value':
     case 'function':
     case 'broker':
+    case 'challenge':
     case 'endpoints':
       return { ...unit.content };
     case 'certificate': {

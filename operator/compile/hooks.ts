@@ -5,7 +5,7 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import type { Origin, HostMatch } from '#proxy/common/contract/units/units.ts';
 import type { Pool, ExpandedFunction } from '#proxy/filters/schemas.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
-import type { Source } from './engine/emit.ts';
+import type { Source, Output } from './engine/emit.ts';
 import type { Hook, Reader } from './engine/graph.ts';
 import type { PortSettings, Place } from './engine/inputs.ts';
 
@@ -61,6 +61,30 @@ export type DiscoveryLookup = (
 
 /** Replaces the endpoints of a pool. The first lookup that names some is used. */
 export const discovery: Hook<DiscoveryLookup> = { name: 'discovery' };
+
+export interface AutoCertRequest {
+  readonly source: Source;
+  /** The field that asks for certificates. */
+  readonly path: string;
+  /** `true`, or `name` or `namespace/name` of an AutoCertManager. */
+  readonly manager: string;
+  /** Names and wildcards that the object serves. */
+  readonly hosts: readonly string[];
+  /** The object also gets all domains that the manager lists. */
+  readonly takesDomains?: true;
+  /** The start of the units' names. */
+  readonly prefix: string;
+  /** For a Gateway with ports of its own: `namespace/name`, and the audience of its proxies. */
+  readonly gateway?: { readonly name: string; readonly audience: string } | undefined;
+}
+
+/** Returns a certificate unit for each name, which is empty until the CA has issued it. */
+export const autoCertSources: Hook<(read: Reader, request: AutoCertRequest) => Output> = { name: 'auto-cert-sources' };
+
+export function autoCertificates(read: Reader, request: AutoCertRequest): Output {
+  const place = { object: request.source.origin, path: request.path };
+  return read.provided(autoCertSources)[0]?.(read, request) ?? { units: [], diagnostics: [unsupported(place)] };
+}
 
 /** In a folder, opens a port that no HTTPServer uses. `title` names the object. It may only read inputs. */
 export const portOpeners: Hook<(read: Reader, port: string) => { title: string; settings: PortSettings } | null> = {

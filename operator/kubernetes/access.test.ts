@@ -2,12 +2,21 @@ import { describe, expect, it } from 'vitest';
 import { gatewayApiRules } from '#operator/dialects/gateway-api/rbac.ts';
 import { meshRules } from '#operator/features/mesh/rbac.ts';
 import { kinds } from '#operator/startup/extensions.ts';
-import { accessRules, knativeRules, mqttRules, registryRules } from '#test/support/extensions.ts';
+import { accessRules, acmeRules, knativeRules, mqttRules, registryRules } from '#test/support/extensions.ts';
 import type { AccessRule } from './access.ts';
 import { functionRules } from '#operator/features/functions/rbac.ts';
 
 const verbsOn = (group: string, resource: string): string[] =>
-  [...accessRules, ...functionRules, ...knativeRules, ...gatewayApiRules, ...meshRules, ...registryRules, ...mqttRules]
+  [
+    ...accessRules,
+    ...functionRules,
+    ...knativeRules,
+    ...gatewayApiRules,
+    ...meshRules,
+    ...registryRules,
+    ...mqttRules,
+    ...acmeRules,
+  ]
     .filter((rule) => rule.group === group && rule.resources.includes(resource))
     .flatMap(({ verbs }) => verbs)
     .toSorted();

@@ -120,6 +120,8 @@ export interface ReadOptions {
   readonly namespaces?: readonly string[];
   /** Whether a cluster's ConfigMaps are read for all kinds that refer to them. */
   readonly configMaps?: boolean;
+  /** Keys of Secrets and ConfigMaps that are read although no object refers to them. */
+  readonly alwaysRead?: readonly string[];
 }
 
 export interface Kinds {

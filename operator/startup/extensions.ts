@@ -5,6 +5,7 @@ import { gatewayApi } from '#operator/dialects/gateway-api/extension.ts';
 import { ingress } from '#operator/dialects/ingress/extension.ts';
 import { knative } from '#operator/dialects/knative/extension.ts';
 import type { Extension } from '#operator/extension.ts';
+import { acme } from '#operator/features/acme/extension.ts';
 import { functions } from '#operator/features/functions/extension.ts';
 import { http3 } from '#operator/features/http3/extension.ts';
 import { mesh } from '#operator/features/mesh/extension.ts';
@@ -20,6 +21,7 @@ export const extensions: readonly Extension[] = [
   functions,
   mesh,
   registries,
+  acme,
   mqtt,
   purge,
   http3,

@@ -22,13 +22,14 @@ import { CidrSet, clientNetwork } from '#proxy/common/primitives/net/ip.ts';
 import { AddressLimiter, type AddressLimiterOwner } from './address-limiter.ts';
 import { AddressSlots } from './address-slots.ts';
 import { ClientSlots } from './client-slots.ts';
+import { releaseSlot, takeSlot } from './connection-slots.ts';
 import { statIndex, turnedAway, type TurnedAway } from './stats.ts';
 import { Arrival, type ArrivalOwner } from './arrival.ts';
 import { type ListenAddress, ListenSockets } from './listen-sockets.ts';
 import type { ListenerOptions } from './listener-options.ts';
 import { MemorySweep } from './memory-sweep.ts';
+import { StreamConnection, type StreamRoute } from './stream-connection.ts';
 import { closeAtExpiry, MeshAcceptor } from './tls/mesh-acceptor.ts';
-import { Passthrough, type PassthroughRoute } from './tls/passthrough.ts';
 import { limitsOf, policyOf } from './port-policy.ts';
 import { protocolOf, type ProtocolName, protocols } from './protocols.ts';
 import type { Relayed } from './proxy-header.ts';
@@ -85,9 +86,13 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   private acceptor: TlsDispatcher | null = null;
   /** Set if the port does not speak HTTP. */
   private service: RawService | undefined;
+  private isTcp = false;
   private readonly mesh: MeshAcceptor;
   /** Raw sockets during their TLS handshake. */
   private readonly handshakes = new Map<Socket, Arrival>();
+  /** The routes of those whose TLS ends here. */
+  private readonly terminating = new WeakMap<Socket, StreamRoute>();
+  private accepting = true;
   /** The policy that open connections were accepted under. If it changes, they close after their next response. */
   private policy: string;
   private ready: boolean;
@@ -110,7 +115,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.mesh.mode = content.meshTls;
     this.maxConnections = content.maxConnections;
     this.policy = policyOf(content);
-    this.ready = content.tls === undefined && this.options.serviceOf?.(content) === undefined;
+    this.ready = (content.tls ?? content.streams ?? options.serviceOf?.(content)) === undefined;
     this.stats = options.stats ?? new Int32Array(statIndex.perThread);
     this.addresses = new AddressLimiter(
       options.addressSlots ?? unlimitedSlots,
@@ -131,8 +136,11 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
 
   async listen(): Promise<void> {
     const { content, reusePort } = this.options;
-    await this.sockets.listen({ host: content.address, port: content.port, reusePort });
-    this.port = this.sockets.port;
+    if (content.streams === 'udp') {
+      this.transport = this.options.transportOf?.(content, this);
+      await this.transport?.listen?.(content);
+    } else await this.sockets.listen({ host: content.address, port: content.port, reusePort });
+    this.port = this.sockets.port || content.port;
     watchClock(this);
   }
 
@@ -151,7 +159,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
       this.policy = policy;
       this.context.closing = true;
       this.closeIdle();
-      for (const connection of this.open) if (connection instanceof Passthrough) connection.leaveTunnel('route');
+      for (const connection of this.open) if (connection instanceof StreamConnection) connection.leaveTunnel('route');
       this.context = this.contextFor(content);
       this.acceptor?.dispose();
       this.acceptor = null;
@@ -161,6 +169,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.maxConnections = content.maxConnections;
     this.follow(content);
     this.service = this.options.serviceOf?.(content);
+    this.isTcp = content.streams === 'tcp';
     if (content.tls !== undefined) this.secure(content.tls);
     this.mesh.mode = content.meshTls;
     for (const connection of this.open) if (this.mesh.forbids(connection)) connection.close();
@@ -273,6 +282,8 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     arrival.handedOver();
     this.open.delete(arrival);
     keepClient(socket, raw);
+    const route = this.terminating.get(raw);
+    if (route !== undefined) return this.relay(socket.pause(), route);
     if (this.service !== undefined) return void this.open.add(new RawConnection(socket, this.context, this.service));
     const connection = this.serve(socket, protocolOf(socket.alpnProtocol));
     closeAtExpiry(connection, socket);
@@ -280,11 +291,19 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     if (connection.peer?.tls?.clientPolicy !== undefined) this.closeIfOutdated(connection);
   }
 
-  onPassthrough(arrival: Arrival, route: PassthroughRoute, hello: Buffer): void {
-    arrival.secure(hello);
+  onStream(arrival: Arrival, route: StreamRoute, rest: Buffer | null): void {
+    arrival.secure(rest);
     this.handshakes.delete(arrival.socket);
     this.open.delete(arrival);
-    const connection = new Passthrough(arrival.socket, this.context, route);
+    this.relay(arrival.socket, route);
+  }
+
+  willTerminate(raw: Socket, route: StreamRoute): void {
+    this.terminating.set(raw, route);
+  }
+
+  private relay(socket: Socket, route: StreamRoute): void {
+    const connection = new StreamConnection(socket, this.context, route);
     this.open.add(connection);
     route.open(connection);
   }
@@ -308,7 +327,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
         this.handshakes.delete(connection.socket);
         this.addresses.forget(connection);
       }
-      this.releaseSlot();
+      releaseSlot(this.options);
       if (this.waiting.size > 0) this.admitWaiting();
     }
     if (this.counters.open === 0) this.onEmpty?.();
@@ -319,7 +338,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.counters.accepted++;
     // A waiting connection would also use a file descriptor.
     if (!this.clients.take()) return this.refuse(socket, 'descriptors');
-    if (this.ready && this.takeSlot()) {
+    if (this.ready && takeSlot(this.options, this.maxConnections)) {
       this.counters.open++;
       this.admit(new Arrival(socket, this));
     } else if (this.waiting.size < this.options.limits.maxWaiting) {
@@ -354,7 +373,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     const leave = this.addresses.claim(address);
     if (leave === null) return 'address';
     const hasDescriptor = this.clients.take();
-    if (hasDescriptor && this.takeSlot()) return leave;
+    if (hasDescriptor && takeSlot(this.options, this.maxConnections)) return leave;
     if (hasDescriptor) this.clients.leave();
     leave();
     return hasDescriptor ? 'port' : 'descriptors';
@@ -399,6 +418,8 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   /** `rest`: data that was already read, or null. */
   begin(arrival: Arrival, rest: Buffer | null): void {
     const { acceptor } = this;
+    const route = this.isTcp ? (this.options.hostTls?.streamOf('') ?? null) : null;
+    if (route !== null) return this.onStream(arrival, route, rest);
     if (acceptor === null && this.service !== undefined) {
       arrival.secure(rest);
       this.open.delete(arrival);
@@ -416,27 +437,11 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
 
   private admitWaiting(): void {
     for (const arrival of this.waiting) {
-      if (!this.takeSlot()) return;
+      if (!takeSlot(this.options, this.maxConnections)) return;
       this.waiting.delete(arrival);
       this.counters.waiting--;
       this.admit(arrival);
     }
-  }
-
-  private takeSlot(): boolean {
-    const { connections, share } = this.options;
-    if (Atomics.add(connections, 0, 1) >= this.maxConnections) {
-      Atomics.sub(connections, 0, 1);
-      return false;
-    }
-    if (share !== undefined) Atomics.add(connections, share, 1);
-    return true;
-  }
-
-  private releaseSlot(): void {
-    const { connections, share } = this.options;
-    Atomics.sub(connections, 0, 1);
-    if (share !== undefined) Atomics.sub(connections, share, 1);
   }
 
   /** Trusted peers forward requests of many clients, so they never count as a client, even for their own requests. */
@@ -445,6 +450,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   }
 
   private stopAccepting(): void {
+    this.accepting = false;
     this.sockets.close();
     this.transport?.stop();
     for (const arrival of this.waiting) arrival.close();
@@ -452,7 +458,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   }
 
   private stopClock(): void {
-    if (this.counters.open > 0 || this.sockets.listening) return;
+    if (this.counters.open > 0 || this.accepting) return;
     unwatchClock(this);
     this.memory.keep(0);
     this.mesh.dispose();

@@ -9,10 +9,12 @@ import type { TlsDeps } from './tls/tls-acceptor.ts';
 import type { HostTlsSource } from './tls/tls-dispatcher.ts';
 
 export interface Transport {
+  /** For a port without TCP. Rejects with the system error if the address cannot be bound. */
+  listen?(content: ListenerContent): Promise<void>;
   /** Called after each change of the listener, which may also switch the transport off or on again. */
   update(content: ListenerContent): void;
   /** Adds the fields that lead clients to the transport to a response. */
-  announce(headers: HeaderList, authority: string): void;
+  announce?(headers: HeaderList, authority: string): void;
   /** Refuses new connections, and closes its sockets after the last one. */
   stop(): void;
 }

@@ -74,6 +74,10 @@ export class OwnerRouter<T = unknown> {
     return this.groups.hosts();
   }
 
+  allows(address: string): boolean {
+    return this.ipFilter?.allows(address) ?? true;
+  }
+
   /**
    * Returns null and fills `out` on a match. Otherwise returns the cause, and `out` is partly filled. Throws
    * EffortError if the path or a value is too long for the owner's expressions. `text` is one reading of the path.

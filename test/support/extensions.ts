@@ -79,3 +79,4 @@ export const accessRules = accessRulesOf(kinds, rulesOf());
 export const knativeRules = rulesOf('knative');
 export const registryRules = rulesOf('registries');
 export const mqttRules = rulesOf('mqtt');
+export const acmeRules = rulesOf('acme');

@@ -120,6 +120,42 @@
   verbs: [patch]
 {{- end }}
 {{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, TCPRoutes are not served.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [tcproutes]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, objects of the kind TCPRoute get no status.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [tcproutes/status]
+  verbs: [patch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, UDPRoutes are not served.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [udproutes]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, objects of the kind UDPRoute get no status.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [udproutes/status]
+  verbs: [patch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, TLSRoutes are not served.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [tlsroutes]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, objects of the kind TLSRoute get no status.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [tlsroutes/status]
+  verbs: [patch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
 # Without this rule, BackendTLSPolicies have no effect.
 - apiGroups: [gateway.networking.k8s.io]
   resources: [backendtlspolicies]
@@ -171,6 +207,18 @@
 # Without this rule, ServiceRegistries get no conditions.
 - apiGroups: [easegress.megaease.com]
   resources: [serviceregistries/status]
+  verbs: [patch]
+{{- end }}
+{{- if (.Values.acme).enabled }}
+# Without this rule, no certificate is ordered by ACME.
+- apiGroups: [easegress.megaease.com]
+  resources: [autocertmanagers]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.acme).enabled }}
+# Without this rule, AutoCertManagers get no conditions.
+- apiGroups: [easegress.megaease.com]
+  resources: [autocertmanagers/status]
   verbs: [patch]
 {{- end }}
 {{- if (.Values.mqtt).enabled }}
@@ -240,6 +288,12 @@
   resources: [secrets, configmaps]
   resourceNames: ['{{ include "easegress.fullname" . }}-mesh-ca']
   verbs: [list, watch, update]
+{{- end }}
+{{- if (.Values.acme).enabled }}
+# Without this rule, no certificate is ordered, because it could not be stored.
+- apiGroups: ['']
+  resources: [secrets]
+  verbs: [list, watch, update, delete]
 {{- end }}
 {{- if include "easegress.udpService" . }}
 # Without this rule, the Service of the proxies gets no UDP ports for HTTP/3.
@@ -363,7 +417,7 @@
 {{- define "easegress.admitted" -}}
 - apiGroups: [easegress.megaease.com]
   apiVersions: [v1alpha1]
-  resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries, mqttproxies]
+  resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries, autocertmanagers, mqttproxies]
   operations: [CREATE, UPDATE]
   scope: Namespaced
 - apiGroups: [networking.k8s.io]

@@ -48,7 +48,7 @@
 {{- range $ports -}}
 {{- $value := get . $field -}}
 {{- if $value -}}
-{{- $text := toString $value -}}
+{{- $text := print (toString $value) (ternary "/UDP" "" (and (eq (toString .stream) "udp") (ne $field "name"))) -}}
 {{- if hasKey $seen $text -}}
 {{- include "easegress.refuse" (printf "two entries of proxy.ports have %s %s; set another one for %s" $field $text .name) -}}
 {{- end -}}
@@ -62,6 +62,9 @@
 {{- range $ports -}}
 {{- if and .mqttNamespace (not ($.Values.mqtt).enabled) -}}
 {{- include "easegress.refuse" (printf "port %s has an mqttNamespace, but MQTTProxies are not read; set mqtt.enabled=true" .name) -}}
+{{- end -}}
+{{- if ternary .https .gatewayNamespace (not (empty .stream)) -}}
+{{- include "easegress.refuse" (printf "port %s: gatewayNamespace requires stream, which excludes https; remove one of them" .name) -}}
 {{- end -}}
 {{- $ofHttp := omit . "name" "port" "bindPort" "nodePort" "hostPort" "appProtocol" "expose" "mqttNamespace" -}}
 {{- if and .mqttNamespace $ofHttp -}}
@@ -80,8 +83,8 @@
 {{- range $ports -}}{{- if eq .name $name -}}{{- $found = . -}}{{- end -}}{{- end -}}
 {{- if not $found -}}
 {{- include "easegress.refuse" (printf "ingressPorts.%s is %q, but proxy.ports has no port of this name; add {name: %s, port: %s} or use another name" $use $name $name (ternary "443, https: true" "80" $tls)) -}}
-{{- else if $found.mqttNamespace -}}
-{{- include "easegress.refuse" (printf "ingressPorts.%s is port %q, which is for MQTT; use another port" $use $name) -}}
+{{- else if or $found.mqttNamespace $found.stream -}}
+{{- include "easegress.refuse" (printf "ingressPorts.%s is port %q, which is for %s; use another port" $use $name ($found.stream | default "mqtt" | upper)) -}}
 {{- else if ne ($found.https | default false) $tls -}}
 {{- include "easegress.refuse" (printf "ingressPorts.%s is port %q, which has `https: %t`; set `https: %t` for it or use another port" $use $name ($found.https | default false) $tls) -}}
 {{- end -}}

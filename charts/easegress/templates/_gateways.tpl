@@ -45,7 +45,9 @@ proxy{{ with .fleet }}-{{ . }}{{ end }}
 {{- $_ := set $fleets .name $service -}}
 {{- end -}}
 {{- $keys := $api.infrastructureKeys | default (ternary list (list "*") (eq (toString .Values.tenancy) "strict")) -}}
-{{- dict "fleets" $fleets "addresses" ($api.addresses | default list) "infrastructureKeys" $keys | toJson -}}
+{{- $options := dict "fleets" $fleets "addresses" ($api.addresses | default list) "infrastructureKeys" $keys -}}
+{{- with $api.aliasNamespaces -}}{{- $options = merge $options (dict "aliasNamespaces" . "clusterDomain" $.Values.clusterDomain) -}}{{- end -}}
+{{- toJson $options -}}
 {{- end -}}
 
 {{- define "easegress.checks.gateways" -}}

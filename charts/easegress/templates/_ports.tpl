@@ -32,7 +32,7 @@
   {{- if .hostPort }}
   hostPort: {{ .hostPort }}
   {{- end }}
-  protocol: TCP
+  protocol: {{ .stream | default "tcp" | upper }}
 {{- if and .https (include "easegress.udpHostPorts" $) }}
 - { containerPort: {{ .bindPort }}, hostPort: {{ .hostPort }}, protocol: UDP }
 {{- end }}
@@ -49,7 +49,9 @@
 {{- if .Values.proxy.service.enabled -}}
 {{- if .Values.proxy.http3 -}}true{{- else if .Release.IsUpgrade -}}
 {{- $service := lookup "v1" "Service" (include "easegress.namespace" .) (printf "%s-proxy" (include "easegress.fullname" .)) -}}
-{{- range ($service.spec).ports -}}{{- if hasSuffix "-udp" .name -}}true{{- end -}}{{- end -}}
+{{- $own := list -}}
+{{- range .Values.proxy.ports -}}{{- $own = append $own .name -}}{{- end -}}
+{{- range ($service.spec).ports -}}{{- if and (hasSuffix "-udp" .name) (not (has .name $own)) -}}true{{- end -}}{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -60,7 +62,7 @@
 - name: {{ .name }}
   port: {{ .port }}
   targetPort: {{ .name }}
-  protocol: TCP
+  protocol: {{ .stream | default "tcp" | upper }}
   {{- with .appProtocol }}
   appProtocol: {{ . }}
   {{- end }}
@@ -75,7 +77,7 @@
 {{- range (include "easegress.ports" . | fromJson).ports }}
 {{- if not (and (eq .name "private") (include "easegress.private" $)) }}
 - port: {{ .bindPort }}
-  protocol: TCP
+  protocol: {{ .stream | default "tcp" | upper }}
 {{- if and .https $.Values.proxy.http3 }}
 - port: {{ .bindPort }}
   protocol: UDP

@@ -21,4 +21,23 @@ kind: RoleBinding
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
   - { kind: ServiceAccount, name: {{ include "easegress.serviceAccount" $of }}, namespace: {{ include "easegress.namespace" . }} }
+{{- range without (.Values.gatewayAPI.aliasNamespaces | default list) (include "easegress.namespace" .) }}
+{{- $metadata := include "easegress.metadata" (merge (dict "name" (printf "%s-gateways" (include "easegress.clusterName" $)) "namespace" .) $of) }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+{{ $metadata }}
+rules:
+  # Without this rule, the Gateways of this namespace get no Service.
+  - apiGroups: ['']
+    resources: [services]
+    verbs: [create, patch, delete]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+{{ $metadata }}
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ include "easegress.clusterName" $ }}-gateways }
+subjects:
+  - { kind: ServiceAccount, name: {{ include "easegress.serviceAccount" $of }}, namespace: {{ include "easegress.namespace" $ }} }
+{{- end }}
 {{- end }}

@@ -15,9 +15,7 @@ spec:
         {{- include "easegress.ports.networkPolicy" . | trim | nindent 8 }}
         {{- if include "easegress.gateways.separate" . }}
         - {{ include "easegress.gateways.podPorts" . }}
-        {{- if .Values.proxy.http3 }}
         - {{ include "easegress.gateways.podPorts" . | replace "TCP" "UDP" }}
-        {{- end }}
         {{- end }}
       {{- with .Values.networkPolicy.from }}
       from:

@@ -69,7 +69,7 @@ export const packages: Readonly<Record<string, readonly string[]>> = {
   esbuild: ['operator/admin/console/page-build.ts'],
   fastify: ['operator/admin/api', 'operator/control/admission'],
   ioredis: ['proxy/features/mqtt/redis'],
-  jose: ['operator/fleet/identity'],
+  jose: ['operator/fleet/identity', 'operator/features/acme'],
   'js-yaml': [
     'operator/resources/yaml',
     'operator/control/sources/field-lines.ts',

@@ -4,6 +4,9 @@ import { maxSetListeners } from '#operator/dialects/gateway-api/compile/gateways
 import { maxRoutePaths } from '#operator/dialects/gateway-api/compile/routes/routes.ts';
 import { maxPerNamespace, podPorts } from '#operator/dialects/gateway-api/services/port-ledger.ts';
 import { knativeBounds } from '#operator/dialects/knative/routes.ts';
+import { maxNamesPerManager } from '#operator/features/acme/book.ts';
+import { maxNamesPerObject } from '#operator/features/acme/compile/certificates.ts';
+import { maxJobsPerManager } from '#operator/features/acme/keeper.ts';
 
 const count = (value: number): string => value.toLocaleString('en-US');
 
@@ -25,6 +28,12 @@ export const gatewayRows = [
     count(maxRoutePaths),
     'none',
     '`InvalidField`: its matches answer 503',
+  ],
+  [
+    'names with certificates by ACME: of an object; of an AutoCertManager; on order at once',
+    [maxNamesPerObject, maxNamesPerManager, maxJobsPerManager].map(count).join('; '),
+    'none',
+    '`AutoCertUnavailable`; an error in its status and `easegress_acme_failures`; the others wait',
   ],
   [
     'hosts, splits, and paths with `rewriteHost` of a Knative Ingress',

@@ -130,6 +130,7 @@ const egctlAliases: Readonly<Record<string, readonly string[]>> = {
   Pipeline: ['pl'],
   MQTTProxy: ['mqtt', 'mp'],
   ServiceRegistry: ['sr'],
+  AutoCertManager: ['acm'],
 };
 
 export function aliasesOf({ kind, plural, shortNames }: ResourceKind): string[] {

@@ -423,5 +423,7 @@ export interface CertificateRow {
   readonly notAfter: number | null;
   /** Negative once it has expired. */
   readonly daysLeft: number | null;
+  /** For a certificate by ACME. `problem` has the last error and the next attempt. */
+  readonly renewal?: { readonly host: string; readonly isLate: boolean; readonly problem: string };
   readonly objects: readonly ObjectRef[];
 }

@@ -18,7 +18,8 @@ export type LoadRouter = () => Promise<Explain>;
 interface Place {
   readonly host: string;
   readonly port: number | null;
-  readonly scheme: 'http' | 'https' | null;
+  /** In lower case: `http`, `https`, `tcp` or `udp`. `tls` counts as `https`. */
+  readonly scheme: string | null;
   readonly target: string;
 }
 
@@ -48,19 +49,21 @@ export function askListeners(
     .filter(({ name, content }) => !isSidecarListener(name) && content.mqtt === undefined);
   const publicOf = (unit: Unit<'listener'>): number => publicPorts?.get(portOf(unit)) ?? portOf(unit);
   const at = (port: number | null): Unit<'listener'>[] =>
-    listeners.filter((unit) => suits(unit, { ...place, port: port === publicOf(unit) ? null : port }));
+    listeners.filter(
+      (unit) => (port === null || port === publicOf(unit) || port === portOf(unit)) && suits(unit, place),
+    );
   const bound = at(place.port === null ? null : place.port - portOffset);
   const stated = statedHost(request);
   const others = headers.filter(([name]) => name.toLowerCase() !== 'host');
   const answers = (bound.length > 0 ? bound : at(place.port)).toSorted(byPort).map((listener): ListenerAnswer => {
     const port = place.port ?? publicOf(listener) + portOffset;
-    const { protocol: scheme } = listener.content;
+    const { protocol: scheme, streams } = listener.content;
     const authority = stated ?? (port === (scheme === 'https' ? 443 : 80) ? place.host : `${place.host}:${port}`);
     const { target } = place;
     const explanation = explain(units, listener.name, { method, authority, target, scheme, headers: others, ip });
     const functions = callsOf(units.get(explanation.pipeline?.name ?? ''));
     return {
-      url: `${scheme}://${authority}${target}`,
+      url: streams === undefined ? `${scheme}://${authority}${target}` : `${streams}://${place.host}:${port}`,
       ...explanation,
       ...withoutBackend(explanation),
       ...(functions.length === 0 ? {} : { functions }),
@@ -105,12 +108,13 @@ export function waitsFor({ functions = [] }: ListenerAnswer, { name }: Explained
 
 /** Parses a URL, or a host with a path; else null. The path stays as typed, since escapes affect routing. */
 export function placeOf(text: string): Place | null {
-  const read = /^(?:(https?):\/\/)?(\[[\da-fA-F:.]+\]|[^/:?#\s]+)(?::(\d{1,5}))?(\/[^#\s]*|\?[^#\s]*)?(?:#\S*)?$/i.exec(
-    text,
-  );
+  const read =
+    /^(?:(https?|tcp|udp|tls):\/\/)?(\[[\da-fA-F:.]+\]|[^/:?#\s]+)(?::(\d{1,5}))?(\/[^#\s]*|\?[^#\s]*)?(?:#\S*)?$/i.exec(
+      text,
+    );
   const [, scheme, host, port, target = '/'] = read ?? [];
   if (host === undefined || hostName(host) === '') return null;
-  const named = scheme === undefined ? null : scheme.toLowerCase() === 'https' ? 'https' : 'http';
+  const named = scheme?.toLowerCase().replace('tls', 'https') ?? null;
   return {
     // Normalize the host as a client would.
     host: hostName(host),
@@ -141,9 +145,10 @@ function portOf({ name }: Unit<'listener'>): number {
   return Number(name.slice(name.lastIndexOf(':') + 1));
 }
 
-function suits(listener: Unit<'listener'>, { port, scheme }: Place): boolean {
-  if (port !== null && portOf(listener) !== port) return false;
-  return scheme === null || listener.content.protocol === scheme;
+/** A TCP or UDP port takes any host, so it only counts if the question names its port or its protocol. */
+function suits({ content: { protocol, streams } }: Unit<'listener'>, { port, scheme }: Place): boolean {
+  if (streams === 'tcp' || streams === 'udp') return scheme === null ? port !== null : scheme === streams;
+  return scheme === null || scheme === protocol;
 }
 
 function byPort(a: Unit<'listener'>, b: Unit<'listener'>): number {

@@ -27,9 +27,9 @@ export function summaryOf(answer: ListenerAnswer): string {
   const { status, owner, pipeline, functions = [] } = answer;
   if (status === 404 && owner === null) return 'The gateway answers 404, because no object has this host.';
   if (isPassedThrough(answer)) {
-    return status === null
-      ? 'The TLS connection is passed through.'
-      : 'The TLS connection is closed: no server is ready.';
+    const connection = `The ${answer.answer.slice(0, 3)} connection`;
+    if (status === null) return `${connection} is passed through.`;
+    return `${connection} is closed: ${status === 403 ? 'the address list refuses the client' : 'no server is ready'}.`;
   }
   if (status !== null) return `The gateway answers ${status}: ${causeOf(answer)}.`;
   if (functions.some(({ stopped }) => stopped)) return 'The request reaches a stopped function, which answers 503.';
@@ -96,7 +96,7 @@ function upstreamStep({ name, title, servers, addresses, usable }: ExplainedUpst
 
 /** No route is considered for a connection whose requests the gateway cannot see. */
 function isPassedThrough({ owner, routes, answer }: ListenerAnswer): boolean {
-  return owner !== null && routes.length === 0 && answer.startsWith('TLS passthrough');
+  return owner !== null && routes.length === 0 && /^(?:TCP|UDP|TLS) /.test(answer);
 }
 
 function causeOf({ answer, owner, status }: ListenerAnswer): string {

@@ -1,9 +1,17 @@
 // Human-readable names. Proxies send only unit names, so the rest comes from what the operator has compiled.
 
+import { type StreamContent, streamProtocolOf } from '#proxy/common/contract/units/stream-unit.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { TrafficStats } from './stats.ts';
-import type { HostMatch, Origin, PathContent, Unit, UnitKind } from '#proxy/common/contract/units/units.ts';
+import type {
+  HostMatch,
+  Origin,
+  PathContent,
+  Unit,
+  UnitKind,
+  OwnerContent,
+} from '#proxy/common/contract/units/units.ts';
 
 export type Units = ReadonlyMap<string, CompiledUnit>;
 
@@ -26,8 +34,8 @@ export function titleOf({ kind, namespace, name }: Origin): string {
 export function nameOf(units: Units, { id, unit: name, part }: Pick<TrafficStats, 'id' | 'unit' | 'part'>): string {
   const unit = units.get(name)?.unit;
   if (unit?.kind === 'listener') {
-    const { protocol, address, port } = unit.content;
-    return `${protocol} ${joinHostPort(address, port)}`;
+    const { protocol, streams = protocol, address, port } = unit.content;
+    return `${streams} ${joinHostPort(address, port)}`;
   }
   if (unit?.kind === 'owner') {
     const hosts = unit.content.rules.flatMap((rule) => hostsOf(unitOf(units, rule, 'rule')?.content.hosts ?? []));
@@ -35,12 +43,30 @@ export function nameOf(units: Units, { id, unit: name, part }: Pick<TrafficStats
     return `${firstOf([...new Set(hosts)])}${port === undefined ? '' : ` on port ${port}`}`;
   }
   if (unit?.kind === 'rule') {
+    const stream = streamName(units, unitOf(units, name.replace('rule/', 'owner/'), 'owner')?.content);
+    if (stream !== null) return stream;
     const path = unit.content.paths[Number(part)];
     return path === undefined ? id : routeName(unit.content.hosts, path);
   }
   if (unit?.kind === 'pipeline') return part === '' ? unit.content.title : part;
   if (unit?.kind === 'upstream') return part === '' ? unit.content.title : `${part} in ${unit.content.title}`;
   return id;
+}
+
+/** `TCP :5432` or `TLS db.test`. Null if the owner serves HTTP. */
+export function streamName(units: Units, owner: OwnerContent | undefined): string | null {
+  if (owner?.stream === undefined) return null;
+  const hosts = unitOf(units, owner.rules[0] ?? '', 'rule')?.content.hosts ?? [];
+  const port = owner.listener.slice(owner.listener.lastIndexOf(':'));
+  return `${streamProtocolOf(owner.stream)} ${hosts.length === 0 ? port : firstOf(hostsOf(hosts))}`;
+}
+
+/** `shop/postgres:5432`, for each backend. */
+export function streamTargets({ backends }: StreamContent): string {
+  const named = backends.map(
+    ({ endpoints }) => endpoints?.replace(/^endpoints\/([^/]+\/[^/]+)\/(\d+).*/, '$1:$2') ?? '(invalid)',
+  );
+  return named.join(', ') || '(no backend)';
 }
 
 /** `/cart*`. */

@@ -12,7 +12,7 @@ import {
   type SeenRequest,
 } from '#proxy/common/contract/reports/seen-requests.ts';
 import { maxRows, stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
-import { unitReferences } from '#proxy/common/contract/units/units.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import { causeOf } from './causes.ts';
 import { nameOf, objectOf, titleOf, unitOf, type Units } from './names.ts';
 import { problemKinds, sortNames, type Problem } from './page.ts';

@@ -5,7 +5,8 @@ import type { TrafficStats } from './stats.ts';
 import { readStats, type FleetStats } from './read-stats.ts';
 import type { AskFleet } from '#operator/fleet/publish/ask-fleet.ts';
 import { maxNames, maxRows, type StatsKind, type FullQuery } from '#proxy/common/contract/reports/traffic.ts';
-import { unitReferences, type AnyUnit, type Origin } from '#proxy/common/contract/units/units.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
+import type { AnyUnit, Origin } from '#proxy/common/contract/units/units.ts';
 import { unitOf, type Units } from './names.ts';
 import type { TopQuery } from './page.ts';
 

@@ -69,7 +69,12 @@ describe('easegress convert ingress', () => {
     ['the default certificate', 'needs a `secretName`', [ingress('web', { rules, tls: [{ hosts: ['a.test'] }] })]],
     ['passwords in a Secret', 'Secret', [nginxIngress('web', { 'auth-type': 'basic', 'auth-secret': 'users' })]],
     ['a firewall', 'enable-owasp-core-rules', [nginxIngress('web', { 'enable-owasp-core-rules': 'true' })]],
-    ['a canary', 'is a canary', [nginxIngress('web', {}), nginxIngress('new', { canary: 'true' }, { host: 'web' })]],
+    [
+      'a sticky canary',
+      'is a canary of Ingress web, which is not converted',
+      [nginxIngress('web', { affinity: 'cookie' }), nginxIngress('new', { canary: 'true' }, { host: 'web' })],
+    ],
+    ['a canary without a stable Ingress', 'without a stable', [nginxIngress('new', { canary: 'true' })]],
     [
       'a setting of a neighbour for the whole host',
       '`app-root` of Ingress default/web',

@@ -1,10 +1,10 @@
 // The objects that replace one Ingress: a Gateway with its certificates, HTTPRoutes for its hosts, and their Pipelines.
 // They refer to nothing that another conversion writes, so Ingresses can be converted and applied one by one.
 
-import { anyHost, hostsOfIngress } from '#operator/dialects/ingress/compile/claims.ts';
+import { anyHost, hostsOfIngress, placeKey } from '#operator/dialects/ingress/compile/claims.ts';
 import type { Fields } from '#operator/dialects/ingress/nginx/annotations/route.ts';
 import { differencesOf, obstaclesOf } from './limits.ts';
-import type { Names } from './names.ts';
+import { Names } from './names.ts';
 import { RuleWriter } from './rules.ts';
 import type { ReadIngress, Survey } from './survey.ts';
 
@@ -38,6 +38,7 @@ const limits = { rules: 16, hostnames: 16, listeners: 64 };
 export function convertIngress(ingress: ReadIngress, context: Context): Conversion {
   const found = obstaclesOf(ingress, context.survey);
   if (found.length > 0) return refused(found);
+  if (ingress.spec.canaryRules !== null) return convertCanary(ingress, context);
   const writer = new RuleWriter(ingress, context);
   const sites = [...hostsOfIngress(ingress.spec).keys()]
     .map((host) => siteOf(ingress, host, writer.rulesOf(host), context))
@@ -58,6 +59,22 @@ export function convertIngress(ingress: ReadIngress, context: Context): Conversi
   };
 }
 
+/** Its backends are in the routes of the stable Ingresses. */
+function convertCanary({ raw, spec }: ReadIngress, context: Context): Conversion {
+  const found = (spec.canaryRules ?? []).flatMap(({ host, paths }) =>
+    paths.flatMap((path) => context.survey.host(host || anyHost).winners.get(placeKey(path)) ?? []),
+  );
+  const stable = [...new Set(found)].filter((other) => other.raw.namespace === raw.namespace);
+  if (stable.length === 0 || spec.nginx === null)
+    return refused(['it is a canary without a stable Ingress for its paths']);
+  const kept = stable.find((other) => convertIngress(other, { ...context, names: new Names([]) }).obstacles.length > 0);
+  if (kept !== undefined) return refused([`it is a canary of Ingress ${kept.raw.name}, which is not converted`]);
+  const differences = stable.map(
+    (other) => `it is now part of the routes of Ingress ${other.raw.name}; delete both together`,
+  );
+  return { objects: [], obstacles: [], differences };
+}
+
 function refused(obstacles: readonly string[]): Conversion {
   return { objects: [], obstacles: [...new Set(obstacles)], differences: [] };
 }
@@ -76,6 +93,8 @@ function tlsObstacles({ raw, spec }: ReadIngress, sites: readonly Site[], { surv
       return isForced ? [`\`force-ssl-redirect\` expects a load balancer to end TLS for ${host}; redirect there`] : [];
     }
     if (gateway !== '') return [];
+    if (spec.autoCert?.hosts.includes(host) === true)
+      return [`${host} gets its certificate by ACME; annotate a Gateway, and name it in --gateway`];
     if (tls.secretName === '') return [`${host} uses the default certificate, but a listener needs a \`secretName\``];
     if (tls.namespace === raw.namespace) return [];
     return [`the certificate for ${host} is in namespace ${tls.namespace}; use a Gateway there with --gateway`];

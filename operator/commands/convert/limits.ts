@@ -3,15 +3,14 @@
 
 import { anyHost, hostsOfIngress } from '#operator/dialects/ingress/compile/claims.ts';
 import type { Translation } from '#operator/dialects/ingress/nginx/annotations/translate.ts';
-import type { ReadIngress, Survey, SurveyedHost } from './survey.ts';
+import type { ReadIngress, Survey } from './survey.ts';
 
 export function obstaclesOf(ingress: ReadIngress, survey: Survey): string[] {
   const { spec, diagnostics } = ingress;
   const errors = diagnostics.filter(({ severity }) => severity === 'error');
   if (errors.length > 0) return errors.map(({ path, message }) => `${path}: ${message}`);
   if (spec.closed) return ['it answers 503; `easegress validate` says why'];
-  if (spec.canaryRules !== null)
-    return ['it is a canary; give the stable route two `backendRefs` with weights instead'];
+  if (spec.canaryRules !== null) return [];
   const hosts = [...hostsOfIngress(spec)];
   if (hosts.some(([, { challenges }]) => challenges.length > 0)) {
     return ['it answers an ACME challenge; cert-manager writes such routes itself with its solver `gatewayHTTPRoute`'];
@@ -19,7 +18,7 @@ export function obstaclesOf(ingress: ReadIngress, survey: Survey): string[] {
   return [
     ...(spec.settings.mesh === true ? ['a route of a Gateway cannot call services through the mesh'] : []),
     ...(spec.nginx === null ? [] : nginxObstacles(spec.nginx)),
-    ...hosts.flatMap(([name]) => hostObstacles(ingress, name === anyHost ? 'any host' : name, survey.host(name))),
+    ...hosts.flatMap(([name]) => hostObstacles(ingress, name, survey)),
   ];
 }
 
@@ -27,22 +26,26 @@ function nginxObstacles({ route, needsObjects }: Translation): string[] {
   return [
     needsObjects && 'its annotations read a Secret or ConfigMap; write a Pipeline that refers to it with `valueFrom`',
     route.snippets !== null && 'it has snippets; write a Pipeline for what they do',
-    route.passthrough !== 'never' && 'an HTTPRoute cannot pass TLS through',
+    route.passthrough !== 'never' && 'an HTTPRoute cannot pass TLS through; write a TLSRoute',
     route.aliases.length > 0 && '`server-alias` applies to all Ingresses of a host; list the names as hosts instead',
     route.defaultBackend !== '' && 'the annotation `default-backend` has no counterpart; write a Pipeline for it',
   ].filter((text) => text !== false);
 }
 
-function hostObstacles(ingress: ReadIngress, title: string, { members, canaries }: SurveyedHost): string[] {
+function hostObstacles(ingress: ReadIngress, name: string, survey: Survey): string[] {
+  const title = name === anyHost ? 'any host' : name;
+  const { members, canaries } = survey.host(name);
   const found = members.flatMap(({ raw, spec }) =>
     (spec.nginx?.route.hostSettings ?? []).map(
       ({ keys: [key] }) =>
         `\`${key}\` of Ingress ${raw.namespace}/${raw.name} applies to all of ${title}, which no route can do`,
     ),
   );
-  const canary = canaries.find(({ raw }) => raw.namespace === ingress.raw.namespace);
+  const canary = canaries.find(
+    (other) => other.raw.namespace === ingress.raw.namespace && obstaclesOf(other, survey).length > 0,
+  );
   if (canary !== undefined) {
-    found.push(`Ingress ${canary.raw.name} is a canary for ${title}; write a route with weighted \`backendRefs\``);
+    found.push(`Ingress ${canary.raw.name} is a canary for ${title}, and has errors; correct them`);
   }
   return found;
 }

@@ -13,6 +13,7 @@ import { type Fields, restricts, type Route } from '#operator/dialects/ingress/n
 import type { IngressBackend, IngressPath } from '#operator/dialects/ingress/resources/ingress.ts';
 import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
 import { normalPath } from '#proxy/common/primitives/paths/normal-path.ts';
+import { canaryOf, withCanary } from './canaries.ts';
 import type { Names } from './names.ts';
 import { type ReadIngress, rootKey, type Survey } from './survey.ts';
 
@@ -54,7 +55,7 @@ export class RuleWriter {
     const hasRegexps = members.some((member) => usesRegexps(member, host));
     // Among regular expressions, the longest wins in ingress-nginx but the first wins in a route.
     if (hasRegexps) paths.sort((a, b) => b.path.length - a.path.length);
-    const rules = paths.map((path) => this.rule(host, path, hasRegexps));
+    const rules = paths.flatMap((path) => this.rules(host, path, hasRegexps));
     const backend = winners.has(rootKey) ? null : this.fallbackOf(members, paths);
     if (backend === null) return rules;
     const backendRefs = this.backendRefs(backend, { host, path: '/' });
@@ -71,18 +72,29 @@ export class RuleWriter {
     return redirectsAll ? (paths[0]?.backend ?? null) : null;
   }
 
-  private rule(host: string, path: IngressPath, hasRegexps: boolean): Fields {
+  private rules(host: string, path: IngressPath, hasRegexps: boolean): Fields[] {
     const { rewriteTarget } = this.ingress.spec.settings;
     const { matches, ...place } = this.readingOf(host, path, hasRegexps);
     const rewrite =
       path.type === 'Exact'
         ? { type: 'ReplaceFullPath', replaceFullPath: rewriteTarget }
         : { type: 'ReplacePrefixMatch', replacePrefixMatch: rewriteTarget };
-    return {
+    const located = { ...place, host, path: path.path };
+    const rule = {
       matches: matches.map(matchOf),
       ...(rewriteTarget === '' ? {} : { filters: [{ type: 'URLRewrite', urlRewrite: { path: rewrite } }] }),
-      backendRefs: this.backendRefs(path.backend, { ...place, host, path: path.path }),
+      backendRefs: this.backendRefs(path.backend, located),
     };
+    const canary = canaryOf(this.survey.host(host), this.ingress.raw.namespace, host, path);
+    if (canary === null) return [rule];
+    const route = this.ingress.spec.nginx?.route;
+    if (route !== undefined && route.affinity !== null)
+      this.obstacles.push('weights of a route cannot keep a client with `affinity` on its canary');
+    if ((route?.limits.length ?? 0) > 0)
+      this.differences.push('the canary now counts its rate limits apart from the stable backend');
+    if (canary.route.pool['loadBalance'] !== undefined)
+      this.differences.push('the canary now balances like the stable backend');
+    return withCanary(rule, canary, this.backendRefs(canary.backend, located));
   }
 
   private readingOf(host: string, path: IngressPath, hasRegexps: boolean): PathReading {

@@ -47,7 +47,7 @@ const groups: readonly (readonly [title: string, names: RegExp])[] = [
   ['Admin ports and console', /^(admin|debug-port|console|api-addr|webhook)/],
   ['Ingress and certificates', /^(ingress|nginx|default-cert|class-name|external-names)/],
   ['Gateway API and Knative', /^(gateway|knative|private-|easegress-gateway)/],
-  ['Functions, mesh, MQTT and registries', /^(function|mesh|mqtt|registr)/],
+  ['Functions, mesh, MQTT, registries and ACME', /^(function|mesh|mqtt|registr|acme)/],
   ['Clients', /^(trusted-peers|request-ids|proxy-protocol|max-connections)/],
   ['What objects may reach', /^(tenancy|.*-upstreams|cluster-networks|file-roots|config-?map)/],
   ['Threads, memory and timeouts', /^(threads|memory|cache-size|.*-idle)/],

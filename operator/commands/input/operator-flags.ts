@@ -30,6 +30,7 @@ export interface OperatorFlags {
 
 /** The flags that determine which objects are compiled, and how. */
 const taken = [
+  '--acme',
   '--class-name',
   '--config-maps',
   '--custom-filters-from',
@@ -56,7 +57,9 @@ const taken = [
   '--nginx-snippets',
   '--private-host',
   '--private-port',
+  '--tcp-services-configmap',
   '--tenancy',
+  '--udp-services-configmap',
 ];
 
 const deployments = z.object({

@@ -58,7 +58,7 @@ export async function readCluster(
   const empty = named.filter((name) => !kept.some(({ raw }) => raw.namespace === name));
   await Promise.all(empty.map((name) => existing(client, name)));
   const raws = kept.map(({ raw }) => raw);
-  const keys = raws.flatMap((raw) => referencesOf(raw, options));
+  const keys = [...raws.flatMap((raw) => referencesOf(raw, options)), ...(options.alwaysRead ?? [])];
   const referenced = await readReferenced(client, keys, namespaces);
   return {
     objects: [...raws, ...referenced.objects],

@@ -1,6 +1,8 @@
 // Finds the ConfigMap of the ingress-nginx controller, in files or in the cluster.
 
 import { z } from 'zod';
+import type { StreamProtocol } from '#operator/dialects/ingress/compile/stream-ports.ts';
+import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import { troubleOf } from '#operator/kubernetes/watch/trouble.ts';
 import type { Annotations } from '#operator/dialects/ingress/nginx/annotations/keys.ts';
 import type { CommandArguments } from '../input/arguments.ts';
@@ -8,7 +10,17 @@ import { readPlaces } from '../input/read-files.ts';
 import { openClientOrSay } from '../input/read-input.ts';
 import type { Terminal } from '../terminal.ts';
 
-export type ControllerConfig = { readonly title: string; readonly data: Annotations } | { readonly problem: string };
+export type ControllerConfig = { readonly streams: readonly StreamConfig[] } & (
+  | { readonly title: string; readonly data: Annotations }
+  | { readonly problem: string }
+);
+
+/** A ConfigMap with TCP or UDP services. */
+export interface StreamConfig {
+  readonly protocol: StreamProtocol;
+  readonly title: string;
+  readonly data: Annotations;
+}
 
 const texts = z
   .record(
@@ -36,14 +48,40 @@ export async function findControllerConfig(
 ): Promise<ControllerConfig> {
   const named = wanted.includes('/');
   const all = asked.cluster ? await inCluster(asked, terminal, named ? wanted : '') : await inFiles(asked, terminal);
-  if (typeof all === 'string') return { problem: `the ConfigMap of ingress-nginx cannot be read: ${all}` };
+  if (typeof all === 'string') return { problem: `the ConfigMap of ingress-nginx cannot be read: ${all}`, streams: [] };
+  const streams = streamConfigs(asked.cluster ? [...all, ...(await staticServices(asked, terminal))] : all);
   const isOnly = wanted === 'true' && !asked.cluster && all.length === 1;
   const found = all.filter((one) => (named ? titleOf(one) === wanted : isOnly || isOfController(one)));
   const [one, another] = found;
-  if (one === undefined) return { problem: `no ConfigMap ${named ? wanted : 'of ingress-nginx'} was found` };
+  if (one === undefined) return { problem: `no ConfigMap ${named ? wanted : 'of ingress-nginx'} was found`, streams };
   if (another !== undefined)
-    return { problem: `ingress-nginx has several ConfigMaps (${found.map(titleOf).join(', ')})` };
-  return { title: titleOf(one), data: one.data ?? {} };
+    return { problem: `ingress-nginx has several ConfigMaps (${found.map(titleOf).join(', ')})`, streams };
+  return { title: titleOf(one), data: one.data ?? {}, streams };
+}
+
+/** The chart of ingress-nginx calls them `<release>-tcp`, and its guide `tcp-services`. */
+function streamConfigs(all: readonly ConfigMap[]): StreamConfig[] {
+  return (['tcp', 'udp'] as const).flatMap((protocol) => {
+    const one = all.find(
+      ({ metadata: { name }, data }) =>
+        new RegExp(`(nginx-${protocol}|${protocol}-services)$`).test(name) && Object.keys(data ?? {}).length > 0,
+    );
+    return one === undefined ? [] : [{ protocol, title: titleOf(one), data: one.data ?? {} }];
+  });
+}
+
+/** Those that were written by hand have no labels. */
+async function staticServices(asked: CommandArguments, terminal: Terminal): Promise<ConfigMap[]> {
+  using client = await openClientOrSay(asked, terminal);
+  const lists = ['tcp', 'udp'].map((protocol) =>
+    list(client, { fieldSelector: `metadata.name=${protocol}-services` }).catch(() => []),
+  );
+  return (await Promise.all(lists)).flat();
+}
+
+async function list(client: ApiClient, query: Readonly<Record<string, string>>): Promise<ConfigMap[]> {
+  return z.object({ items: z.array(configMap) }).parse(await client.request({ path: '/api/v1/configmaps', query }))
+    .items;
 }
 
 function titleOf({ metadata }: ConfigMap): string {
@@ -75,9 +113,7 @@ async function inCluster(asked: CommandArguments, terminal: Terminal, title: str
   try {
     if (name !== undefined)
       return [configMap.parse(await client.request({ path: `/api/v1/namespaces/${namespace}/configmaps/${name}` }))];
-    const query = { labelSelector: `${nameLabel} in (${chartNames.join(',')})` };
-    return z.object({ items: z.array(configMap) }).parse(await client.request({ path: '/api/v1/configmaps', query }))
-      .items;
+    return await list(client, { labelSelector: `${nameLabel} in (${chartNames.join(',')})` });
   } catch (error) {
     return troubleOf(error).message;
   }

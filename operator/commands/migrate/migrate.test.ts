@@ -29,6 +29,21 @@ describe('easegress migrate nginx', () => {
     { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'app' } },
   ];
 
+  it('reports TCP and UDP services, and prints values with their ports', async () => {
+    const services = [
+      configMap({ 5432: 'shop/db:5432::PROXY', 1: 'db' }, 'tcp-services'),
+      configMap({ 53: 'kube-system/dns:53' }, 'ingress-nginx-udp'),
+    ];
+    const input = manifest(plain, configMap({}), ...services);
+    expect((await migrate(input)).out).toContain('ConfigMap default/tcp-services has TCP services on port 1, 5432');
+    const { out, err } = await migrate(input, '--configmap');
+    expect(err).toContain('default/tcp-services 1: is "db"; expected');
+    expect(load(out)).toMatchObject({
+      nginxClass: { tcpServices: 'default/tcp-services', udpServices: 'default/ingress-nginx-udp' },
+      proxy: { ports: [{ port: 80 }, { port: 443 }, { port: 5432, stream: 'tcp' }, { port: 53, stream: 'udp' }] },
+    });
+  });
+
   it('classifies the Ingresses of a chart whose Services and Secrets are absent', async () => {
     const { code, out, err } = await migrate(manifest(...items));
     expect([code, err]).toEqual([1, '']);

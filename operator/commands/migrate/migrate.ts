@@ -15,6 +15,7 @@ import { type ControllerConfig, findControllerConfig } from './controller-config
 import { readNginxInput } from './nginx-input.ts';
 import { ingressReport, optionLine, valuesFile } from './report.ts';
 import { ingressFields } from '#operator/dialects/ingress/settings.ts';
+import { withStreamServices } from './stream-services.ts';
 
 export const migrateFields = {
   configmap: z
@@ -40,7 +41,8 @@ function printValues(found: ControllerConfig, { settings }: CommandArguments, te
   if ('problem' in found)
     throw new Error(`${found.problem}; name it with --configmap NAMESPACE/NAME, or its file with -f`);
   const { nginxClass: name, nginxClassless: classless, output } = settings;
-  const chart = chartValues(found.data, { ...(name === '' ? {} : { name }), ...(classless ? { classless } : {}) });
+  const nginxClass = { ...(name === '' ? {} : { name }), ...(classless ? { classless } : {}) };
+  const chart = withStreamServices(chartValues(found.data, nginxClass), found.streams);
   const { values, options } = chart;
   terminal.out(printed(output, { configMap: found.title, values, options }, () => valuesFile(found.title, chart)));
   // Standard output usually goes to a file.
@@ -63,6 +65,10 @@ async function printIngresses(found: ControllerConfig, asked: CommandArguments, 
   const notes = [
     ...otherClasses(input),
     ...absentObjects(ingresses, asked.cluster),
+    ...found.streams.map(
+      ({ protocol, title, data }) =>
+        `ConfigMap ${title} has ${protocol.toUpperCase()} services on port ${Object.keys(data).join(', ')}; --configmap prints the chart values for them`,
+    ),
     'problem' in found
       ? `global options were not checked, because ${found.problem}; check them with --configmap`
       : `ConfigMap ${found.title} has the global options; --configmap prints the chart values for them`,

@@ -48,7 +48,7 @@ const table: readonly (readonly [names: RegExp, facts: KeyFacts, sameIf?: boolea
   ],
   [
     /^(proxy-stream-.*|stream-.*|log-format-stream|disable-stream-access-log)$/,
-    unsupported('TCP and UDP services are not served; give them Services of type LoadBalancer'),
+    differs('TCP and UDP services use the access log of HTTP, and close after 10 minutes and 1 minute without traffic'),
   ],
   [
     /^(enable-open(telemetry|tracing)$|(opentelemetry|opentracing|otel|otlp|jaeger|zipkin|datadog)-)/,

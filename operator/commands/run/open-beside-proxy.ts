@@ -47,6 +47,7 @@ export interface BesideProxyOptions {
     readonly logLevel: LogLevel;
     readonly logFormat: 'json' | 'text';
     readonly portOffset: number;
+    readonly stateDir: string;
   } & ConnectSettings;
 }
 
@@ -59,7 +60,7 @@ export interface BesideProxy extends AsyncDisposable {
 
 export async function openBesideProxy(options: BesideProxyOptions): Promise<BesideProxy> {
   await using run = new AsyncDisposableStack();
-  const settings = withDefaults(options.settings);
+  const settings = withDefaults({ ...options.settings, stateDir: options.proxy.stateDir });
   const { files } = settings;
   const { loadRouter } = options;
   const { logLevel, logFormat, portOffset } = options.proxy;

@@ -1,4 +1,4 @@
-import { routeName, unitOf } from '#operator/admin/traffic/names.ts';
+import { routeName, unitOf, streamName, streamTargets } from '#operator/admin/traffic/names.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { aligned } from '../print.ts';
@@ -10,10 +10,13 @@ export function routeLines(units: ReadonlyMap<string, CompiledUnit>, portOffset:
   const rows = [...units.values()].flatMap(({ unit }) => {
     const listener = unit.kind === 'owner' ? unitOf(units, unit.content.listener, 'listener')?.content : undefined;
     if (unit.kind !== 'owner' || listener === undefined) return [];
+    const port = `${listener.streams ?? listener.protocol} :${listener.port + portOffset}`;
+    const { stream } = unit.content;
+    if (stream !== undefined) return [[port, streamName(units, unit.content) ?? '', streamTargets(stream)]];
     const rules = unit.content.rules.flatMap((name) => unitOf(units, name, 'rule')?.content ?? []);
     return rules.flatMap(({ hosts, paths }) =>
       paths.map((path) => [
-        `${listener.protocol} :${listener.port + portOffset}`,
+        port,
         routeName(hosts, path),
         unitOf(units, path.pipeline, 'pipeline')?.content.title ?? '(no pipeline)',
       ]),

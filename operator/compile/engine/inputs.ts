@@ -69,6 +69,9 @@ export const namedFiles: InputKind<Readonly<Record<string, unknown>> | null> = {
 /** Servers on a port. The first one decides its settings. Key: the port number. */
 export const portClaims: InputKind<Group<SourcedPortClaim> | null> = { name: 'port-claims', level: 0, absent: null };
 
+/** MQTTProxies on a port, oldest first. Key: the port number. */
+export const mqttPortClaims: InputKind<Group<Origin> | null> = { name: 'mqtt-port-claims', level: 0, absent: null };
+
 /** Servers with the same host on a port, by precedence. Key: see hosts.ts. */
 export const hostClaims: InputKind<Group<Origin> | null> = { name: 'host-claims', level: 0, absent: null };
 

@@ -8,7 +8,7 @@ import { listenerContent, listenerOf, portSettingsOf } from './port-settings.ts'
 import { secretPair, certificateCell } from './secret-pairs.ts';
 
 /** Source of units that do not come from an object. */
-const source = { origin: { kind: 'Fleet', namespace: '', name: 'default' }, inputs: '' };
+export const fleetSource = { origin: { kind: 'Fleet', namespace: '', name: 'default' }, inputs: '' };
 
 /** Key: the port that clients connect to. */
 export const fleetListenerCell: CellKind<Output> = {
@@ -22,7 +22,7 @@ export const fleetListenerCell: CellKind<Output> = {
     const settings = portSettingsOf({ ...port, http3: fleet.http3 === true, refused: false });
     const named = port.https ? defaultCertificate(read, fleet) : null;
     const content = listenerContent(port.bindPort, settings, named);
-    return { units: [emit('listener', listenerOf(port.port, port.address), content, [source])], diagnostics: [] };
+    return { units: [emit('listener', listenerOf(port.port, port.address), content, [fleetSource])], diagnostics: [] };
   },
 };
 
@@ -46,7 +46,7 @@ const absentCell: CellKind<Output> = {
   same: sameOutput,
   compute(secret, read) {
     if (!('code' in secretPair(read, secret))) return { units: [], diagnostics: [] };
-    return { units: [emit('certificate', `certificate/${secret}/tls`, noCertificate, [source])], diagnostics: [] };
+    return { units: [emit('certificate', `certificate/${secret}/tls`, noCertificate, [fleetSource])], diagnostics: [] };
   },
 };
 
@@ -60,6 +60,6 @@ const selfMadeCell: CellKind<Output> = {
     if ('code' in reading) return { units: [], diagnostics: [] };
     const { certificate, key, notBefore, notAfter } = reading.pair;
     const content = { certificate, key, names: [], notBefore, notAfter };
-    return { units: [emit('certificate', selfMadeName, content, [source])], diagnostics: [] };
+    return { units: [emit('certificate', selfMadeName, content, [fleetSource])], diagnostics: [] };
   },
 };

@@ -170,7 +170,6 @@ describe('the default certificate', () => {
 
   it.each([
     ['that cannot be read', { certs: 5 }, 'InvalidField spec.certs'],
-    ['that is to be had by itself', { autoCert: true }, 'ProtectionNotActive spec.autoCert'],
     ['of a client authority that is none', { caCertBase64: 'eA==' }, 'CertificateInvalid spec.caCertBase64'],
   ])('does not stand in for a certificate %s', (_title, fields, finding) => {
     const { update, content, findings } = world([http, https], { selfMade: true });

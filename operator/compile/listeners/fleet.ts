@@ -3,7 +3,7 @@
 // An HTTPServer with different settings is refused (listeners.ts). Folders of manifests have no fleet; there the first
 // HTTPServer decides.
 
-import type { FleetPort } from '#operator/resources/http-server/fleet-port.ts';
+import { type FleetPort, isHttpPort } from '#operator/resources/http-server/fleet-port.ts';
 import type { InputKind, Reader } from '../engine/graph.ts';
 
 /** Constant for the lifetime of a compiler. */
@@ -22,7 +22,7 @@ export const fleetInput: InputKind<Fleet | null> = { name: 'fleet', level: 0, ab
 
 /** HTTP ports only. */
 export function fleetPort(read: Reader, port: string): FleetPort | undefined {
-  return read.get(fleetInput, '')?.ports.find((each) => String(each.port) === port && each.mqttNamespace === undefined);
+  return read.get(fleetInput, '')?.ports.find((each) => String(each.port) === port && isHttpPort(each));
 }
 
 /** Has no namespace, so that no object of a cluster can have the same key. */

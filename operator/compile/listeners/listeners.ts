@@ -143,8 +143,9 @@ export function attach(read: Reader, spec: HttpServerSpec, parsed: Pick<Parsed, 
 
 /** The message includes the line to add to the chart values. */
 function notExposed(read: Reader, { port, https }: HttpServerSpec, { source }: Pick<Parsed, 'source'>): Diagnostic {
-  if (read.get(fleetInput, '')?.ports.some((each) => each.port === port) === true) {
-    const message = `port ${port} is for MQTT in \`proxy.ports\` of the chart; choose another port`;
+  const other = read.get(fleetInput, '')?.ports.find((each) => each.port === port && each.stream !== 'udp');
+  if (other !== undefined) {
+    const message = `port ${port} is for ${other.stream === undefined ? 'MQTT' : 'TCP'} in \`proxy.ports\` of the chart; choose another port`;
     return diagnostic('PortNotExposed', source.origin, 'spec.port', message);
   }
   const line = `- {name: port-${port}, port: ${port}${https ? ', https: true' : ''}}`;

@@ -13,7 +13,7 @@ import { certificateUnits, referredCertificates } from '../listeners/certificate
 import { emit, emitOver, type Output, sameOutput, type Source } from '../engine/emit.ts';
 import { fleetInput } from '../listeners/fleet.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
-import { backendNamed } from '../hooks.ts';
+import { backendNamed, type AutoCertRequest, autoCertificates } from '../hooks.ts';
 import { hostsOf } from './host-matches.ts';
 import { hostConflicts, ownsAny, precedenceOf } from './hosts.ts';
 import { objects, type Parsed } from '../engine/inputs.ts';
@@ -136,8 +136,11 @@ function compileServer(
   }
   if (https) {
     const referred = referredCertificates(read, spec, source, former);
-    diagnostics.push(...referred.diagnostics);
-    const certificates = [...certificateUnits(spec, source, former), ...referred.units];
+    const ordered = spec.autoCert
+      ? autoCertificates(read, autoCertRequest(source, rules))
+      : { units: [], diagnostics: [] };
+    diagnostics.push(...referred.diagnostics, ...ordered.diagnostics);
+    const certificates = [...certificateUnits(spec, source, former), ...referred.units, ...ordered.units];
     content.certificates = certificates.map(({ unit }) => unit.name);
     units.push(...certificates);
   }
@@ -148,6 +151,13 @@ function compileServer(
   // A server without paths may exist only for its port or its certificates.
   const idle = server.closed || (spec.rules.some(({ paths }) => paths.length > 0) && !rules.some(serves));
   return { units: [emit('owner', `owner/${owner}`, content, [source]), ...rules, ...units], diagnostics, idle };
+}
+
+function autoCertRequest(source: Source, rules: readonly CompiledUnit[]): AutoCertRequest {
+  const matches = rules.flatMap(({ unit }) => (unit.kind === 'rule' ? unit.content.hosts : []));
+  const hosts = matches.flatMap(({ kind, value }) => (kind === 'exact' ? value : kind === 'suffix' ? `*${value}` : []));
+  const prefix = `certificate/${source.origin.namespace}/${source.origin.name}`;
+  return { source, path: 'spec.autoCert', manager: 'true', hosts, takesDomains: true, prefix };
 }
 
 interface ValidationContext {

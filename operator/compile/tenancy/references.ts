@@ -77,7 +77,9 @@ export function serviceNamed(
   }
   const port = portNamed(spec, reference.port);
   if (port === undefined) {
-    const known = tcpPorts(spec).map((each) => (each.name === '' ? `${each.port}` : `${each.port} (${each.name})`));
+    const known = portsWith('TCP', spec.ports).map((each) =>
+      each.name === '' ? `${each.port}` : `${each.port} (${each.name})`,
+    );
     const message = `${title} has no port ${reference.port}; it has ${known.length === 0 ? 'none' : known.join(', ')}`;
     return { missing: diagnostic('ServicePortNotFound', object, `${path}.port`, message) };
   }
@@ -95,17 +97,17 @@ export function serviceInCluster(name: string): { readonly name: string; readonl
 }
 
 /**
- * Finds a TCP port by name, number or, like other controllers, by target port. If the Service has only one port, an unknown
+ * Finds a port by name, number or, like other controllers, by target port. If the Service has only one port, an unknown
  * name also matches, because the port was probably renamed.
  */
-export function portNamed(service: ServiceSpec, port: number | string): ServicePort | undefined {
+export function portNamed(service: ServiceSpec, port: number | string, protocol = 'TCP'): ServicePort | undefined {
   const text = String(port);
-  const tcp = tcpPorts(service);
+  const ports = portsWith(protocol, service.ports);
   return (
-    tcp.find(({ name }) => name === text) ??
-    tcp.find((each) => String(each.port) === text) ??
-    tcp.find((each) => typeof each.targetPort === 'number' && String(each.targetPort) === text) ??
-    (service.ports.length === 1 && !isNumber(text) ? tcp[0] : undefined)
+    ports.find(({ name }) => name === text) ??
+    ports.find((each) => String(each.port) === text) ??
+    ports.find((each) => typeof each.targetPort === 'number' && String(each.targetPort) === text) ??
+    (service.ports.length === 1 && !isNumber(text) ? ports[0] : undefined)
   );
 }
 
@@ -130,6 +132,9 @@ const appProtocols: Readonly<Record<string, Pick<EndpointsContent, 'scheme' | 'p
   grpc: { scheme: 'http', protocol: 'http2' },
 };
 
-function tcpPorts(service: ServiceSpec): readonly ServicePort[] {
-  return service.ports.filter(({ protocol }) => protocol === 'TCP');
+export function portsWith<P extends { readonly protocol: string }>(
+  protocol: string,
+  ports: readonly P[],
+): readonly P[] {
+  return ports.filter((port) => port.protocol === protocol);
 }

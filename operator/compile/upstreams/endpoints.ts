@@ -7,7 +7,7 @@ import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
 import { digest, emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
 import { find, serviceSlices } from '../engine/inputs.ts';
-import { portNamed, spokenOf } from '../tenancy/references.ts';
+import { portNamed, spokenOf, portsWith } from '../tenancy/references.ts';
 import { writtenBy } from '../tenancy/addresses.ts';
 
 type ServicePort = ServiceSpec['ports'][number];
@@ -24,7 +24,7 @@ interface WantedPort {
   readonly distribution?: string | undefined;
 }
 
-/** Key: `namespace/service/port`, with the port as written in the pool. */
+/** Key: `namespace/service/port`, with the port as written in the pool. A UDP port is followed by `/udp`. */
 export const endpointsCell: CellKind<Output> = {
   name: 'endpoints',
   level: levels.lookups,
@@ -38,16 +38,17 @@ export const endpointsCell: CellKind<Output> = {
 
 /** Null if the Service or its port does not exist. */
 export function serviceEndpoints(read: Reader, key: string): { content: EndpointsContent; source: Source } | null {
-  const [namespace = '', name = '', wanted = ''] = key.split('/');
+  const [namespace = '', name = '', wanted = '', udp] = key.split('/');
+  const protocol = udp === undefined ? 'TCP' : 'UDP';
   const service = find(read, 'Service', namespace, name);
   const spec = service?.object?.spec;
   const isWritten = writtenBy(read, `${namespace}/${name}`, spec);
   const slices = Array.from(read.get(serviceSlices, `${namespace}/${name}`)?.entries() ?? [], ([slice, content]) =>
     isWritten(slice) ? { ...content, outside: true as const } : content,
   );
-  const port = spec === undefined ? undefined : portNamed(spec, wanted);
+  const port = spec === undefined ? undefined : portNamed(spec, wanted, protocol);
   if (service === null || port === undefined) return null;
-  const wantedPort = { port, ports: tcpPorts(spec?.ports ?? []), distribution: spec?.trafficDistribution };
+  const wantedPort = { port, ports: portsWith(protocol, spec?.ports ?? []), distribution: spec?.trafficDistribution };
   const content: EndpointsContent = {
     ...spokenOf(port),
     ...(spec?.sessionAffinity === 'ClientIP' ? { affinity: 'client' } : {}),
@@ -107,8 +108,8 @@ function joined(slices: readonly Slice[], wanted: WantedPort, family: string): A
 /** If a slice has no ports, the number is the target port of the Service. */
 export function portIn({ ports }: EndpointSliceSpec, wanted: WantedPort): number | undefined {
   const { name, targetPort, port } = wanted.port;
-  const tcp = tcpPorts(ports);
-  const found = tcp.find((each) => each.name === name) ?? renamed(tcp, wanted);
+  const alike = portsWith(wanted.port.protocol, ports);
+  const found = alike.find((each) => each.name === name) ?? renamed(alike, wanted);
   if (found !== undefined) return found.port;
   if (ports.length > 0) return undefined;
   return typeof targetPort === 'number' ? targetPort : targetPort === undefined ? port : undefined;
@@ -119,11 +120,7 @@ export function portIn({ ports }: EndpointSliceSpec, wanted: WantedPort): number
  * single port, those match. Otherwise the match is the slice port with the target port's number and a name that no
  * Service port has.
  */
-function renamed(tcp: readonly SlicePort[], { port, ports }: WantedPort): SlicePort | undefined {
-  if (tcp.length === 1 && ports.length === 1) return tcp[0];
-  return tcp.find((each) => each.port === port.targetPort && ports.every(({ name }) => name !== each.name));
-}
-
-export function tcpPorts<P extends { readonly protocol: string }>(ports: readonly P[]): readonly P[] {
-  return ports.filter(({ protocol }) => protocol === 'TCP');
+function renamed(ofSlice: readonly SlicePort[], { port, ports }: WantedPort): SlicePort | undefined {
+  if (ofSlice.length === 1 && ports.length === 1) return ofSlice[0];
+  return ofSlice.find((each) => each.port === port.targetPort && ports.every(({ name }) => name !== each.name));
 }

@@ -4,10 +4,10 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { serviceNameLabel } from '#operator/resources/builtin/endpoint-slice.ts';
 import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
-import { portIn, tcpPorts } from './endpoints.ts';
+import { portIn } from './endpoints.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
 import { find, serviceSlices, straySlices, type Place } from '../engine/inputs.ts';
-import { isRenamed, type NamedService } from '../tenancy/references.ts';
+import { isRenamed, type NamedService, portsWith } from '../tenancy/references.ts';
 
 type ServicePort = ServiceSpec['ports'][number];
 
@@ -54,7 +54,7 @@ const lackingCell: CellKind<string> = {
   compute(key, read) {
     const [namespace = '', name = '', number = ''] = key.split('/');
     const service = find(read, 'Service', namespace, name)?.object?.spec;
-    const ports = tcpPorts(service?.ports ?? []);
+    const ports = portsWith('TCP', service?.ports ?? []);
     const port = ports.find((each) => String(each.port) === number);
     if (port === undefined) return '';
     const slices = [...(read.get(serviceSlices, `${namespace}/${name}`)?.entries() ?? [])];

@@ -160,7 +160,6 @@ describe('an Easegress object without an equivalent here', () => {
     ['kind: FaaSController\nname: a', 'UnknownKind', 'write each of its functions as a FunctionSpec'],
     ['name: a\nimage: a\nminReplica: 1', 'NotAnObject', '`minReplica` as `scale.min`'],
     ['kind: Function\nname: a', 'UnknownKind', 'did you mean `FunctionSpec`?'],
-    ['kind: AutoCertManager\nname: a', 'UnknownKind', 'name their Secrets in `certificateRefs`'],
     ['apiVersion: easegress.megaease.com/v1\nkind: FilterSpec', 'UnknownKind', 'write it as a Filter'],
     ['kind: Proxy\nname: a\npools: []', 'UnknownKind', 'put it into `filters` of a Pipeline'],
     ['name: a\ncluster-role: primary\napi-addr: localhost:2381', 'ForeignKind', '`easegress help run`'],

@@ -123,7 +123,7 @@ class ClusterSource implements KubernetesSource {
       if (kind.fetch === 'referenced' && namespaces.length > 0) this.referable.set(kind.kind, kind);
       for (const namespace of namespaces) this.watch(kind, namespace);
     }
-    if (this.options.secrets !== undefined) this.referenced.refer('', of('Secret', this.options.secrets));
+    this.referenced.refer('', [...of('Secret', this.options.secrets ?? []), ...(reading.alwaysRead ?? [])]);
     for (const { listWatch } of this.watched) this.running.push(listWatch.run());
     return this.first.promise;
   }

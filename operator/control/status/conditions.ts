@@ -93,6 +93,7 @@ export const aboutReferences: ReadonlySet<DiagnosticCode> = new Set([
   'ResourceBackendNotSupported',
   'ExternalNameRefused',
   'RewriteHostNotServed',
+  'AutoCertUnavailable',
   'SecretNotFound',
   'SecretInvalid',
 ] as const);

@@ -3,6 +3,7 @@
 // days left, so its text stays stable.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { expiresSoon } from '#proxy/common/contract/units/challenge-unit.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import { keyOf } from '#operator/resources/object.ts';
@@ -14,9 +15,6 @@ interface Watched {
   readonly unit: Unit<'certificate'>;
   verdict: Verdict;
 }
-
-const day = 86_400_000;
-const soonMs = 21 * day;
 
 export class ExpiryWatch {
   private readonly now: () => number;
@@ -92,10 +90,11 @@ export class ExpiryWatch {
   }
 }
 
-function verdictOf({ content }: Unit<'certificate'>, now: number): Verdict {
+function verdictOf(unit: Unit<'certificate'>, now: number): Verdict {
+  const { content } = unit;
   if (now >= content.notAfter) return 'over';
   if (now < content.notBefore) return 'early';
-  return content.notAfter - now < soonMs ? 'soon' : 'fine';
+  return expiresSoon(unit, now) ? 'soon' : 'fine';
 }
 
 function dateOf(time: number): string {

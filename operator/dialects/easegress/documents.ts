@@ -28,7 +28,6 @@ const customData =
 
 /** What replaces such an object. */
 const replaced: Readonly<Record<string, string>> = {
-  AutoCertManager: 'let cert-manager maintain the certificates, and name their Secrets in `certificateRefs`',
   GRPCServer: 'use an HTTPServer, which also serves gRPC, and a `Proxy` with `h2c://` servers',
   FaaSController:
     'write each of its functions as a FunctionSpec with `runtime: knative` or `container`, which needs no controller and is also selected by `X-FaaS-Func-Name`',

@@ -1,4 +1,4 @@
-// The Gateway API: classes, Gateways, ListenerSets, HTTP and gRPC routes, and BackendTLSPolicies.
+// The Gateway API: classes, Gateways, ListenerSets, routes, and BackendTLSPolicies.
 
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import type { GatewayOptions } from './compile/options.ts';
@@ -12,6 +12,7 @@ import type { HttpRouteSpec, GrpcRouteSpec } from './resources/routes.ts';
 import { gatewayApiKinds, gatewayGroup } from './resources/shared.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
+import type { StreamRouteSpec } from './resources/stream-routes.ts';
 import { gatewayOptionsOf, gatewayFields, gatewayFolderFields, gatewayServicesFault } from './settings.ts';
 import { FactsIndex } from './status/facts-index.ts';
 import { gatewayCompile } from './compile/compile.ts';
@@ -32,6 +33,9 @@ declare module '#operator/resources/typed-object.ts' {
     ListenerSet: ListenerSetSpec;
     HTTPRoute: HttpRouteSpec;
     GRPCRoute: GrpcRouteSpec;
+    TCPRoute: StreamRouteSpec;
+    UDPRoute: StreamRouteSpec;
+    TLSRoute: StreamRouteSpec;
     BackendTLSPolicy: BackendTlsPolicySpec;
   }
 }
@@ -52,10 +56,10 @@ export const gatewayApi: Extension = {
     context.cluster === null ? {} : (await import('./start.ts')).startGateways(context, context.cluster.client),
 };
 
-/** Istio and Linkerd use names of the Gateway API in their own groups, and its TCPRoute resembles HTTPRoute. */
+/** Istio and Linkerd use names of the Gateway API in their own groups. */
 function isOthersKind(kind: string, apiVersion: string, kinds: Kinds): boolean {
   if (!apiVersion.includes('/') || apiVersion.startsWith(`${ownGroup}/`)) return false;
-  if (apiVersion.startsWith(`${gatewayGroup}/`)) return /^(?:TCP|UDP|TLS)Route$/.test(kind);
+  if (apiVersion.startsWith(`${gatewayGroup}/`)) return false;
   const similar = kinds.get(kind) === undefined ? nearest(kind, statedKinds(kinds)) : kind;
   return gatewayApiKinds.has(similar ?? '');
 }

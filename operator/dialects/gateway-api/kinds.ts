@@ -1,13 +1,16 @@
 // How the kinds of the Gateway API are read and explained.
 
 import { z } from 'zod';
+import { autoCertAnnotation, autoCertOf } from '#operator/resources/auto-cert.ts';
 import { serviceSchema } from '#operator/resources/builtin/service.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { listOf } from '#proxy/common/primitives/mapping.ts';
+import { listOf, type Mapping } from '#proxy/common/primitives/mapping.ts';
+import type { Reading } from '#operator/resources/validation/finding.ts';
+import { terminatesTls } from './compile/gateways/listener-rules.ts';
 import { whyNotOurGatewayApi } from './not-ours.ts';
 import { backendTlsPolicyKind } from './resources/backend-tls-policy.ts';
 import { gatewayClassKind } from './resources/gateway-class.ts';
-import { gatewayKind } from './resources/gateway.ts';
+import { gatewayKind, type GatewayListener } from './resources/gateway.ts';
 import { listenerSetKind } from './resources/listener-set.ts';
 import { isGatewayService, placementAnnotations } from './resources/placement.ts';
 import { readBackendTlsPolicy, readListenerSet, readGateway } from './resources/read-gateway.ts';
@@ -16,6 +19,7 @@ import { gatewayReferences } from './resources/references.ts';
 import { httpRouteKind, grpcRouteKind } from './resources/routes.ts';
 import type { KindExplanation, ReadOptions, ResourceKind } from '#operator/resources/kind.ts';
 import { entries } from '#operator/resources/references.ts';
+import { streamRouteKinds } from './resources/stream-routes.ts';
 
 const explain: KindExplanation = {
   hosts: (spec) => [spec['hostnames'], entries(spec['listeners']).map(({ hostname }) => hostname)].flat(),
@@ -36,17 +40,38 @@ const shared = {
   references: gatewayReferences,
 } satisfies Partial<ResourceKind>;
 
+/** The annotation becomes a TLS option of each listener that has a hostname and needs a certificate. */
+function autoCertified(
+  read: (spec: Mapping) => Reading<{ readonly listeners: readonly GatewayListener[] }>,
+): Pick<ResourceKind, 'read' | 'usedAnnotations'> {
+  return {
+    usedAnnotations: (all) => Object.fromEntries(Object.entries(all).filter(([key]) => key === autoCertAnnotation)),
+    read({ spec, annotations }) {
+      const { value, findings } = read(spec);
+      const manager = autoCertOf(annotations);
+      if (value === null || manager === null) return { value, findings };
+      const listeners = value.listeners.map((listener) => {
+        const { tls = { mode: 'Terminate', certificateRefs: [], options: {} }, hostname } = listener;
+        if (!terminatesTls(listener) || hostname === undefined || tls.certificateRefs.length > 0) return listener;
+        return { ...listener, tls: { ...tls, options: { [autoCertAnnotation]: manager, ...tls.options } } };
+      });
+      return { value: { ...value, listeners }, findings };
+    },
+  };
+}
+
 export const gatewayKinds: readonly ResourceKind[] = [
   { ...gatewayClassKind, ...shared, explain, usedAnnotations: placementAnnotations },
   {
     ...gatewayKind,
     ...shared,
     explain: { ...explain, publicPorts: gatewayPublicPorts },
-    read: ({ spec }) => readGateway(spec),
+    ...autoCertified(readGateway),
   },
-  { ...listenerSetKind, ...shared, explain, read: ({ spec }) => readListenerSet(spec) },
+  { ...listenerSetKind, ...shared, explain, ...autoCertified(readListenerSet) },
   { ...httpRouteKind, ...shared, explain: { ...ofRoutes, isOfOtherRoute }, read: ({ spec }) => readHttpRoute(spec) },
   { ...grpcRouteKind, ...shared, explain: ofRoutes, read: ({ spec }) => readGrpcRoute(spec) },
+  ...streamRouteKinds.map((kind) => ({ ...kind, ...shared, explain })),
   { ...backendTlsPolicyKind, ...shared, read: readBackendTlsPolicy },
 ];
 

@@ -4,7 +4,7 @@ import { adoptedController } from './compile/options.ts';
 import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
 import { easegressGatewayController } from './resources/gateway-class.ts';
 import { readableEntries } from './resources/read-strictly.ts';
-import { gatewayGroup, parentRefSchema, isService } from './resources/shared.ts';
+import { routeKinds, gatewayGroup, parentRefSchema, isService } from './resources/shared.ts';
 import type { ReadOptions } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { quotedClass, type WhyNotOurs } from '#operator/admin/explain/not-ours.ts';
@@ -77,7 +77,7 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], options: Read
   return (object) => {
     if (object.kind === 'GatewayClass') return ofClass(object);
     if (object.kind === 'ListenerSet') return ofListenerSet(object);
-    if (object.kind === 'HTTPRoute' || object.kind === 'GRPCRoute') return ofRoute(object);
+    if (routeKinds.some((kind) => kind === object.kind)) return ofRoute(object);
     const reason = object.kind === 'Gateway' ? ofGateway(object) : null;
     return reason === null ? null : `${reason}; set \`gatewayClassName: ${ours.className}\` to have it served here`;
   };

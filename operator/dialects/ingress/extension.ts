@@ -1,5 +1,7 @@
 // Kubernetes Ingresses, including those that were written for ingress-nginx.
 
+import type { CompileDelta } from '#operator/compile/result.ts';
+import { findingText } from '#operator/control/status/conditions.ts';
 import type { IngressOptions } from './compile/options.ts';
 import type { Extension } from '#operator/extension.ts';
 import { statusWriterOf } from '#operator/kubernetes/access.ts';
@@ -13,6 +15,8 @@ import {
   ingressPublishFields,
   ingressOptionsOf,
   privatePortFault,
+  streamServicesFault,
+  streamServicesOf,
 } from './settings.ts';
 import { ingressCompile } from './compile/compile.ts';
 import { ingressKinds } from './kinds.ts';
@@ -35,14 +39,24 @@ export const ingress: Extension = {
   kinds: ingressKinds,
   rbac: [statusWriterOf(ingressKind, 'Ingresses get no address')],
   flags: { run: ingressFields, operator: ingressPublishFields },
-  checkFlags: (settings) => ingressPortFault(settings) ?? privatePortFault(settings),
-  options: (settings) => ({ ingress: ingressOptionsOf(settings) }),
+  checkFlags: (settings) => ingressPortFault(settings) ?? privatePortFault(settings) ?? streamServicesFault(settings),
+  options: (settings) => ({
+    ingress: ingressOptionsOf(settings),
+    alwaysRead: Object.values(streamServicesOf(settings)).filter((key) => key !== ''),
+  }),
   compile: ingressCompile,
-  async start({ cluster, settings, compiling }) {
-    if (cluster === null) return {};
+  async start({ cluster, settings, compiling, log }) {
+    // A ConfigMap has no status to show its findings in.
+    const compiled = ({ diagnostics }: CompileDelta): void => {
+      for (const object of new Set(Object.values(streamServicesOf(settings)))) {
+        for (const found of diagnostics.get(object) ?? [])
+          log.warn({ object, reason: findingText(found) }, 'a TCP or UDP service is not served');
+      }
+    };
+    if (cluster === null) return { compiled };
     const { ingressWriter } = await import('./status.ts');
     const leavesStatus = (object: RawObject): boolean =>
       !settings.nginxPublish && hasNginxClass(object, compiling.ingress?.nginx);
-    return { writer: (deps) => ingressWriter(deps, leavesStatus) };
+    return { compiled, writer: (deps) => ingressWriter(deps, leavesStatus) };
   },
 };

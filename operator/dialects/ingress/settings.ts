@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { offFlag } from '#proxy/common/process/flags.ts';
+import { isHttpPort } from '#operator/resources/http-server/fleet-port.ts';
 import { ingressOfFiles, type IngressOptions } from './compile/options.ts';
 import type { FlagFault, Settings } from '#operator/extension.ts';
 import { configOptions } from './nginx/annotations/config.ts';
@@ -16,6 +17,11 @@ function jsonOf(text: string): unknown {
     return text;
   }
 }
+
+const configMapName = z
+  .string()
+  .regex(/^$|^[a-z\d-]+\/[a-z\d.-]+$/, 'namespace/name')
+  .default('');
 
 export const ingressFields = {
   ingressPorts: z
@@ -74,6 +80,8 @@ export const ingressFields = {
     })
     .prefault('{}')
     .describe('options of the ConfigMap of ingress-nginx for --nginx-class, as a JSON object'),
+  tcpServicesConfigmap: configMapName.describe('ConfigMap with the TCP services of ingress-nginx, as namespace/name'),
+  udpServicesConfigmap: configMapName.describe('ConfigMap with the UDP services of ingress-nginx, as namespace/name'),
 };
 
 export const ingressPublishFields = {
@@ -104,7 +112,18 @@ export function ingressOptionsOf(settings: Settings): IngressOptions {
     classless: !kubernetes,
     externalNames,
     nginx: nginxOptionsOf(settings),
+    streamServices: streamServicesOf(settings),
   };
+}
+
+export function streamServicesOf({ tcpServicesConfigmap: tcp, udpServicesConfigmap: udp }: Settings) {
+  return { tcp: tcp && `ConfigMap/${tcp}`, udp: udp && `ConfigMap/${udp}` };
+}
+
+export function streamServicesFault(settings: Settings): FlagFault | null {
+  const flag = (['tcpServicesConfigmap', 'udpServicesConfigmap'] as const).find((name) => settings[name] !== '');
+  if (flag === undefined || !settings.kubernetes || settings.configMaps) return null;
+  return { path: [flag], message: 'together with --config-maps only' };
 }
 
 function nginxOptionsOf(settings: Settings): NginxOptions {
@@ -124,7 +143,7 @@ export function ingressPortFault(settings: Settings): FlagFault | null {
     [http, false],
     [https, true],
   ] as const) {
-    const port = settings.fleetPorts.find((each) => each.port === number && each.mqttNamespace === undefined);
+    const port = settings.fleetPorts.find((each) => each.port === number && isHttpPort(each));
     if (port?.https === tls) continue;
     const is = port === undefined ? 'is not among them' : tls ? 'has no `https`' : 'has `https`';
     const wanted = `{"name":"${tls ? 'https' : 'http'}","port":${number}${tls ? ',"https":true' : ''}}`;
@@ -143,10 +162,7 @@ export function privatePortFault(settings: Settings): FlagFault | null {
   if ((ingressPorts.length > 0 ? ingressPorts : usual).includes(privatePort)) {
     return { path, message: 'a port other than those of --ingress-ports, which are public' };
   }
-  if (
-    !kubernetes ||
-    fleetPorts.some(({ port, https, mqttNamespace }) => port === privatePort && !https && mqttNamespace === undefined)
-  )
+  if (!kubernetes || fleetPorts.some((each) => each.port === privatePort && !each.https && isHttpPort(each)))
     return null;
   return {
     path,

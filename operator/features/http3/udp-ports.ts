@@ -22,7 +22,11 @@ export function keepUdpPorts({ settings, leadership, log, run }: StartContext, c
     const { metadata, spec } = (await client.request({ path })) as Json<V1Service>;
     const present = spec?.ports ?? [];
     const ports = udpPortsFor(present, settings);
-    if (canonicalJson(present.filter(isOurs)) === canonicalJson(ports) || !leadership.mayWrite()) return;
+    if (
+      canonicalJson(present.filter((port) => isOurs(port, settings))) === canonicalJson(ports) ||
+      !leadership.mayWrite()
+    )
+      return;
     await client.request({
       method: 'PATCH',
       path,
@@ -63,6 +67,6 @@ export function udpPortsFor(present: readonly Port[], settings: Pick<Settings, '
   });
 }
 
-function isOurs({ name = '', protocol }: Port): boolean {
-  return protocol === 'UDP' && name.endsWith(suffix);
+function isOurs({ name = '', protocol }: Port, { fleetPorts }: Settings): boolean {
+  return protocol === 'UDP' && name.endsWith(suffix) && !fleetPorts.some((port) => port.name === name);
 }

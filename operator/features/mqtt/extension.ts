@@ -1,6 +1,7 @@
 // MQTT brokers, and the HTTP interface that publishes messages and ends sessions.
 
 import { z } from 'zod';
+import { mqttPortClaims } from '#operator/compile/engine/inputs.ts';
 import { conditionsOf, type ConditionInput } from '#operator/control/status/conditions.ts';
 import type { StatusChange, Described, KindStatus } from '#operator/control/status/status.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
@@ -13,7 +14,6 @@ import { pathBackends } from '#operator/compile/hooks.ts';
 import { precedenceText, precedenceOf } from '#operator/compile/routes/hosts.ts';
 import { offFlag } from '#proxy/common/process/flags.ts';
 import { optionalAddress } from '#proxy/common/process/optional-address.ts';
-import { mqttPortClaims } from './compile/mqtt-port.ts';
 import { mqttBackend, mqttProxyCell } from './compile/mqtt-proxy.ts';
 import type { Extension, FlagFault, Settings } from '#operator/extension.ts';
 import { readerOf, statusWriterOf } from '#operator/kubernetes/access.ts';

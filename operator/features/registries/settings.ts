@@ -1,26 +1,12 @@
-// Whether a cluster's ServiceRegistries are read, and which addresses the operator may connect to for them.
+// Whether a cluster's ServiceRegistries are read, and which addresses may be announced in them.
 
 import { isIP } from 'node:net';
 import { z } from 'zod';
-import {
-  type ConnectPolicy,
-  connectPolicyOf,
-  type ConnectSettings,
-} from '#proxy/common/primitives/net/connect-policy.ts';
-import { cidrField } from '#proxy/common/primitives/schema/fields.ts';
+import { type ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { offFlag } from '#proxy/common/process/flags.ts';
-
-const networks = z
-  .string()
-  .transform((text) => text.split(',').filter((entry) => entry !== ''))
-  .refine((entries) => entries.every((entry) => cidrField('').safeParse(entry).success), 'CIDRs, comma-separated')
-  .prefault('');
 
 export const registryFields = {
   registries: offFlag.describe("read the cluster's ServiceRegistries; those in files are always read"),
-  restrictUpstreams: offFlag.describe('refuse registries and their instances at loopback and link-local addresses'),
-  allowUpstreams: networks.describe('CIDRs that are allowed despite --restrict-upstreams, comma-separated'),
-  clusterNetworks: networks.describe('public CIDRs of Pods and Services, for --tenancy=strict, comma-separated'),
 };
 
 declare module '#operator/extension.ts' {
@@ -39,11 +25,4 @@ export function announcePolicyOf(
     const outside = isWritten && tenancy === 'strict' && namespace !== podNamespace;
     return isIP(address) === 0 ? !outside : policy.allows(address, outside);
   };
-}
-
-export function registryPolicyOf(
-  settings: ConnectSettings,
-  { KUBERNETES_SERVICE_HOST: apiServer = '' }: NodeJS.ProcessEnv,
-): ConnectPolicy {
-  return connectPolicyOf({ ...settings, refuseUpstreams: isIP(apiServer) === 0 ? [] : [apiServer] });
 }

@@ -1,7 +1,7 @@
 // Starts the watches on registries, and the announcement of Services in them with its condition and its Events.
 
-import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
+import { connectPolicyFor } from '#operator/control/connect-policy.ts';
 import type { Running, StartContext } from '#operator/extension.ts';
 import { Announcements } from './announce/announcements.ts';
 import { postProblem } from './announce/events.ts';
@@ -10,12 +10,12 @@ import type { AnnouncePolicy } from './announce/plan.ts';
 import { drivers } from './discovery/drivers.ts';
 import { registerRegistryMetrics } from './discovery/metrics.ts';
 import { Registries } from './discovery/registries.ts';
-import { announcePolicyOf, registryPolicyOf } from './settings.ts';
+import { announcePolicyOf } from './settings.ts';
 import { conditionReasons, conditionTypes } from '#operator/control/status/conditions.ts';
 
 export function startRegistries(context: StartContext): Running {
-  const { settings, proxy, env, store, refresh, log, run } = context;
-  const policy = proxy === null ? registryPolicyOf(settings, env) : connectPolicyOf(proxy);
+  const { settings, proxy, store, refresh, log, run } = context;
+  const policy = connectPolicyFor(context);
   const registries = run.use(new Registries({ policy, store, refresh, clock: systemClock, log }));
   return {
     status: registries,

@@ -37,6 +37,16 @@ export const fleetPortSchema = httpServerSchema
       'Makes it a port for MQTT, which only an MQTTProxy in this namespace can use.',
       63,
     ).optional(),
+    stream: z
+      .enum(['tcp', 'udp'])
+      .meta({
+        description: 'Makes it a port for TCPRoutes or UDPRoutes, or for the TCP or UDP services of ingress-nginx.',
+      })
+      .optional(),
+    gatewayNamespace: requiredText(
+      'With `stream`: only Gateways in this namespace can use the port. `tenancy: strict` requires it for Gateways.',
+      63,
+    ).optional(),
   });
 
 export type FleetPort = Omit<z.infer<typeof fleetPortSchema>, 'bindPort'> & {
@@ -46,11 +56,15 @@ export type FleetPort = Omit<z.infer<typeof fleetPortSchema>, 'bindPort'> & {
   readonly clientCrl: string;
 };
 
+export function isHttpPort({ mqttNamespace, stream }: FleetPort): boolean {
+  return (mqttNamespace ?? stream) === undefined;
+}
+
 const mqttFields: ReadonlySet<string> = new Set(['name', 'port', 'bindPort', 'mqttNamespace']);
 const maxPorts = 64;
 const fleetSchema = z.strictObject({ ports: list(fleetPortSchema, maxPorts, 'Ports of the fleet.').min(1) });
 
-const usualPorts = [
+export const usualPorts = [
   { name: 'http', port: 80 },
   { name: 'https', port: 443, https: true },
 ];
@@ -71,6 +85,11 @@ export function readFleetPorts(text: string): { ports: readonly FleetPort[] } | 
     if (!port.https && (port.tls !== undefined || port.caCertBase64 !== undefined)) {
       faults.push(`ports[${index}]: TLS settings require \`https: true\``);
     }
+    if (port.stream === undefined ? port.gatewayNamespace !== undefined : port.https) {
+      faults.push(
+        `ports[${index}]: \`gatewayNamespace\` requires \`stream\`, which excludes \`https\`; TLSRoutes use ports with \`https\``,
+      );
+    }
     if (port.mqttNamespace !== undefined) {
       // The schema has accepted it as a list of objects.
       const fields = Object.keys((stated as object[])[index] ?? {});
@@ -81,7 +100,9 @@ export function readFleetPorts(text: string): { ports: readonly FleetPort[] } | 
     return { ...port, bindPort: port.bindPort ?? port.port, clientCa: clients.clientCa, clientCrl: clients.clientCrl };
   });
   for (const field of ['name', 'port', 'bindPort'] as const) {
-    const twice = ports.map((port) => port[field]).filter((each, index, all) => all.indexOf(each) !== index);
+    const twice = ports
+      .map((port) => `${port[field]}${port.stream === 'udp' && field !== 'name' ? '/UDP' : ''}`)
+      .filter((each, index, all) => all.indexOf(each) !== index);
     for (const value of new Set(twice)) faults.push(`ports: ${field} ${value} is used twice; it must be unique`);
   }
   return faults.length > 0 ? { faults } : { ports };

@@ -223,8 +223,8 @@ const fields = z.strictObject({
   )
     .meta({ protects: true })
     .default([]),
-  autoCert: flag('Requests certificates by ACME.')
-    .meta({ protects: true, inactive: true, instead: 'use `certificateRefs` with Secrets that cert-manager maintains' })
+  autoCert: flag('Gets certificates for the hosts of the rules from an AutoCertManager.')
+    .meta({ protects: true })
     .default(false),
   caCertBase64: base64Field('CA as base64-encoded PEM. Clients must present a certificate that it has issued.')
     .meta({ protects: true })

@@ -49,14 +49,14 @@ export function readCertificates(
   const { clientCa, clientCrl, findings: aboutClients } = readClientPolicy(fields, unreadable);
   findings.push(...aboutClients);
   // compile checks the Secrets, because that needs all objects.
-  const referred = fields.certificateRefs.length > 0;
-  // An invalid field may have been a certificate, and autoCert has its own error.
-  const statesNone = labels.length === 0 && !referred && !fields.autoCert && unreadable.size === 0;
+  const referred = fields.certificateRefs.length > 0 || fields.autoCert;
+  // An invalid field may have been a certificate.
+  const statesNone = labels.length === 0 && !referred && unreadable.size === 0;
   const lacks = labels.length === 0 && !referred && !statesNone;
   const refused = aboutClients.length > 0 || lacks;
   if (statesNone && !defaultCertificate && findings.length === 0) {
     const message =
-      'no certificate is configured, so clients get a default one that they do not trust; set `certificateRefs`, `certBase64` and `keyBase64`, or `certs` and `keys`';
+      'no certificate is configured, so clients get a default one that they do not trust; set `autoCert`, `certificateRefs`, `certBase64` and `keyBase64`, or `certs` and `keys`';
     findings.push({ code: 'CertificateMissing', path: ['spec', 'https'], message });
   }
   return { certificates, unusable, clientCa, clientCrl, findings, refused };
@@ -71,6 +71,7 @@ function withoutTls(fields: Fields, unreadable: ReadonlySet<string>): Certificat
     certs: Object.keys(certs).length > 0,
     keys: Object.keys(keys).length > 0,
     certificateRefs: fields.certificateRefs.length > 0,
+    autoCert: fields.autoCert,
     caCertBase64: caCertBase64 !== '',
     tls: tls !== undefined,
     http3: fields.http3 === true,

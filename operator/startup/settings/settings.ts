@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
 import { oneOf, readSettings, offFlag } from '#proxy/common/process/flags.ts';
+import { connectFields } from '#operator/control/connect-policy.ts';
 import type { FlagFault, Settings, Extension } from '#operator/extension.ts';
 import { flagFieldsOf } from '#operator/startup/combine.ts';
 import { extensions } from '#operator/startup/extensions.ts';
@@ -51,10 +52,11 @@ const coreFields = {
     .default('')
     .transform((text) => text.split(',').filter((name) => name !== ''))
     .describe('additional names and addresses for the server certificate, comma-separated'),
+  ...connectFields,
   stateDir: z
     .string()
     .prefault(join(homedir(), '.local', 'state', 'easegress', 'operator'))
-    .describe('folder for the certificate authority and the token'),
+    .describe('folder for the certificate authority, the token, and certificates by ACME'),
   tokenFile: z
     .string()
     .default('')

@@ -44,6 +44,7 @@ export function compileAuthRequest(spec: ForwardAuthSpec): (variables: Variables
     .filter(([lower, { text }]) => text !== '' && lower !== depthHeader && !framingHeaders.includes(lower))
     .map(([, { name, text }]) => ({ name, value: compileText(text, forHeader) }));
   const omitted = new Set([...byName.keys(), ...framingHeaders, ...conditions, depthHeader].map(normalName));
+  const sent = spec.sendHeaders === undefined ? null : new Set(spec.sendHeaders.map((name) => name.toLowerCase()));
   const ownHost = new URL(origin).host;
   const host = compileText(byName.get('host')?.text ?? '');
   const method = compileText(spec.method);
@@ -55,7 +56,8 @@ export function compileAuthRequest(spec: ForwardAuthSpec): (variables: Variables
     const headers = new HeaderList(['Host'], [authority]);
     for (let i = 0; i < names.length; i++) {
       const name = names[i] ?? '';
-      if (!omitted.has(normalName(name))) headers.append(name, values[i] ?? '');
+      if (!omitted.has(normalName(name)) && sent?.has(name.toLowerCase()) !== false)
+        headers.append(name, values[i] ?? '');
     }
     for (const { name, value } of added) {
       const text = value(variables);

@@ -34,7 +34,8 @@ export class Outcomes {
 
   /** Any other status is a failure of the server. */
   isVerdict(status: number): boolean {
-    return (status >= 200 && status < 300) || status === 401 || status === 403 || this.isRelayed(status);
+    const admits = this.spec.requireOk === true ? status === 200 : status >= 200 && status < 300;
+    return admits || status === 401 || status === 403 || this.isRelayed(status);
   }
 
   /** The client gets such a response with its headers and body. */
@@ -65,7 +66,8 @@ export class Outcomes {
 
   /** `identity` is null if the server was not called. */
   admit({ ctx, request: { headers } }: Variables, identity: HeaderList | null): string {
-    const { copied } = this;
+    const copied =
+      this.spec.copyAllHeaders === true ? new Map([...copiable(identity?.names ?? []), ...this.copied]) : this.copied;
     if (copied.size > 0) {
       for (const name of headers.names.filter((one) => copied.has(normalName(one)))) headers.delete(name.toLowerCase());
       identity?.names.forEach((name, index) => {
@@ -104,6 +106,15 @@ export class Outcomes {
       for (const cookie of cookies) headers.append('Set-Cookie', cookie);
     });
   }
+}
+
+/** Copying these would change what the client's own request means. */
+const ofResponse = /^(?:content-.*|date|server|set-cookie|cache-control|vary|etag|expires|last-modified|trailer)$/;
+
+function copiable(names: readonly string[]): [string, string][] {
+  return names
+    .map((name): [string, string] => [normalName(name), name])
+    .filter(([name]) => !framingHeaders.includes(name) && !ofResponse.test(name));
 }
 
 /** Many servers read only the first of several fields with one name. */

@@ -6,10 +6,12 @@ import { durationField, durationMs } from '#proxy/common/primitives/schema/durat
 import { flag, integer, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { headerMap, headerName } from '#proxy/toolkit/fields/header-schema.ts';
 import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
-import { isServerUrl, poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
+import { isServerUrl, poolSchema, serviceRefSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 
 const maxTextLength = 8192;
 const poolDefaults = poolSchema.parse({});
+
+const protects = { protects: true };
 
 const cache = z
   .strictObject({
@@ -26,13 +28,23 @@ const spec = z.strictObject({
     (url) => splitAuthUrl(url) !== null,
     { error: 'a URL without variables in its host and port, such as `http://127.0.0.1:4180/oauth2/auth`' },
   ),
+  service: serviceRefSchema
+    .optional()
+    .meta({ description: 'Kubernetes Service whose endpoints are asked instead of the host in `url`.', ...protects }),
   method: requiredText('Method of that request, or `$request_method`.', 32)
     .refine((method) => /^([A-Z]+|\$request_method)$/.test(method), { error: 'a method, such as `GET`' })
     .default('GET'),
   headers: headerMap('Headers to set in that request, with variables. An empty value removes one.').default({}),
+  sendHeaders: list(headerName('A header name.'), 128, "The client's headers that the server gets. Default: all.")
+    .optional()
+    .meta(protects),
   copyHeaders: list(headerName('A header name.'), 64, 'Headers of a 2xx response to set in the admitted request.')
     .meta({ protects: true })
     .default([]),
+  copyAllHeaders: flag('Also copies all other headers, except those that describe the response itself.')
+    .optional()
+    .meta(protects),
+  requireOk: flag('Only the status 200 admits a request. Other 2xx responses are failures.').optional().meta(protects),
   variables: map(text('Text with variables.'), 64, 'Variables to set from the response, by name.').default({}),
   signIn: requiredText('URL, with variables, to which a 401 is redirected.', maxTextLength).optional(),
   afterRewrites: flag(
@@ -65,9 +77,12 @@ export const forwardAuthSchema = defineFilterSchema({
   since: '0.1.0',
   events: ['denied', 'failed', 'cached'],
   spec,
-  pools({ url, timeout }) {
-    const servers = [{ url: splitAuthUrl(url)?.origin, keepHost: true, tags: [] }];
-    const pool = { ...poolDefaults, servers, timeout: durationMs(timeout) > 0 ? timeout : '10s' };
+  pools({ url, service, timeout }) {
+    const servers =
+      service === undefined
+        ? { servers: [{ url: splitAuthUrl(url)?.origin, keepHost: true, tags: [] }] }
+        : { service, serviceScheme: url.startsWith('https:') ? 'https' : 'http' };
+    const pool = { ...poolDefaults, ...servers, timeout: durationMs(timeout) > 0 ? timeout : '10s' };
     return [{ path: 'url', role: 'main', pool, verifies: true, fromUrl: true }];
   },
   check: ({ mtls }) => checkMtls(mtls),

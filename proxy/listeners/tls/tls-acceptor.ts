@@ -72,7 +72,7 @@ export interface TlsDeps {
   readonly onContext?: ContextCount;
   readonly mesh?: () => MeshCredentials | null;
   /** Replaces the ALPN names of HTTP. */
-  readonly alpn?: readonly string[];
+  readonly alpn?: readonly string[] | undefined;
   readonly maxHandshakes?: number;
 }
 
@@ -128,7 +128,7 @@ export class TlsAcceptor {
   }
 
   /** An acceptor for hosts with their own settings. Its sessions cannot be resumed with another `key`. */
-  variant({ clients, ciphers = [], clientOrder }: HostTls, key: string): TlsAcceptor {
+  variant({ clients, ciphers = [], clientOrder }: HostTls, key: string, alpn = this.deps.alpn): TlsAcceptor {
     const { content, deps, defaultCertificate } = this;
     const tls13 = content.ciphers.filter((name) => name.startsWith('TLS_'));
     const tls12 = ciphers.filter((name) => content.ciphers.includes(name) && !tls13.includes(name));
@@ -138,11 +138,27 @@ export class TlsAcceptor {
       ...(tls12.length === 0 ? {} : { ciphers: [...tls13, ...tls12] }),
       ...(clients === undefined ? {} : { clientAuth: 'optional', ca: clients.ca, crl: clients.crl }),
     };
-    const variant = new TlsAcceptor(changed, { ...deps, listener: `${deps.listener} ${key}` }, this.owner);
+    const variant = new TlsAcceptor(changed, { ...deps, alpn, listener: `${deps.listener} ${key}` }, this.owner);
     variant.pending = this.pending;
     variant.verifier = clients === undefined ? null : new ClientVerifier(clients);
     variant.serverOrder = clientOrder !== true;
     return variant;
+  }
+
+  /** Makes one handshake with this certificate and protocol, for any client, and then closes the connection. */
+  present(raw: Socket, served: ServedCertificate, protocol: string): void {
+    const certificates = { select: () => served, find: () => served, isServed: () => true };
+    const once = new TlsAcceptor(
+      { ...this.content, clientAuth: 'none', ca: '', crl: '', defaultCertificate: served.name },
+      { ...this.deps, certificates, alpn: [protocol], listener: protocol },
+      {
+        handshakeTimeout: this.owner.handshakeTimeout,
+        onSecure: (_, socket) => socket.on('error', ignore).destroySoon(),
+      },
+    );
+    once.pending = this.pending;
+    raw.once('close', () => once.dispose());
+    once.accept(raw);
   }
 
   setDefault(certificate: string | null): void {

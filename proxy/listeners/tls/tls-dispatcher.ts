@@ -1,45 +1,58 @@
 // Decides who terminates the TLS of a connection. If no host of the port has its own settings, the port's acceptor gets
-// it
-// unread. Otherwise the server name in the ClientHello decides:
+// it unread. Otherwise the server name in the ClientHello decides:
 //
 //   ClientHello ─┬─ no settings ──────────────────▶ the port's acceptor
 //                ├─ client certificates, ciphers ─▶ an acceptor for these settings
+//                ├─ an ACME challenge ────────────▶ a handshake with its certificate, and nothing else
+//                ├─ a route that terminates ──────▶ an acceptor without ALPN, then a backend
 //                └─ passthrough ──────────────────▶ a backend
 //
-// If the port itself requests client certificates, host settings are ignored, so that they cannot bypass that check.
+// If the port itself requests client certificates, host settings and passthrough are ignored, so that they cannot bypass
+// that check.
 
+import type { Socket } from 'node:net';
 import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import type { PeerTls } from '#proxy/protocols/exchange/exchange.ts';
 import type { Arrival } from '../arrival.ts';
+import type { StreamRoute } from '../stream-connection.ts';
 import { serverNameIn } from './client-hello.ts';
-import type { PassthroughRoute } from './passthrough.ts';
 import { TlsAcceptor, type TlsDeps, type TlsOwner } from './tls-acceptor.ts';
+import type { ServedCertificate } from './tls-contexts.ts';
 
 export interface HostTlsSource {
-  /** Whether any host of the port has settings. */
+  /** Whether the server name matters for more than the certificate. */
   any(): boolean;
   of(host: string): HostTls | undefined;
-  passthrough(host: string, endpoints: string): PassthroughRoute;
+  /** The route that takes the connection instead of HTTP, if there is one. */
+  streamOf(host: string): StreamRoute | null;
+  /** The certificate that answers a TLS-ALPN-01 challenge for the host, if one is open. */
+  challengeOf(host: string): ServedCertificate | null;
 }
 
 export interface DispatcherOwner extends TlsOwner {
-  onPassthrough(arrival: Arrival, route: PassthroughRoute, hello: Buffer): void;
+  onStream(arrival: Arrival, route: StreamRoute, rest: Buffer | null): void;
+  /** Called before the handshake. */
+  willTerminate(raw: Socket, route: StreamRoute): void;
 }
 
 /** Per port and thread. The least recently used acceptor is dropped, and created again when it is needed. */
 const maxAcceptors = 256;
+/** RFC 8737 6.2. */
+const acmeProtocol = 'acme-tls/1';
 
 export class TlsDispatcher {
   private readonly owner: DispatcherOwner;
   private readonly hosts: HostTlsSource | undefined;
+  private readonly verifiesClients: boolean;
   private readonly port: TlsAcceptor;
   private readonly acceptors = new Map<string, TlsAcceptor>();
   private disposed = false;
 
   constructor(content: TlsContent, deps: TlsDeps, owner: DispatcherOwner, hosts: HostTlsSource | undefined) {
     this.owner = owner;
-    this.hosts = content.clientAuth === 'none' ? hosts : undefined;
+    this.hosts = hosts;
+    this.verifiesClients = content.clientAuth !== 'none';
     this.port = new TlsAcceptor(content, deps, owner);
   }
 
@@ -56,18 +69,35 @@ export class TlsDispatcher {
       const host = serverNameIn(data);
       if (host === null) return;
       arrived();
-      const settings = hosts.of(host);
       if (this.disposed) arrival.close();
-      else if (settings?.passthrough === undefined) {
-        arrival.secure(data);
-        (settings === undefined ? this.port : this.acceptorFor(settings)).accept(arrival.socket);
-      } else this.owner.onPassthrough(arrival, hosts.passthrough(host, settings.passthrough), data);
+      else this.dispatch(arrival, hosts, host, data);
     });
+  }
+
+  private dispatch(arrival: Arrival, hosts: HostTlsSource, host: string, hello: Buffer): void {
+    const challenge = hosts.challengeOf(host);
+    if (challenge !== null && hello.includes(acmeProtocol)) {
+      arrival.secure(hello);
+      return this.port.present(arrival.socket, challenge, acmeProtocol);
+    }
+    const route = hosts.streamOf(host);
+    if (route?.terminates === false && !this.verifiesClients) return this.owner.onStream(arrival, route, hello);
+    arrival.secure(hello);
+    if (route?.terminates === true) {
+      this.owner.willTerminate(arrival.socket, route);
+      return this.acceptorFor({}, []).accept(arrival.socket);
+    }
+    const settings = this.settingsOf(host);
+    (settings === undefined ? this.port : this.acceptorFor(settings)).accept(arrival.socket);
+  }
+
+  private settingsOf(host: string): HostTls | undefined {
+    return this.verifiesClients ? undefined : this.hosts?.of(host);
   }
 
   /** Whether a new connection for the same name would be verified differently, or passed through. */
   isOutdated({ servername, clientPolicy }: PeerTls): boolean {
-    const settings = this.hosts?.of(servername);
+    const settings = this.settingsOf(servername);
     return settings?.clients?.id !== clientPolicy || settings?.passthrough !== undefined;
   }
 
@@ -88,9 +118,9 @@ export class TlsDispatcher {
     return [this.port, ...this.acceptors.values()];
   }
 
-  private acceptorFor(settings: HostTls): TlsAcceptor {
-    const key = JSON.stringify([settings.clients?.id, settings.ciphers, settings.clientOrder]);
-    const acceptor = this.acceptors.get(key) ?? this.port.variant(settings, key);
+  private acceptorFor(settings: HostTls, alpn?: readonly string[]): TlsAcceptor {
+    const key = JSON.stringify(alpn ?? [settings.clients?.id, settings.ciphers, settings.clientOrder]);
+    const acceptor = this.acceptors.get(key) ?? this.port.variant(settings, key, alpn);
     this.acceptors.delete(key);
     this.acceptors.set(key, acceptor);
     for (const [oldest, unused] of this.acceptors) {

@@ -15,10 +15,10 @@ const maxSockets = 256;
 /** The kernel reduces this to `net.core.rmem_max` and `wmem_max`. */
 const kernelBufferBytes = 4 * 1024 * 1024;
 /** Bytes that wait in the process for a full kernel buffer. Further datagrams are lost, as in a router. */
-const maxQueuedBytes = 1024 * 1024;
+export const maxQueuedBytes = 1024 * 1024;
 
 /** The default would delay every datagram by a tick. */
-const noLookup: SocketOptions['lookup'] = (address, _options, done) => done(null, address, 0);
+export const noLookup: SocketOptions['lookup'] = (address, _options, done) => done(null, address, 0);
 
 export class UdpSockets {
   /** The number of bound sockets. */
@@ -34,23 +34,28 @@ export class UdpSockets {
     this.owner = owner;
   }
 
-  /** Binds addresses that are new or failed before, and closes the sockets of those that are gone. */
-  refresh(): void {
+  /** Binds addresses that are new or failed before, and closes the sockets of those that are gone. Resolves when each bind has ended. */
+  refresh(): Promise<unknown> {
     const wanted = localAddresses(this.address.host).slice(0, maxSockets);
     for (const [number, address] of this.addresses.entries()) if (!wanted.includes(address)) this.unbind(number);
+    const binding: Promise<void>[] = [];
     for (const address of wanted) {
       if (!this.addresses.includes(address)) this.addresses.push(address);
       const number = this.addresses.indexOf(address);
-      if (this.sockets[number] === undefined) this.bind(address, number);
+      if (this.sockets[number] === undefined) binding.push(this.bind(address, number));
     }
+    return Promise.all(binding);
   }
 
   /** Sends `data` in datagrams of `segment` bytes, and may keep it. Returns false if it was dropped. */
   send(number: number, data: Buffer, segment: number, to: Pick<RemoteInfo, 'address' | 'port'>): boolean {
     const socket = this.sockets[number];
     if (socket === undefined || to.port === 0 || socket.getSendQueueSize() > maxQueuedBytes) return false;
-    for (let at = 0; at < data.length; at += segment) {
-      socket.send(data, at, Math.min(segment, data.length - at), to.port, to.address);
+    if (data.length <= segment) socket.send(data, to.port, to.address);
+    else {
+      for (let at = 0; at < data.length; at += segment) {
+        socket.send(data, at, Math.min(segment, data.length - at), to.port, to.address);
+      }
     }
     return true;
   }
@@ -59,7 +64,8 @@ export class UdpSockets {
     for (const number of this.sockets.keys()) this.unbind(number);
   }
 
-  private bind(address: string, number: number): void {
+  private bind(address: string, number: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
     const { port, reusePort } = this.address;
     const socket = createSocket({ type: address.includes(':') ? 'udp6' : 'udp4', reusePort, lookup: noLookup });
     socket.on('message', (data, from) => this.owner.onDatagram(data, from, number));
@@ -68,6 +74,7 @@ export class UdpSockets {
       if (this.sockets[number] === socket) return;
       socket.close();
       this.owner.onBindError(address, error);
+      resolve();
     });
     socket.bind({ address, port, exclusive: true }, () => {
       this.sockets[number] = socket;
@@ -78,7 +85,9 @@ export class UdpSockets {
       } catch {
         // Systems other than Linux refuse a size above their limit, and keep the default.
       }
+      resolve();
     });
+    return promise;
   }
 
   private unbind(number: number): void {

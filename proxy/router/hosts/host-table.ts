@@ -20,7 +20,7 @@ interface Entry<T> {
 }
 
 export class HostTable<T = unknown> {
-  /** Number of owners with TLS settings of their own. */
+  /** Number of owners with TLS settings of their own, or a stream. */
   withTls = 0;
   /** Number of owners with `grpcNotFound`. */
   private withNotFound = 0;
@@ -34,7 +34,7 @@ export class HostTable<T = unknown> {
   /** Adds the owner, or replaces the one with the same name. */
   set(owner: OwnerRouter<T>): void {
     this.remove(owner.name);
-    if (owner.content.tls !== undefined) this.withTls++;
+    if ((owner.content.tls ?? owner.content.stream) !== undefined) this.withTls++;
     if (owner.content.grpcNotFound === true) this.withNotFound++;
     if (owner.content.merged === true) this.merged.add(owner);
     if (owner.content.serverNames !== undefined) this.serverNames.add(owner, owner.content.serverNames);
@@ -53,7 +53,7 @@ export class HostTable<T = unknown> {
     for (const host of entry.hosts instanceof Map ? entry.hosts.values() : [entry.hosts]) {
       index.remove(host, entry.owner);
     }
-    if (entry.owner.content.tls !== undefined) this.withTls--;
+    if ((entry.owner.content.tls ?? entry.owner.content.stream) !== undefined) this.withTls--;
     if (entry.owner.content.grpcNotFound === true) this.withNotFound--;
     this.merged.remove(name);
     this.serverNames.remove(name);
@@ -88,6 +88,17 @@ export class HostTable<T = unknown> {
   choose(authority: string): OwnerRouter<T> | null {
     const host = hostOf(authority);
     return host === null ? null : this.owners.best(host);
+  }
+
+  /** The owner that takes whole connections for a server name. HTTP routes that name it as precisely keep it. */
+  chooseStream(servername: string): OwnerRouter<T> | null {
+    const owner = this.choose(servername);
+    const { tls, stream } = owner?.content ?? {};
+    if (tls?.passthrough !== undefined) return owner;
+    if (stream === undefined || this.hasRoute(servername)) return null;
+    const has = (name: string): boolean =>
+      name.startsWith('*') ? servername.endsWith(name.slice(1)) : servername === name;
+    return stream.exceptHosts?.some(has) === true ? null : owner;
   }
 
   /** Routes a request among `owner`, which choose() returned, and the merged owners. See OwnerRouter.route(). */

@@ -9,6 +9,7 @@ import type {
   Explanation,
   Question,
 } from '#proxy/common/contract/reports/explanation.ts';
+import { streamProtocolOf } from '#proxy/common/contract/units/stream-unit.ts';
 import type {
   EndpointsContent,
   Origin,
@@ -71,7 +72,9 @@ export function explainRequest(
     };
   }
   const port = Number(url.port === '' ? (url.protocol === 'https:' ? 443 : 80) : url.port);
-  const listener = ofKind(units, 'listener').find(({ content }) => content.port + portOffset === port);
+  const listener = ofKind(units, 'listener').find(
+    ({ content }) => content.port + portOffset === port && (content.streams === 'udp') === (url.protocol === 'udp:'),
+  );
   if (listener === undefined) return nothing(`nothing listens on port ${port}`);
   const [, name, value] = /^([^:\s]+):\s*(.*)$/.exec(query['header'] ?? '') ?? [];
   return explain(units, listener.unit.name, {
@@ -101,8 +104,12 @@ function explainServing(units: Units, listener: string, question: Question): Exp
   const table = new HostTable<PipelineContent>();
   for (const router of routers) table.set(router);
   const asked = { units, routers, listener, head, ip: question.ip, scheme: question.scheme };
-  const passed = question.scheme === 'https' ? passedThrough(units, table.choose(head.authority)) : null;
-  if (passed !== null) return { ...passed, listener };
+  const streams = contentOf(units.get(listener), 'listener')?.streams;
+  const name = streams === 'tcp' || streams === 'udp' ? '' : (hostOf(head.authority) ?? '');
+  const relayed = question.scheme === 'https' || streams !== undefined ? table.chooseStream(name) : null;
+  if (relayed !== null) return { ...explainStream(units, relayed, question.ip), listener };
+  if (streams !== undefined)
+    return { ...nothing('no route takes the connection, so it is closed'), status: 404, listener };
   const refused = refusedAlways(question);
   if (refused !== null) return { ...nothing(refused.answer), status: refused.status, listener };
   const match = new RouteMatch<PipelineContent>();
@@ -147,14 +154,28 @@ function isMergedFor({ content, rules }: Router, authority: string): boolean {
 }
 
 /** The gateway sees no requests on such connections. The status is the one that the access log would record. */
-function passedThrough(units: Units, owner: Router | null): Explanation | null {
-  const endpoints = owner?.content.tls?.passthrough;
-  if (owner === null || endpoints === undefined) return null;
-  const { shown, usable } = addressesOf(contentOf(units.get(endpoints), 'endpoints'));
-  const answer = usable
-    ? `TLS passthrough to ${endpoints} (${shown.join(', ')}); paths, filters and certificates of the gateway do not apply`
-    : `TLS passthrough to ${endpoints}, which has no ready address, so the connection is closed`;
-  return { ...nothing(answer), status: usable ? null : 503, owner: owner.name, origins: originsOf(units, owner.name) };
+function explainStream(units: Units, owner: Router, ip: string): Explanation {
+  const { tls, stream } = owner.content;
+  const { backends = [{ endpoints: tls?.passthrough ?? null, weight: 1 }] } = stream ?? {};
+  const how = stream === undefined || stream.mode === 'passthrough' ? 'TLS passthrough' : streamProtocolOf(stream);
+  const targets = backends.map(({ endpoints, weight }) => {
+    const { shown, usable } = addressesOf(contentOf(units.get(endpoints ?? ''), 'endpoints'));
+    const text =
+      endpoints === null
+        ? 'an invalid backend'
+        : usable
+          ? `${endpoints} (${shown.join(', ')})`
+          : `${endpoints}, which has no ready address`;
+    return { usable, text: backends.length === 1 ? text : `${text} with weight ${weight}` };
+  });
+  const to = `${how} to ${targets.map(({ text }) => text).join('; ') || 'no backend'}`;
+  const unseen = how === 'TLS passthrough' ? '; paths, filters and certificates of the gateway do not apply' : '';
+  const [status, answer] = !owner.allows(ip)
+    ? [403, `${how} is closed, because the address list refuses ${ip}`]
+    : targets.some(({ usable }) => usable)
+      ? [null, to + unseen]
+      : [503, `${to}, so the connection is closed`];
+  return { ...nothing(answer), status, owner: owner.name, origins: originsOf(units, owner.name) };
 }
 
 function refusedAlways({ method, target }: Question): { readonly answer: string; readonly status: number } | null {

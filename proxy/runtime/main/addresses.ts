@@ -36,6 +36,11 @@ export class Addresses implements AsyncDisposable {
 
     const port = statedPort === 0 ? 0 : statedPort + this.portOffset;
     if (port > 65_535) return rejectionOf(unit, 'PortNotPermitted', `port ${port} is above 65535`);
+    // One thread binds a UDP port without sharing it, so the kernel reports a conflict.
+    if (unit.content.streams === 'udp') {
+      this.claims.set(unit.name, { stated, address: { host, port }, lock: null });
+      return { host, port };
+    }
     let lock: AddressLock | null = null;
     try {
       if (port !== 0) lock = await takeLock(lockName(host, port));
@@ -75,7 +80,7 @@ export class Addresses implements AsyncDisposable {
    * address changed does. No other process can take the port in between; threads bind alongside it with reusePort.
    */
   private has(port: number): boolean {
-    return port !== 0 && [...this.claims.values()].some(({ address }) => address.port === port);
+    return port !== 0 && [...this.claims.values()].some(({ address, lock }) => lock !== null && address.port === port);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -10,6 +10,7 @@
 
 import path from 'node:path';
 import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/common/contract/messages.ts';
+import { schemeOfListener } from '#proxy/common/contract/units/stream-unit.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import type { TicketSecret, TicketSecrets } from '#proxy/common/primitives/crypto/ticket-keys.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
@@ -384,7 +385,7 @@ class MainRuntime implements Runtime {
     const unit = readUnit(wire);
     if (isRejection(unit) || unit.kind !== 'listener') return;
     this.open.add(wire.name);
-    const scheme = `${unit.content.mqtt === undefined ? 'http' : 'mqtt'}${unit.content.tls === undefined ? '' : 's'}`;
+    const scheme = schemeOfListener(unit.content);
     const url = `${scheme}://${addressText(address.host === '' ? 'localhost' : address.host, address.port)}/`;
     this.deps.log.info({ address: addressText(address.host, address.port), url }, 'listening');
   }

@@ -43,6 +43,8 @@ export interface ListenerRuntime {
   slot(name: string): PipelineSlot<PipelineInstance> | undefined;
   /** Finds the certificate for a host. Absent if the listener has no TLS. */
   readonly certificateOf?: (host: string) => string | null;
+  /** The body that answers a challenge of the operator's own ACME client. */
+  readonly challengeOf?: (host: string, target: string) => string | null;
   readonly observer: RequestObserver;
   readonly tracing?: Pick<Tracing, 'begin' | 'end'> | undefined;
   readonly onShed?: (what: ShedRequest) => void;

@@ -2,7 +2,7 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { isAmbiguous } from '#proxy/common/primitives/paths/path-readings.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
 
-const acmePrefix = '/.well-known/acme-challenge/';
+export const acmePrefix = '/.well-known/acme-challenge/';
 
 /** RFC 8555 8.3. Only Ingresses answer challenges. `path` may be raw or decoded, with or without a query. */
 export function isAcmeChallenge(path: string): boolean {

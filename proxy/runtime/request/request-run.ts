@@ -377,7 +377,7 @@ export class RequestRun {
     }
     if (own !== null) body ??= this.describe(head, own);
     this.responseHeaders = head.headers;
-    this.listener.port.transport?.announce(head.headers, this.authority);
+    this.listener.port.transport?.announce?.(head.headers, this.authority);
     if (head.status === 101) this.openTunnel();
     if (body === null) this.deadline?.stop();
     else body = this.deadline?.wrap(body) ?? body;

@@ -8,6 +8,7 @@
 // Responses created here have an empty body and reveal nothing about the gateway; the record has the details. The only state
 // between requests is the runtime of the listener. It is read once per request, so a request sees a single generation.
 
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import type { Exchange, ExchangeHandler, PeerTls } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
@@ -70,7 +71,13 @@ function serve(
   if (target === '*') return run.respondEmpty(204, allowedMethods());
   if (misdirected(listener, exchange)) return run.refuse('Misdirected');
 
-  const solver = isPlainChallenge(target) ? listener.hosts.chooseSolver(head, run.realIp, ordinary) : null;
+  const isChallenge = isPlainChallenge(target);
+  const answer = isChallenge ? (listener.challengeOf?.(hostOf(head.authority) ?? '', target) ?? null) : null;
+  if (answer !== null) {
+    const response = emptyResponse(200, HeaderList.of(['Content-Type', 'text/plain']));
+    return run.respondEarly({ ...response, body: new BufferBody(Buffer.from(answer)) }, []);
+  }
+  const solver = isChallenge ? listener.hosts.chooseSolver(head, run.realIp, ordinary) : null;
   const solved = solver !== null;
   const owner = solved ? solver : listener.hosts.choose(head.authority);
   const code = solved
@@ -103,7 +110,7 @@ function serve(
 
   const redirect = match.path?.redirect ?? null;
   // A client that used https up to a trusted load balancer must not be redirected in a loop.
-  if (redirect !== null && !isPlainChallenge(target) && schemeOf(exchange, port.trustedPeers) !== 'https') {
+  if (redirect !== null && !isChallenge && schemeOf(exchange, port.trustedPeers) !== 'https') {
     const headers = HeaderList.of(['Location', httpsUrl(head, redirect.port)]);
     return run.respondEarly(emptyResponse(redirect.status, headers), pipelinesOf(before, match));
   }

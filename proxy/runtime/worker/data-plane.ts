@@ -11,9 +11,9 @@
 
 import { mostUrgent, type UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import type { LiveChange, Rejection, WireUnit } from '#proxy/common/contract/messages.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import {
   unitKinds,
-  unitReferences,
   type AnyUnit,
   type OwnerContent,
   type Unit,
@@ -30,10 +30,11 @@ import type { ServingPlane } from '#proxy/runtime/threads/thread-host.ts';
 import type { PrepareStep, ResolvedNames, ServerNews } from '#proxy/runtime/threads/thread-messages.ts';
 import type { UpstreamDeps } from '#proxy/upstream/deps.ts';
 import { Certificates } from './certificates.ts';
+import { Challenges } from './challenges.ts';
 import { Pipelines } from './pipelines.ts';
 import { Ports, type PortDeps } from './ports.ts';
 import type { References } from './references.ts';
-import { Routes } from './routes.ts';
+import { Routes, type Hosts } from './routes.ts';
 import type { Staged } from './staged.ts';
 import type { ThreadGroupFacts, ThreadFeature, ThreadPart } from './thread-feature.ts';
 import { isRejection, readUnit, rejectionOf } from './read-unit.ts';
@@ -76,6 +77,7 @@ class ThreadPlane implements ServingPlane {
   private readonly parts: readonly ThreadPart[];
   private readonly upstreams: Upstreams;
   private readonly values = new Values();
+  private readonly challenges = new Challenges();
   private readonly pipelines: Pipelines;
   private readonly routes: Routes;
   private readonly certificates: Certificates;
@@ -96,20 +98,22 @@ class ThreadPlane implements ServingPlane {
     });
     const { log, group, features = [], stateDir = '' } = deps;
     const { outbound, shared } = deps.pipeline;
-    const context = { log, group, index: deps.port.index, outbound, shared, stateDir, pipelines: this.pipelines };
-    this.parts = features.map((create) => create(context));
-    this.answers = Object.fromEntries(this.parts.flatMap(({ answers = {} }) => Object.entries(answers)));
     this.routes = new Routes((name) => this.pipelines.slots.slot(name));
     this.certificates = new Certificates((listener, host) => this.routes.ownerOf(listener, host));
-    const { drainMs = 30_000, timer } = deps.port;
+    const { drainMs = 30_000, timer, index, observer } = deps.port;
     this.tunnels = new Tunnels({ drainMs, timer, now: () => performance.now() });
+    const hosts = (listener: string): Hosts => this.routes.table(listener);
+    const own = { pipelines: this.pipelines, backends: this.upstreams, tunnels: this.tunnels, hosts };
+    this.parts = features.map((create) => create({ log, group, index, observer, outbound, shared, stateDir, ...own }));
+    this.answers = Object.fromEntries(this.parts.flatMap(({ answers = {} }) => Object.entries(answers)));
     this.ports = new Ports(deps.port, {
       tunnels: this.tunnels,
-      backends: this.upstreams,
+      challenges: this.challenges,
       serviceOf: (name, content) => this.parts.flatMap((part) => part.listener?.(name, content) ?? [])[0],
-      transportOf: (content, owner) => this.parts.flatMap((part) => part.transport?.(content, owner) ?? [])[0],
+      transportOf: (...asked) => this.parts.flatMap((part) => part.transport?.(...asked) ?? [])[0],
+      streamOf: (...asked) => this.parts.flatMap((part) => part.stream?.(...asked) ?? [])[0],
       certificates: this.certificates,
-      hosts: (listener) => this.routes.table(listener),
+      hosts,
       pipeline: (name) => this.pipelines.slots.find(name) ?? undefined,
     });
   }
@@ -128,6 +132,7 @@ class ThreadPlane implements ServingPlane {
       stage(change, unit, () => this.upstreams.prepare(unit, step.resolved));
     }
     for (const unit of ofKind(change, 'value')) stage(change, unit, () => this.values.prepare(unit));
+    for (const unit of ofKind(change, 'challenge')) stage(change, unit, () => this.challenges.prepare(unit));
     await this.preparePipelines(change);
     // The change was replaced by another one or aborted.
     if (this.preparing !== change) return [];
@@ -328,6 +333,7 @@ class ThreadPlane implements ServingPlane {
     this.pipelines.remove(name);
     this.upstreams.remove(name);
     this.values.remove(name);
+    this.challenges.remove(name);
     this.removeLive(name);
     this.certificates.removeOwner(name);
     this.ports.remove(name);

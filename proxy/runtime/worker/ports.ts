@@ -7,6 +7,7 @@
 
 import type { Rejection } from '#proxy/common/contract/messages.ts';
 import type { ListenerContent, Unit } from '#proxy/common/contract/units/units.ts';
+import type { StreamRoute } from '#proxy/listeners/stream-connection.ts';
 import { sumOfCuts, type Cut } from '#proxy/protocols/exchange/cut.ts';
 import type { Exchange, ExchangeHandler } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -32,8 +33,8 @@ import { blockOf, connectionsKey } from '#proxy/runtime/threads/shared-memory.ts
 import type { BindAddress, SharedBlock } from '#proxy/runtime/threads/thread-messages.ts';
 import type { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
 import type { Certificates } from './certificates.ts';
+import { Challenges } from './challenges.ts';
 import { connectionRecord } from './connection-record.ts';
-import { type Backends, ServiceRoute } from './passthrough-route.ts';
 import type { PortTls } from './port-tls.ts';
 import type { Hosts } from './routes.ts';
 import type { Staged } from './staged.ts';
@@ -77,9 +78,10 @@ export interface PortScope {
   pipeline(name: string): PipelineSlot<PipelineInstance> | undefined;
   readonly certificates: Certificates;
   readonly tunnels: Tunnels;
-  readonly backends: Backends;
+  readonly challenges: Challenges;
   serviceOf(listener: string, content: ListenerContent): RawService | undefined;
-  transportOf(content: ListenerContent, owner: TransportOwner): Transport | undefined;
+  transportOf(content: ListenerContent, owner: TransportOwner, listener: string): Transport | undefined;
+  streamOf(listener: string, content: ListenerContent, host: string): StreamRoute | undefined;
 }
 
 export class Ports {
@@ -113,7 +115,8 @@ export class Ports {
     try {
       const listener = await openListener({
         ...(relays === undefined ? {} : { relays }),
-        ...(addressSlots === undefined ? {} : { addressSlots }),
+        // The sender of a datagram can be forged, and would use up the connections of that address.
+        ...(addressSlots === undefined || content.streams === 'udp' ? {} : { addressSlots }),
         ...(clients === undefined ? {} : { clients }),
         onHeadDropped: () => onShed?.('head'),
         onTunnelEnded: (reason) => this.deps.onTunnelEnded?.(reason),
@@ -129,8 +132,8 @@ export class Ports {
         stats: statsOf(words, index),
         tls: alpn === undefined ? tls : { ...tls, alpn },
         serviceOf: (current) => this.scope.serviceOf(name, current),
-        transportOf: (current, owner) => this.scope.transportOf(current, owner),
-        hostTls: this.hostTlsOf(name),
+        transportOf: (current, owner) => this.scope.transportOf(current, owner, name),
+        hostTls: this.hostTlsOf(port),
         onRefused: (cause, peer) => this.deps.observer.done(connectionRecord(name, cause, peer)),
       });
       port.listener = listener;
@@ -186,14 +189,14 @@ export class Ports {
     this.closing.add(tracked);
   }
 
-  private hostTlsOf(listener: string): HostTlsSource {
-    const { backends, tunnels } = this.scope;
-    const hosts = this.scope.hosts(listener);
-    const deps = { listener, hosts, backends, tunnels, observer: this.deps.observer };
+  private hostTlsOf(port: Port): HostTlsSource {
+    const { challenges } = this.scope;
+    const hosts = this.scope.hosts(port.name);
     return {
-      any: () => hosts.withTls > 0,
+      any: () => hosts.withTls > 0 || port.content?.streams !== undefined || !challenges.isEmpty,
       of: (host) => hosts.choose(host)?.content.tls,
-      passthrough: (host, endpoints) => new ServiceRoute(deps, host, endpoints),
+      streamOf: (host) => (port.content === null ? null : (this.scope.streamOf(port.name, port.content, host) ?? null)),
+      challengeOf: (host) => challenges.certificateOf(port.content?.gateway ?? '', host),
     };
   }
 
@@ -202,6 +205,7 @@ export class Ports {
     const { name } = port;
     const handler = createRequestHandler({
       certificateOf: (host) => certificates.table(name).select(host) ?? port.defaultCertificate,
+      challengeOf: (host, target) => this.scope.challenges.answerOf(port.content?.gateway ?? '', host, target),
       name,
       port,
       requestIds: this.deps.requestIds ?? true,
@@ -230,12 +234,12 @@ class Port implements PortState {
   trustedPeers: CidrSet;
   private readonly usualTrust: CidrSet;
   listener: Listener | null = null;
+  content: ListenerContent | null = null;
   transport: Transport | undefined = undefined;
   readonly handle: ExchangeHandler;
   private readonly serve: ExchangeHandler;
   private parked: Set<Exchange> | null = new Set();
   private current: ExchangeHandler;
-  private content: ListenerContent | null = null;
   private cancelRetire: (() => void) | null = null;
 
   constructor(
@@ -274,7 +278,7 @@ class Port implements PortState {
   }
 
   get takesAll(): boolean {
-    return this.cancelRetire === null && this.content?.address === '';
+    return this.cancelRetire === null && this.content?.address === '' && this.content.streams === undefined;
   }
 
   /** `cancel` prevents the pending close. */

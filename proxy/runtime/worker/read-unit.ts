@@ -46,7 +46,7 @@ export function rejectionOf(unit: Named, error: unknown): Rejection {
 
 /** The name of a rule unit ends with its index in `rules` of the object (common/contract/units/units.ts), but not for routes. */
 function pathInObject(unit: string, path: string): string {
-  const index = /^rule\/(?!(?:HTTP|GRPC)Route\/).*\/(\d+)$/.exec(unit)?.[1];
+  const index = /^rule\/(?!(?:[A-Z]+Route|ConfigMap)\/).*\/(\d+)$/.exec(unit)?.[1];
   return index === undefined ? path : `spec.rules[${index}].${path}`;
 }
 

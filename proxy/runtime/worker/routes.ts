@@ -178,9 +178,13 @@ export function hostOwnerOf<T>(table: HostTable<T>, host: string): HostOwner | n
   if (owner === null) return null;
   // `rule/KIND/NAMESPACE/…`. If several Ingresses share a host, it belongs to the first.
   const [, , namespace = ''] = owner.ruleNames[0]?.split('/') ?? [];
-  const { serverNames } = owner.content;
-  const found = { name: owner.name, namespace, isGateway: serverNames !== undefined || table.hasRoute(host) };
-  const namespaces = table.certificateNamespaces(host);
+  const { serverNames, stream, certificateNamespaces: stated } = owner.content;
+  const found = {
+    name: owner.name,
+    namespace,
+    isGateway: (serverNames ?? stream) !== undefined || table.hasRoute(host),
+  };
+  const namespaces = table.certificateNamespaces(host) ?? (stated === undefined ? null : new Set(stated));
   if (namespaces === null) return found;
   // `owner/KIND/NAMESPACE/…`. A listener with the exact name holds the host, or has the holder's grant.
   const accepts = (gateway: string): boolean =>

@@ -1,11 +1,16 @@
 // What a feature adds to each data thread: a kind of unit, listeners that do not speak HTTP, or a transport for HTTP.
 
 import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
-import type { AnyUnit, ListenerContent } from '#proxy/common/contract/units/units.ts';
+import type { AnyUnit, ListenerContent, EndpointsContent } from '#proxy/common/contract/units/units.ts';
 import type { RawService } from '#proxy/listeners/raw-connection.ts';
+import type { StreamRoute } from '#proxy/listeners/stream-connection.ts';
 import type { Transport, TransportOwner } from '#proxy/listeners/transport.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
+import type { ConnectDeps } from '#proxy/upstream/connections/connect.ts';
+import { Tunnels } from '../request/tunnels.ts';
 import { Pipelines } from './pipelines.ts';
+import type { Hosts } from './routes.ts';
 import type { Staged } from './staged.ts';
 import { type PipelineDeps } from '#proxy/pipeline/pipeline.ts';
 
@@ -21,7 +26,16 @@ export interface ThreadContext {
   readonly shared: PipelineDeps['shared'];
   /** `` = none. */
   readonly stateDir: string;
+  readonly backends: Backends;
+  readonly tunnels: Tunnels;
+  readonly observer: RequestObserver;
+  hosts(listener: string): Hosts;
   readonly log: Log;
+}
+
+export interface Backends {
+  readonly connectDeps: ConnectDeps;
+  endpointsOf(unit: string): EndpointsContent | null;
 }
 
 export interface ThreadPart {
@@ -32,7 +46,9 @@ export interface ThreadPart {
   /** The service that takes the connections of a listener instead of HTTP, if there is one. */
   listener?(name: string, content: ListenerContent): RawService | undefined;
   /** The transport that brings further connections to a listener, if there is one. */
-  transport?(content: ListenerContent, owner: TransportOwner): Transport | undefined;
+  transport?(content: ListenerContent, owner: TransportOwner, name: string): Transport | undefined;
+  /** The route that takes a connection for this server name instead of HTTP, if there is one. */
+  stream?(listener: string, content: ListenerContent, host: string): StreamRoute | undefined;
   states?(): Iterable<UnitState>;
   /** Answers to `ThreadGroup.ask()`, by question. */
   readonly answers?: Readonly<Record<string, (input: never) => unknown>>;

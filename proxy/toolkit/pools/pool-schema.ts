@@ -94,7 +94,7 @@ export const requestMatcherSchema = z
   })
   .meta({ description: 'Requests that a candidate pool handles.' });
 
-const serviceRefSchema = z.strictObject({
+export const serviceRefSchema = z.strictObject({
   name: requiredText('Name of the Service.', 253),
   port: z
     .union([z.int().min(1).max(65535), z.string().min(1).max(63)])

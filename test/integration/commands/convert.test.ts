@@ -34,6 +34,24 @@ const ingresses = [
   nginxIngress('public', {}, { host: 'part', paths: { '/': 'other', '/a b': 'app' } }),
   nginxIngress('admin', { 'whitelist-source-range': '10.0.0.0/8' }, { host: 'part', paths: { '/admin': 'app' } }),
   nginxIngress('away', { 'permanent-redirect': 'https://elsewhere.test/' }, { paths: { '=/': 'app' } }),
+  nginxIngress('tried', {}),
+  nginxIngress(
+    'tried-new',
+    { canary: 'true', 'canary-by-header': 'X-New', 'canary-by-cookie': 'new' },
+    { host: 'tried', paths: { '/': 'other' } },
+  ),
+  nginxIngress('moving', {}),
+  nginxIngress(
+    'moving-new',
+    { canary: 'true', 'canary-by-header': 'X-New', 'canary-weight': '100' },
+    { host: 'moving', paths: { '/': 'other' } },
+  ),
+  nginxIngress('picky', {}),
+  nginxIngress(
+    'picky-new',
+    { canary: 'true', 'canary-by-header': 'X-New', 'canary-by-header-pattern': 'b|^c' },
+    { host: 'picky', paths: { '/': 'other' } },
+  ),
 ];
 
 const requests = [
@@ -51,6 +69,15 @@ const requests = [
   'office / X-Forwarded-For:10.1.1.1',
   'away /',
   'away /other',
+  ...[
+    '',
+    ' X-New:always',
+    ' X-New:never',
+    ' X-New:abc',
+    ' X-New:ac',
+    ' Cookie:a=1;new=always',
+    ' Cookie:renew=always',
+  ].flatMap((field) => ['tried', 'moving', 'picky'].map((host) => `${host} /${field}`)),
 ];
 
 it('responds the same with the converted objects as with the Ingresses', async () => {
@@ -87,7 +114,7 @@ it('responds the same with the converted objects as with the Ingresses', async (
     ['ingress', '-f', '-', `--ports=${http},${https}`],
     input,
   );
-  expect([code, err]).toEqual([0, expect.stringContaining('converted 12 of 12')]);
+  expect([code, err]).toEqual([0, expect.stringContaining('converted 18 of 18')]);
   await world.write('objects.yaml', `${manifest(secret)}\n---\n${out}`);
   expect(world.findings('HTTPRoute a')).toEqual([]);
   expect(await answers()).toEqual(before);

@@ -51,7 +51,7 @@ describe('a server', () => {
     ['with certs', { certs: { a: 'x' } }, 'InvalidField spec.certs'],
     ['with keys', { keys: { a: 'x' } }, 'InvalidField spec.keys'],
     ['with certificateRefs', { certificateRefs: [{ name: 'x' }] }, 'InvalidField spec.certificateRefs'],
-    ['with autoCert', { autoCert: true }, 'ProtectionNotActive spec.autoCert'],
+    ['with autoCert', { autoCert: true }, 'InvalidField spec.autoCert'],
     ['with a client CA', { caCertBase64: 'eA==' }, 'InvalidField spec.caCertBase64'],
     ['with https misspelt', { htpps: true }, 'UnknownProtectingField spec.htpps'],
     ['with certs misspelt', { cert: { a: 'x' } }, 'UnknownProtectingField spec.cert'],

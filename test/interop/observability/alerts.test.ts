@@ -55,7 +55,14 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
     'easegress_proxy_mesh_certificate_requests_total{outcome="failed"}': ['0+1', '0+0x21 1+0x8'],
   },
   EasegressSidecarsBehind: { easegress_operator_sidecars_behind: flag },
-  EasegressCertificateExpiring: { 'easegress_certificate_expiry_seconds{certificate="a"}': ['600000-60', '700000-60'] },
+  EasegressCertificateExpiring: {
+    'easegress_certificate_expiry_seconds{certificate="a"}': ['600000-60', '700000-60'],
+    'easegress_certificate_expiry_seconds{certificate="a/b/autoCert/c"}': '300000-60',
+  },
+  EasegressCertificateNotIssued: {
+    'easegress_acme_failures{manager="a",name="b",error="c"}': ['3+0', '2+0'],
+    'easegress_acme_next_attempt_timestamp_seconds{manager="a",name="b"}': '9000+0',
+  },
   EasegressDown: {
     'up{instance="a"}': ['0+0', '1+0'],
     'easegress_metrics_failed_total{instance="a"}': '0 0 stale',

@@ -59,7 +59,7 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
       'Accepted CertificateInvalid',
       'spec.certBase64',
     ],
-    ['autoCert', web({ https: true, autoCert: true }), 'Accepted ProtectionNotActive', 'spec.autoCert'],
+    ['autoCert', web({ autoCert: true }), 'Accepted InvalidField', 'spec.autoCert'],
     ['a duration that is none', web({ keepAliveTimeout: 'long' }), 'Accepted InvalidField', '`500ms`'],
     ['a host with two stars', rule({ host: '*.*.test' }), 'Accepted InvalidField', 'rules[0].host'],
     ['an expression that is none', rule({ hostRegexp: '(' }), 'Accepted InvalidField', 'hostRegexp', 'RE2'],

@@ -80,6 +80,7 @@ describe('the CRDs', () => {
     const own = list.resources.filter(({ name }) => !name.includes('/'));
     const said = own.map(({ name, shortNames, categories }) => [name, shortNames, categories] as const);
     expect(said.toSorted(([a], [b]) => (a < b ? -1 : 1))).toEqual([
+      ['autocertmanagers', ['egacm'], ['easegress']],
       ['filters', ['egf'], ['easegress']],
       ['functionspecs', ['functions', 'function', 'egfn'], ['easegress']],
       ['globalfilters', ['eggf'], ['easegress']],

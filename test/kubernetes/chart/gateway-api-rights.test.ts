@@ -34,7 +34,15 @@ describe('gatewayAPI.easegressClasses', () => {
 });
 
 describe('the role edit', () => {
-  const routes = ['httproutes', 'grpcroutes', 'listenersets', 'backendtlspolicies'];
+  const routes = [
+    'httproutes',
+    'grpcroutes',
+    'tcproutes',
+    'udproutes',
+    'tlsroutes',
+    'listenersets',
+    'backendtlspolicies',
+  ];
   it.each([
     [{}, undefined],
     [{ tenancy: 'strict' }, ['referencegrants']],

@@ -20,6 +20,7 @@ const root = join(import.meta.dirname, '../../..');
 const reportFile = join(root, '.reports', 'gateway-api.yaml');
 const outputFile = join(root, '.reports', 'gateway-api.log');
 const namespace = 'gateway-api';
+const suiteNamespace = 'gateway-conformance-infra';
 const minutes = 60_000;
 
 const chartValues = [
@@ -30,10 +31,11 @@ const chartValues = [
   'gatewayAPI.separate.enabled=true',
   'gatewayAPI.service.type=ClusterIP',
   'gatewayAPI.addresses={10.10.1.240/29}',
+  `gatewayAPI.aliasNamespaces={${suiteNamespace}}`,
 ];
 
 const wholeRun = [
-  '-conformance-profiles=GATEWAY-HTTP,GATEWAY-GRPC',
+  '-conformance-profiles=GATEWAY-HTTP,GATEWAY-GRPC,GATEWAY-TLS,GATEWAY-TCP,GATEWAY-UDP',
   '-usable-address=10.10.1.240',
   '-unusable-address=10.10.1.239',
   `-report-output=${reportFile}`,
@@ -45,10 +47,6 @@ const wholeRun = [
   '-cleanup-base-resources=false',
 ];
 
-// Versions 1.6.0 and 1.6.1 count this case as core. Version 1.6.3 only runs it with a feature whose other case needs a Service
-// in the Gateway's namespace, so it runs on its own.
-const parametersRun = ['-run-test=GatewayInvalidParametersRef', '-supported-features=Gateway,GatewayInfrastructure'];
-
 interface Results {
   readonly result: string;
   readonly statistics: { readonly Passed: number; readonly Failed: number; readonly Skipped: number };
@@ -56,7 +54,6 @@ interface Results {
 }
 
 let output = '';
-let parametersOutput = '';
 let profiles: readonly { readonly name: string; readonly core: Results; readonly extended?: Results }[] = [];
 
 beforeAll(async () => {
@@ -64,6 +61,7 @@ beforeAll(async () => {
   await importTestImages(suite);
   // Retries are only in the experimental channel.
   await command('kubectl', ['apply', '--server-side', '-k', join(suite, 'crds', 'experimental')]);
+  await command('kubectl', ['create', 'namespace', suiteNamespace]);
   const values = `--set=${chartValues.join(',')}`;
   await command('helm', ['install', 'suite', chartFolder, '-n', namespace, '--create-namespace', '--wait', values]);
   // The suite reads the features from the status once, at its start.
@@ -71,8 +69,7 @@ beforeAll(async () => {
   await mkdir(join(root, '.reports'), { recursive: true });
   await rm(reportFile, { force: true });
   output = await runSuite(join(suite, 'conformance'), wholeRun);
-  parametersOutput = await runSuite(join(suite, 'conformance'), parametersRun);
-  await writeFile(outputFile, output + parametersOutput);
+  await writeFile(outputFile, output);
   const report = await readFile(reportFile, 'utf8').catch((cause: unknown) => {
     throw new Error(`the suite wrote no report; see ${outputFile}`, { cause });
   });
@@ -92,7 +89,6 @@ async function importTestImages(suite: string): Promise<void> {
     'gateway-api/echo-basic:v1.5.1': echo,
     'gateway-api/echo-basic:v1.6.0-dev.2': echo,
     'gateway-api/echo-basic:v1.6.0-dev.3': echo,
-    // Only tests of UDPRoutes use it, but the suite waits for all of its Pods.
     'coredns/coredns:v1.12.2': join(await clusterPrograms('coredns'), 'coredns'),
   };
   const dir = await mkdtemp(join(tmpdir(), 'easegress-gateway-api-'));
@@ -127,13 +123,13 @@ describe("the Gateway API's conformance suite", () => {
   it.each([
     ['GATEWAY-HTTP', 36],
     ['GATEWAY-GRPC', 14],
-  ])('passes the core of %s, %i cases', (profile, count) => {
-    const { core } = profiles.find(({ name }) => name === profile) ?? {};
+    ['GATEWAY-TLS', 19],
+    ['GATEWAY-TCP', 18],
+    ['GATEWAY-UDP', 19],
+  ])('passes the core of %s, %i cases, and its extended cases', (profile, count) => {
+    const { core, extended } = profiles.find(({ name }) => name === profile) ?? {};
+    expect(extended).toMatchObject({ result: 'success', statistics: { Failed: 0, Skipped: 0 } });
     expect(core).toEqual({ result: 'success', statistics: { Passed: count, Failed: 0, Skipped: 0 } });
-  });
-
-  it('passes GatewayInvalidParametersRef', () => {
-    expect(/--- (\w+): TestConformance\/GatewayInvalidParametersRef /.exec(parametersOutput)?.[1]).toBe('PASS');
   });
 
   it('passes the cases of at least 30 extended features', () => {

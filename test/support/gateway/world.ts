@@ -313,6 +313,10 @@ export class World implements AsyncDisposable {
     throw new Error(`waited until ${urlPath} is in the access log`);
   }
 
+  get operatorAdminPort(): number {
+    return this.operator?.adminPort ?? 0;
+  }
+
   /** Ports of all debug pages, the operator's first. */
   get debugPorts(): readonly number[] {
     const operator = this.operator === null ? [] : [this.operator.debugPort];

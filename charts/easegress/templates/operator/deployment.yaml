@@ -128,6 +128,14 @@ spec:
             - {{ printf "--nginx-config=%s" (toJson . | replace "$" "\\u0024") | quote }}
             {{- end }}
             {{- end }}
+            {{- range $protocol := list "tcp" "udp" }}
+            {{- with get ($.Values.nginxClass | default dict) (print $protocol "Services") }}
+            {{- if not ($.Values.references).configMaps }}
+            {{- fail (printf "nginxClass.%sServices names a ConfigMap; also set references.configMaps: true" $protocol) }}
+            {{- end }}
+            - --{{ $protocol }}-services-configmap={{ . }}
+            {{- end }}
+            {{- end }}
             {{- if .Values.nginxSnippets }}
             - --nginx-snippets=true
             {{- end }}
@@ -142,6 +150,11 @@ spec:
             {{- end }}
             {{- if (.Values.registries).enabled }}
             - --registries=true
+            {{- end }}
+            {{- if (.Values.acme).enabled }}
+            - --acme=true
+            {{- end }}
+            {{- if or (.Values.registries).enabled (.Values.acme).enabled }}
             - --restrict-upstreams={{ .Values.proxy.restrictUpstreams }}
             {{- with .Values.proxy.allowUpstreams }}
             - --allow-upstreams={{ join "," . }}

@@ -3,14 +3,8 @@
 
 import { isSidecarListener } from '#proxy/common/contract/sidecar.ts';
 import { statsId } from '#proxy/common/contract/reports/traffic.ts';
-import {
-  unitReferences,
-  type AnyUnit,
-  type HostMatch,
-  type PathContent,
-  type Unit,
-  type UnitKind,
-} from '#proxy/common/contract/units/units.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
+import type { AnyUnit, HostMatch, PathContent, Unit, UnitKind } from '#proxy/common/contract/units/units.ts';
 import { whyNotOurs, type WhyNotOurs } from '#operator/admin/explain/not-ours.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { bracketed } from '#proxy/common/primitives/net/address.ts';

@@ -2,12 +2,14 @@
 
 import { X509Certificate } from 'node:crypto';
 import type { z } from 'zod';
+import { expiresSoon, isAutoCert } from '#proxy/common/contract/units/challenge-unit.ts';
 import type { CertificateContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { compareText } from '#proxy/common/primitives/text/wording.ts';
 import { build } from '#proxy/common/process/build.ts';
 import type { FleetProxy } from '#operator/fleet/publish/ask-fleet.ts';
 import { readGoneProxies } from '#operator/admin/traffic/gone-proxies.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
+import { keyOf } from '#operator/resources/object.ts';
 import type { CertificateRow, Listing, ObjectRef, Overview, ProxyList, ProxyRow } from '../api.ts';
 import { maySee } from './catalogue.ts';
 import { distinct, findingOf, matcher, pageOf, type listQuery } from './listing.ts';
@@ -17,8 +19,6 @@ import { visibleBrokers } from './service-views.ts';
 import type { ViewContext } from './view-context.ts';
 
 const dayMs = 86_400_000;
-/** As for the finding CertificateExpiring. */
-const soonMs = 21 * dayMs;
 const maxListed = 100;
 
 export async function showOverview(context: ViewContext): Promise<Overview> {
@@ -29,7 +29,7 @@ export async function showOverview(context: ViewContext): Promise<Overview> {
   const objects = { ok: 0, pending: 0, warning: 0, error: 0 };
   for (const { health } of objectRows(context)) objects[health]++;
   const expiring = certificatesOf(context).filter(
-    ({ unit: { content } }) => content.certificate !== '' && content.notAfter - now < soonMs,
+    ({ unit }) => unit.content.certificate !== '' && expiresSoon(unit, now),
   );
   // In a cluster these findings belong to no object whose permissions could be checked.
   const places = mode === 'files' ? [...control.store.placeDiagnostics()] : [];
@@ -105,9 +105,10 @@ export function listCertificates(context: ViewContext, query: z.infer<typeof lis
       return matches([...unit.content.names, ...users].join(' ').toLowerCase());
     })
     .toSorted((a, b) => a.unit.content.notAfter - b.unit.content.notAfter);
-  return pageOf(found, query, ({ unit: { name: id, content }, objects }): CertificateRow => {
+  return pageOf(found, query, ({ unit, objects }): CertificateRow => {
+    const { name: id, content } = unit;
     const { names, notBefore, notAfter } = content;
-    const common = { id, names, objects: objects.slice(0, maxListed) };
+    const common = { id, names, objects: objects.slice(0, maxListed), ...renewalOf(context, unit) };
     if (content.certificate === '') return { ...common, issuer: '', notBefore: null, notAfter: null, daysLeft: null };
     return {
       ...common,
@@ -117,6 +118,22 @@ export function listCertificates(context: ViewContext, query: z.infer<typeof lis
       daysLeft: Math.floor((notAfter - now) / dayMs),
     };
   });
+}
+
+function renewalOf({ control, now }: ViewContext, unit: Unit<'certificate'>): Pick<CertificateRow, 'renewal'> {
+  if (!isAutoCert(unit.name)) return {};
+  const host = unit.name.slice(unit.name.lastIndexOf('/') + 1);
+  const findings = unit.origins.flatMap((origin) => control.compiler.diagnostics().get(keyOf(origin)) ?? []);
+  const failure = findings.find(
+    ({ code, message }) => code === 'CertificateNotIssued' && message.startsWith(`${host}:`),
+  );
+  return {
+    renewal: {
+      host,
+      isLate: unit.content.certificate !== '' && expiresSoon(unit, now()),
+      problem: failure?.message ?? '',
+    },
+  };
 }
 
 /** Certificates are public, so permission to read an object that serves one is enough, without its Secret. */

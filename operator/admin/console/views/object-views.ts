@@ -2,7 +2,8 @@
 
 import { z } from 'zod';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { unitReferences, type AnyUnit } from '#proxy/common/contract/units/units.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
+import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
 import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';

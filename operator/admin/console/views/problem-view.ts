@@ -1,6 +1,6 @@
 // The problems that `easegress top` finds, without what the viewer may not see.
 
-import { unitReferences } from '#proxy/common/contract/units/units.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import { faultOfUnit } from '#operator/admin/traffic/fault.ts';
 import { readProblems } from '#operator/admin/traffic/problems.ts';
 import { scopeOf } from '#operator/admin/traffic/scope.ts';

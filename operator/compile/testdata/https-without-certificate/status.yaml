@@ -1,15 +1,15 @@
 HTTPServer/default/acme:
-  conditions: Accepted False ProtectionNotActive, ResolvedRefs, Programmed False Refused
+  conditions: Accepted, ResolvedRefs False AutoCertUnavailable, Programmed
   findings:
     - >-
-      error ProtectionNotActive spec.autoCert: `autoCert` is not supported yet, and without it more requests could be
-      accepted than intended; use `certificateRefs` with Secrets that cert-manager maintains
+      error AutoCertUnavailable spec.autoCert: there is no valid AutoCertManager in namespace default; create one with
+      your `email`
 HTTPServer/default/none:
   conditions: Accepted, ResolvedRefs, Programmed
   findings:
     - >-
       warning CertificateMissing spec.https: no certificate is configured, so clients get a default one that they do
-      not trust; set `certificateRefs`, `certBase64` and `keyBase64`, or `certs` and `keys`
+      not trust; set `autoCert`, `certificateRefs`, `certBase64` and `keyBase64`, or `certs` and `keys`
 HTTPServer/default/plain:
   conditions: Accepted False InvalidField, ResolvedRefs, Programmed False Refused
   findings:

@@ -33,7 +33,7 @@ rule/HTTPServer/default/acme/0:
   hosts:
     - {kind: exact, value: a.io}
   paths:
-    - {pipeline: null}
+    - {pipeline: pipeline/default/api}
 rule/HTTPServer/default/none/0:
   from: HTTPServer/default/none
   hosts:

@@ -1,7 +1,7 @@
 // Groups that let a Gateway find its routes, and a port its Gateways, without searching all objects.
 
 import { isGatewayService } from '../resources/placement.ts';
-import { gatewayGroup, type ParentRef } from '../resources/shared.ts';
+import { gatewayGroup, type ParentRef, isRoute } from '../resources/shared.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { InputKind } from '#operator/compile/engine/graph.ts';
 import type { Group } from '#operator/compile/engine/group.ts';
@@ -20,6 +20,13 @@ export const gatewayPorts: Keys = { name: 'gateway-ports', level: 0, absent: nul
 /** Object keys of the routes, Gateways and ListenerSets that state a hostname. Key: the hostname. */
 export const hostUsers: Keys = { name: 'gateway-host-users', level: 0, absent: null };
 
+/** Object keys of TCP, UDP and TLS routes that may compete, oldest first. Key: one of rivalryKeys(). */
+export const streamRivals: Keys = { name: 'gateway-stream-rivals', level: 0, absent: null };
+
+export function rivalryKeys(kind: string, hostnames: readonly string[]): string[] {
+  return hostnames.length === 0 ? [kind] : hostnames.map((hostname) => `${kind} ${hostname}`);
+}
+
 /** Names of the Gateways' Services that lead to a port of the proxies, oldest first. Key: `namespace port`. */
 export const allocatedPorts: Keys = { name: 'gateway-allocated-ports', level: 0, absent: null };
 
@@ -35,9 +42,11 @@ export function gatewayClaims(object: TypedObject): readonly GatewayClaim[] {
   const key = `${object.kind}/${namespace}/${name}`;
   const claims = (kind: Keys, groups: readonly string[], value: string): GatewayClaim[] =>
     Array.from(new Set(groups), (group) => ({ kind, key: group, member: `${createdAt} ${key}`, value }));
-  if (object.kind === 'HTTPRoute' || object.kind === 'GRPCRoute') {
+  if (isRoute(object)) {
     const parents = object.spec.parentRefs.flatMap((reference) => parentOf(reference, namespace) ?? []);
-    return [...claims(gatewayRoutes, parents, key), ...claims(hostUsers, object.spec.hostnames, key)];
+    const rivals = 'closed' in object.spec ? rivalryKeys(object.kind, object.spec.hostnames) : [];
+    const users = claims(hostUsers, object.spec.hostnames, key);
+    return [...claims(gatewayRoutes, parents, key), ...users, ...claims(streamRivals, rivals, key)];
   }
   if (object.kind === 'Gateway' || object.kind === 'ListenerSet') {
     const gateway = object.kind === 'Gateway' ? `${namespace}/${name}` : gatewayOf(object.spec.parentRef, namespace);

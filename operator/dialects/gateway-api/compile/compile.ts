@@ -20,8 +20,9 @@ import { portOpeners, hostClaimFilters } from '#operator/compile/hooks.ts';
 import { competingRoutes } from '#operator/dialects/ingress/compile/hooks.ts';
 import type { CompileHooks } from '#operator/compile/options.ts';
 import { hostAreaClaims } from '#operator/compile/tenancy/areas.ts';
-import { gatewayApiKinds } from '../resources/shared.ts';
+import { gatewayApiKinds, isRoute } from '../resources/shared.ts';
 import { isSolver } from './routes/solvers.ts';
+import { streamRouteCell } from './routes/stream-routes.ts';
 
 export const gatewayCompile: CompileHooks = {
   outputs: {
@@ -30,6 +31,9 @@ export const gatewayCompile: CompileHooks = {
     ListenerSet: listenerSetCell,
     HTTPRoute: routeCell,
     GRPCRoute: routeCell,
+    TCPRoute: streamRouteCell,
+    UDPRoute: streamRouteCell,
+    TLSRoute: streamRouteCell,
     BackendTLSPolicy: backendTlsPolicyCell,
   },
   start(graph, { gateways }) {
@@ -61,6 +65,7 @@ function claimedHosts(object: TypedObject): (HostMatch | null)[] {
   if (object.kind === 'HTTPRoute' || object.kind === 'GRPCRoute') {
     return object.spec.hostnames.filter((hostname) => !isSolver(object, hostname)).map(hostMatchOf);
   }
+  if (object.kind === 'TLSRoute') return object.spec.hostnames.map(hostMatchOf);
   if (object.kind !== 'Gateway' && object.kind !== 'ListenerSet') return [];
   return object.spec.listeners
     .map(({ hostname = '' }) => hostMatchOf(hostname))
@@ -96,7 +101,7 @@ const parentsCell: CellKind<readonly string[]> = {
   same: (before, after) => before.join() === after.join(),
   compute(key, read) {
     const object = read.get(objects, key)?.object;
-    if (object?.kind !== 'HTTPRoute' && object?.kind !== 'GRPCRoute') return [];
+    if (!isRoute(object)) return [];
     return object.spec.parentRefs.flatMap((reference) => parentOf(reference, object.namespace) ?? []);
   },
 };

@@ -55,8 +55,10 @@ export interface WantedService {
   /** The audience of the proxies behind it; `default` for the release's own. */
   readonly fleet: string;
   readonly ports: readonly number[];
-  /** Those of `ports` that also serve HTTP/3. */
+  /** Those of `ports` that serve HTTP/3 or UDPRoutes. */
   readonly udpPorts?: readonly number[];
+  /** Those of `udpPorts` without TCP. */
+  readonly udpOnly?: readonly number[];
   /** The values in `spec.addresses`, all of type IPAddress. Entries without a value are left out. */
   readonly addresses: readonly string[];
   /** From `spec.infrastructure`. */

@@ -41,7 +41,7 @@ describe('a route', () => {
     ],
     [
       { filters: [{ type: 'ExternalAuth', externalAuth: { protocol: 'HTTP' } }] },
-      'ProtectionNotActive spec.rules[0].filters[0].externalAuth',
+      'InvalidField spec.rules[0].filters[0].externalAuth.backendRef',
     ],
     [{ filter: [] }, 'UnknownProtectingField spec.rules[0].filter'],
     [{ timeouts: { request: '5' } }, 'InvalidField spec.rules[0].timeouts.request'],

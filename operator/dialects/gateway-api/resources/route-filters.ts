@@ -47,6 +47,26 @@ const corsSchema = z.strictObject({
   maxAge: z.int().min(1).default(5),
 });
 
+const headerNames = z.array(headerName).max(64).default([]);
+
+const externalAuthSchema = z.strictObject({
+  protocol: z.enum(['HTTP', 'GRPC']),
+  backendRef: backendObjectRefSchema,
+  http: z
+    .strictObject({
+      path: z
+        .string()
+        .max(1024)
+        .regex(/^[-\w/.~!&'()*+,;=:@%]*$/, 'a path such as `/auth`')
+        .default(''),
+      allowedHeaders: headerNames,
+      allowedResponseHeaders: headerNames,
+    })
+    .prefault({}),
+  grpc: z.looseObject({}).optional(),
+  forwardBody: z.strictObject({ maxSize: z.int().min(0).default(0) }).optional(),
+});
+
 export const filterFields = {
   RequestHeaderModifier: 'requestHeaderModifier',
   ResponseHeaderModifier: 'responseHeaderModifier',
@@ -71,11 +91,7 @@ const httpFilterSchema = grpcFilterSchema.extend({
   requestRedirect: redirectSchema.optional(),
   urlRewrite: rewriteSchema.optional(),
   cors: corsSchema.optional(),
-  externalAuth: z.looseObject({}).optional().meta({
-    inactive: true,
-    protects: true,
-    instead: 'use an `ExtensionRef` to a Pipeline that authenticates',
-  }),
+  externalAuth: externalAuthSchema.optional().meta({ protects: true }),
 });
 
 /** The fields of a rule that say what happens to a request. */
@@ -96,3 +112,4 @@ export type PathModifier = z.infer<typeof pathModifierSchema>;
 export type MirrorFilter = z.infer<typeof mirrorSchema>;
 export type RedirectFilter = z.infer<typeof redirectSchema>;
 export type CorsFilter = z.infer<typeof corsSchema>;
+export type ExternalAuthFilter = z.infer<typeof externalAuthSchema>;

@@ -61,11 +61,18 @@ export function isService({ group, kind }: Pick<ParentRef, 'group' | 'kind'>): b
   return kind === 'Service' && (group === '' || group === 'core');
 }
 
+export const routeKinds = ['HTTPRoute', 'GRPCRoute', 'TCPRoute', 'UDPRoute', 'TLSRoute'] as const;
+
+export function isRoute<T extends { readonly kind: string }>(
+  object: T | null | undefined,
+): object is Extract<T, { kind: (typeof routeKinds)[number] }> {
+  return routeKinds.some((kind) => kind === object?.kind);
+}
+
 export const gatewayApiKinds: ReadonlySet<string> = new Set([
   'GatewayClass',
   'Gateway',
   'ListenerSet',
-  'HTTPRoute',
-  'GRPCRoute',
+  ...routeKinds,
   'BackendTLSPolicy',
 ]);

@@ -46,9 +46,10 @@ interface Parts {
   readonly wanted: WantedService;
   readonly fleet: FleetOptions;
   readonly ports: readonly MappedPort[];
+  readonly hasAlias?: boolean;
 }
 
-export function manifestOf(gateway: string, { release, wanted, fleet, ports }: Parts): Manifest {
+export function manifestOf(gateway: string, { release, wanted, fleet, ports, hasAlias }: Parts): Manifest {
   const [, namespace = '', name = ''] = gateway.split('/');
   const labels = {
     ...fleet.labels,
@@ -63,16 +64,32 @@ export function manifestOf(gateway: string, { release, wanted, fleet, ports }: P
     type: fleet.type,
     selector: fleet.selector,
     ports: ports.flatMap((each) => [
-      { name: `port-${each.port}`, protocol: 'TCP', ...each },
+      ...(wanted.udpOnly?.includes(each.port) === true
+        ? []
+        : [{ name: `port-${each.port}`, protocol: 'TCP', ...each }]),
       ...(wanted.udpPorts?.includes(each.port) === true
         ? [{ name: `port-${each.port}-udp`, protocol: 'UDP', ...each }]
         : []),
     ]),
     ...exposure(fleet, wanted.addresses),
   } satisfies Json<V1ServiceSpec>;
-  const hash = shortDigest(canonicalJson({ labels, annotations, spec }));
+  const hash = shortDigest(canonicalJson({ labels, annotations, spec, ...(hasAlias === true && { hasAlias }) }));
   const serviceName = gatewayServiceName(namespace, name);
   return { metadata: { name: serviceName, labels, annotations: { ...annotations, [hashAnnotation]: hash } }, spec };
+}
+
+/**
+ * The Service in the Gateway's own namespace that GEP-1762 asks for. It cannot select the proxies, which run elsewhere, so it
+ * is another name of the real one. `domain`: the part of that one's DNS name after its own name.
+ */
+export function aliasOf(gateway: string, wanted: WantedService, domain: string) {
+  const [, namespace = '', name = ''] = gateway.split('/');
+  const service = gatewayServiceName(namespace, name);
+  const labels = { ...wanted.labels, ...(name.length <= 63 ? { [nameLabel]: name } : {}) };
+  // Otherwise external-dns would publish the name inside the cluster.
+  const annotations = { ...wanted.annotations, 'external-dns.alpha.kubernetes.io/controller': 'none' };
+  const spec = { type: 'ExternalName', externalName: `${service}.${domain}` };
+  return { metadata: { name: service, labels, annotations }, spec };
 }
 
 /** The API server refuses fields that do not apply to the type. */
@@ -118,7 +135,7 @@ export function readService(object: ApiObject): PresentService {
     type: spec.type ?? '',
     selector: spec.selector ?? {},
     ports: (spec.ports ?? [])
-      .filter(({ protocol }) => protocol !== 'UDP')
+      .filter(({ port }, index, all) => all.findIndex((other) => other.port === port) === index)
       .map(({ port, targetPort }) => ({ port, targetPort: Number(targetPort) || 0 })),
     requested: [...(spec.externalIPs ?? []), ...(spec.loadBalancerIP ? [spec.loadBalancerIP] : [])],
     addresses: serviceAddresses(object),

@@ -23,6 +23,9 @@ export const serviceOptionsSchema = z.strictObject({
   addresses: z.array(z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()])).default([]),
   /** The keys that `spec.infrastructure` may set. A trailing `*` matches any suffix. */
   infrastructureKeys: z.array(z.string()).default([]),
+  /** Gateways in these namespaces also get a Service of type ExternalName beside them. */
+  aliasNamespaces: z.array(z.string()).default([]),
+  clusterDomain: z.string().default('cluster.local'),
 });
 
 export type ServiceOptions = z.infer<typeof serviceOptionsSchema>;

@@ -3,7 +3,9 @@
 
 import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
 import { readApiObject, readPage, type ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
-import { readService, type Manifest, type PresentService } from './manifest.ts';
+import { gatewayServiceName } from '../resources/placement.ts';
+import { gatewayGroup } from '../resources/shared.ts';
+import { readService, type Manifest, type PresentService, aliasOf } from './manifest.ts';
 
 type Requester = Pick<ApiClient, 'request'>;
 
@@ -31,14 +33,37 @@ export async function applyService(place: Place, manifest: Manifest): Promise<Pr
       ? []
       : [{ apiVersion: 'v1', kind: 'Service', name: owner.metadata.name, uid: owner.metadata['uid'] }];
   const metadata = { ...manifest.metadata, ownerReferences, uid: found?.metadata['uid'] };
-  const answer = await client.request({
+  return readService(readApiObject(await apply(client, path, { metadata, spec: manifest.spec })));
+}
+
+/** The Gateway owns the alias, so both are deleted together. Null deletes it earlier. */
+export async function setAlias(
+  client: Requester,
+  gateway: string,
+  alias: ReturnType<typeof aliasOf> | null,
+): Promise<void> {
+  const [, namespace = '', name = ''] = gateway.split('/');
+  const path = `/api/v1/namespaces/${namespace}/services/${gatewayServiceName(namespace, name)}`;
+  const owner = await find(client, `namespaces/${namespace}/gateways`, name);
+  if (owner === null) return;
+  if (alias === null) {
+    await client.request({ method: 'DELETE', path }).catch((error: unknown) => {
+      if (!isNotFound(error)) throw error;
+    });
+    return;
+  }
+  const ownerReferences = [{ apiVersion: `${gatewayGroup}/v1`, kind: 'Gateway', name, uid: owner.metadata['uid'] }];
+  await apply(client, path, { ...alias, metadata: { ...alias.metadata, ownerReferences } });
+}
+
+function apply(client: Requester, path: string, service: object): Promise<unknown> {
+  return client.request({
     method: 'PATCH',
     path,
     query: { fieldManager: 'easegress-gateways', force: 'true' },
     contentType: 'application/apply-patch+yaml',
-    body: { apiVersion: 'v1', kind: 'Service', metadata, spec: manifest.spec },
+    body: { apiVersion: 'v1', kind: 'Service', ...service },
   });
-  return readService(readApiObject(answer));
 }
 
 export async function deleteService({ client, path }: Place, { name, uid }: PresentService): Promise<void> {

@@ -13,12 +13,12 @@ import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
 import { OwnObject } from '#operator/kubernetes/own-object.ts';
 import type { PublishedAddress } from '#operator/control/status/writing/addresses.ts';
 import { nothing, WriteQueue, type Attempt } from '#operator/kubernetes/writes/write-queue.ts';
-import { hasDrifted, hashOf, manifestOf, type Manifest, type PresentService } from './manifest.ts';
+import { hasDrifted, hashOf, manifestOf, type Manifest, type PresentService, aliasOf } from './manifest.ts';
 import type { ServiceOptions } from './options.ts';
 import { noResources, notUsable, refusalOf, type ServiceFault } from './permission.ts';
 import { ledgerData, portsOf, readLedger, settle, type Ledger } from './port-ledger.ts';
 import { ServiceWatch, type WatchDeps } from './service-watch.ts';
-import { applyService, deleteService, hasLeft, type Place } from './service-writes.ts';
+import { applyService, deleteService, hasLeft, type Place, setAlias } from './service-writes.ts';
 
 export interface ServicesDeps extends WatchDeps {
   readonly options: ServiceOptions;
@@ -82,6 +82,10 @@ export class GatewayServices implements AsyncDisposable {
       onceBack(() => this.queue.resume(), { clock, random, reach: client.reach }),
     ];
     this.cancelRecheck = clock.timer(recheckMs, () => this.recheck());
+  }
+
+  get hasAliases(): boolean {
+    return this.deps.options.aliasNamespaces.length > 0;
   }
 
   take(facts: ReadonlyMap<string, GatewayApiFacts | null>): void {
@@ -168,11 +172,17 @@ export class GatewayServices implements AsyncDisposable {
     const awaitsPorts = ports.length < new Set(wanted.ports).size && !this.starved.has(key);
     if (fleet === undefined || ports.length === 0 || awaitsPorts || this.refusalOf(key, wanted) !== null)
       return nothing;
-    const manifest = manifestOf(key, { release: this.deps.release, wanted, fleet, ports });
+    const manifest = manifestOf(key, {
+      release: this.deps.release,
+      wanted,
+      fleet,
+      ports,
+      hasAlias: this.hasAlias(key),
+    });
     const isCurrent =
       present?.hash === hashOf(manifest) &&
       (present.version === this.written.get(key) || !hasDrifted(manifest, present));
-    if (!isCurrent) return { kind: 'write', run: () => this.apply(key, manifest, wanted.addresses) };
+    if (!isCurrent) return { kind: 'write', run: () => this.apply(key, manifest, wanted) };
     if (this.refused.delete(key)) this.tell([key]);
     return nothing;
   }
@@ -199,10 +209,15 @@ export class GatewayServices implements AsyncDisposable {
     };
   }
 
-  private async apply(gateway: string, manifest: Manifest, addresses: readonly string[]): Promise<void> {
+  private async apply(gateway: string, manifest: Manifest, wanted: WantedService): Promise<void> {
+    const { client, namespace, options } = this.deps;
+    const { addresses } = wanted;
     this.requesting.set(gateway, addresses);
     try {
       await this.reporting(gateway, `Service ${manifest.metadata.name}`, async () => {
+        // The hash in the Service then shows that both are written.
+        if (this.hasAlias(gateway))
+          await setAlias(client, gateway, aliasOf(gateway, wanted, `${namespace}.svc.${options.clusterDomain}`));
         const service = await applyService(this.place, manifest);
         this.deps.log.info({ object: gateway, name: service.name }, 'wrote the Service of a Gateway');
         this.written.set(gateway, service.version);
@@ -221,8 +236,14 @@ export class GatewayServices implements AsyncDisposable {
       this.gateways.get(gateway) === 'shared' ||
       ((await hasLeft(client, gateway, controllers)) && !this.gateways.has(gateway));
     if (!isUnused || !leadership.mayWrite()) return;
+    if (this.hasAlias(gateway)) await setAlias(client, gateway, null);
     await deleteService(this.place, service);
     log.info({ object: gateway, name }, 'deleted the Service of a Gateway');
+  }
+
+  private hasAlias(gateway: string): boolean {
+    const [, namespace = ''] = gateway.split('/');
+    return namespace !== this.deps.namespace && this.deps.options.aliasNamespaces.includes(namespace);
   }
 
   /** Records an API server refusal for status. The queue retries the write. */

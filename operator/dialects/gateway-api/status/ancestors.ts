@@ -85,7 +85,8 @@ function linksOf({ spec, namespace }: RawObject, facts: RouteFacts): readonly Li
   const refs = mappingsIn(spec['rules']).flatMap((rule) => {
     const backends = mappingsIn(rule['backendRefs']);
     const filters = [rule, ...backends].flatMap((each) => mappingsIn(each['filters']));
-    return [...backends, ...filters.map((filter) => mappingOf(mappingOf(filter['requestMirror'])['backendRef']))];
+    const called = filters.map((filter) => mappingOf(filter['requestMirror'] ?? filter['externalAuth']));
+    return [...backends, ...called.map((filter) => mappingOf(filter['backendRef']))];
   });
   // A route without a grant must not show in the status of another namespace's policy.
   const permitted = (service: string): boolean =>

@@ -3,7 +3,7 @@
 //   GatewayClass           {conditions, supportedFeatures}
 //   Gateway                {conditions, addresses, attachedListenerSets, listeners: [{name, supportedKinds, attachedRoutes, conditions}]}
 //   ListenerSet            {conditions, listeners}
-//   HTTPRoute, GRPCRoute   {parents: [{parentRef, controllerName, conditions}]}
+//   routes                 {parents: [{parentRef, controllerName, conditions}]}
 //   BackendTLSPolicy       {ancestors: [{ancestorRef, controllerName, conditions}]}
 //
 // The API server merges `conditions` by type and `listeners` by name, so only ours are sent. It replaces `parents` and

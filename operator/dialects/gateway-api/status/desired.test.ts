@@ -211,15 +211,15 @@ describe('the status of a route', () => {
 });
 
 describe('the status of a Gateway', () => {
-  const udp = { name: 'udp', protocol: 'UDP', port: 5353 };
+  const sctp = { name: 'sctp', protocol: 'SCTP', port: 5353 };
 
   it('is accepted with an invalid listener, unless all are invalid', async () => {
-    using world = await running([gatewayClass, gateway({ listeners: [http, udp] })]);
+    using world = await running([gatewayClass, gateway({ listeners: [http, sctp] })]);
     expect(lines(world.statusOf(keys.gateway))).toEqual(['Accepted=True ListenersNotValid 1', ...served.slice(1)]);
     expect(lines(listeners(world)[1])).toEqual(
       expect.arrayContaining(['Accepted=False UnsupportedProtocol 1', 'Programmed=False Invalid 1']),
     );
-    await change(world, gateway({ listeners: [udp] }, 2));
+    await change(world, gateway({ listeners: [sctp] }, 2));
     expect(lines(world.statusOf(keys.gateway))).toEqual(
       expect.arrayContaining(['Accepted=False ListenersNotValid 2', 'Programmed=False Invalid 2']),
     );

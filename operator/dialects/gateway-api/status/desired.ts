@@ -25,6 +25,8 @@ import { aboutProxies } from '#operator/control/status/writing/status-body.ts';
 
 /** The addresses of Gateways that have a Service of their own, by object key. */
 export interface GatewayAddresses {
+  /** Some namespaces get a Service for each Gateway. */
+  readonly hasAliases?: boolean;
   addressesOf(gateway: string): readonly PublishedAddress[];
   /** Why the Gateway lacks an address that it needs, if the cause is known. */
   faultOf(gateway: string): Fault<'AddressNotAssigned' | 'AddressNotUsable' | 'NoResources'> | null;
@@ -77,7 +79,9 @@ export function gatewayApiWrite(
     const verdict = deps.bundle === undefined ? 'unknown' : deps.bundle.verdict;
     if (verdict === 'reading') return null;
     const version = verdict === 'unknown' ? [] : [unless(verdict.fault, 'SupportedVersion', generation)];
-    const features = deps.listsFeatures ? supportedFeatures(details.ownAddresses) : null;
+    const features = deps.listsFeatures
+      ? supportedFeatures(details.ownAddresses, deps.ownAddresses?.hasAliases === true)
+      : null;
     return writeOf(classBody([...conditions, ...version], features, stored), 'none');
   }
   if (['Gateway', 'GatewayClass', 'ListenerSet'].includes(object.kind)) {
@@ -175,12 +179,18 @@ const ofEveryClass = [
   'HTTPRouteSchemeRedirect',
   'ListenerSet',
   'ReferenceGrant',
+  'TCPRoute',
+  'TLSRoute',
+  'TLSRouteModeMixed',
+  'TLSRouteModeTerminate',
+  'UDPRoute',
 ];
 
 /** These need a Service for each Gateway. */
 const withOwnAddresses = ['GatewayAddressEmpty', 'GatewayPort8080', 'GatewayStaticAddresses'];
 
 /** Sorted by name, as the specification requires. */
-function supportedFeatures(ownAddresses: boolean): readonly string[] {
-  return [...ofEveryClass, ...(ownAddresses ? withOwnAddresses : [])].toSorted();
+function supportedFeatures(ownAddresses: boolean, hasAliases: boolean): readonly string[] {
+  const own = [...withOwnAddresses, ...(hasAliases ? ['GatewayInfrastructure'] : [])];
+  return [...ofEveryClass, ...(ownAddresses ? own : [])].toSorted();
 }

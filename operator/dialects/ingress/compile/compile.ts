@@ -5,6 +5,7 @@ import type { HostMatch } from '#proxy/common/contract/units/units.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
 import { statedHosts, hostClaimFilters, certificateHosts } from '#operator/compile/hooks.ts';
 import { wwwCounterpart } from '../nginx/compile/claims.ts';
+import { streamServicesCell } from '../nginx/compile/stream-services.ts';
 import {
   classClaims,
   hostMatches,
@@ -29,6 +30,8 @@ export const ingressCompile: CompileHooks = {
   start(graph, { ingress }) {
     if (ingress !== undefined) graph.set(ingressOptions, '', ingress);
     for (const port of ingressPorts) graph.want(ingressListenerCell, port, true);
+    for (const key of Object.values(ingress?.streamServices ?? {}))
+      if (key !== '') graph.want(streamServicesCell, key, true);
   },
   claims(object, { add, tenancy }) {
     if (object.kind === 'IngressClass') for (const claim of classClaims(object)) add(claim.kind, claim);

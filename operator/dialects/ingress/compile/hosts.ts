@@ -3,12 +3,13 @@
 // the host, which refers to a rule unit of each member.
 
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
-import type { HostMatch, OwnerContent, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
+import type { HostMatch, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { digest, emit, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { certificateCell } from '#operator/compile/listeners/secret-pairs.ts';
+import { ownerContent } from '#operator/compile/routes/owner-content.ts';
 import { isStrict, mayAnswerFor } from '#operator/compile/tenancy/hosts.ts';
 import { challengedNamespace } from './challenges.ts';
 import { challengedHost, hostMatches, hostOfKey, type IngressHostClaim, isPrivateKey } from './claims.ts';
@@ -184,30 +185,6 @@ export const ingressOwnerCell: CellKind<Output> = {
     return { units: [...units, ...closed], diagnostics };
   },
 };
-
-/** An Ingress host has a single owner, so its precedence only matters compared with HTTPServers and closed Ingresses. */
-export function ownerContent(
-  listener: string,
-  precedence: OwnerContent['precedence'],
-  rules: OwnerContent['rules'],
-): OwnerContent {
-  return {
-    listener,
-    precedence,
-    semantics: 'longest',
-    rules,
-    ipFilter: null,
-    xForwardedFor: false,
-    clientMaxBodySize: -1,
-    before: null,
-    after: null,
-    fallthrough: nothingFallsThrough,
-    accessLogFormat: '',
-  };
-}
-
-/** Shared by all owners to save memory. */
-const nothingFallsThrough = { beforePipeline: false, pipeline: false };
 
 type ClosedShare = Pick<PathContent, 'path' | 'pathPrefix'>[];
 

@@ -2,6 +2,7 @@
 // the same hosts only matter through its share of them (hosts.ts). Their changes do not affect this Ingress unless its share
 // changes.
 
+import { ownerContent } from '#operator/compile/routes/owner-content.ts';
 import { inGroups } from '#operator/resources/http-server/closed-rules.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
@@ -17,20 +18,12 @@ import type { CompiledUnit } from '#operator/compile/result.ts';
 import { seniority } from '#operator/compile/tenancy/areas.ts';
 import { hostRefusal, mayHave } from '#operator/compile/tenancy/hosts.ts';
 import { withTenantsFormat } from '#operator/compile/tenancy/log-formats.ts';
+import { autoCertUnits } from './auto-cert.ts';
 import { ingressBackend } from './backends.ts';
 import { anyHost, challengeKey, hostMatches, type HostPath, hostsOfIngress } from './claims.ts';
 import { servedCell } from './class.ts';
 import { competingRoutes } from './hooks.ts';
-import {
-  challengeName,
-  type HostMember,
-  hostShareCell,
-  maxMembers,
-  namesOf,
-  ownerContent,
-  redirectName,
-  ruleName,
-} from './hosts.ts';
+import { challengeName, type HostMember, hostShareCell, maxMembers, namesOf, redirectName, ruleName } from './hosts.ts';
 import { ingressPortCell } from './listeners.ts';
 import { memberTitle } from './member-id.ts';
 import { canaryFindings } from '../nginx/compile/canary.ts';
@@ -123,8 +116,10 @@ function compileIngress(
     rules.push(...nginx.pipelines.units);
     diagnostics.push(...nginx.diagnostics, ...nginx.pipelines.diagnostics);
   }
+  const ordered = autoCertUnits(read, parsed);
+  diagnostics.push(...ordered.diagnostics);
   return {
-    units: [...rules, ...closedOwners(read, parsed), ...backends.units],
+    units: [...rules, ...closedOwners(read, parsed), ...backends.units, ...ordered.units],
     diagnostics: withoutFailedKeys(spec.nginx, diagnostics),
     idle,
   };

@@ -27,6 +27,8 @@ export interface IngressOptions {
   /** Allow Services of type ExternalName as backends. */
   readonly externalNames: boolean;
   readonly nginx: NginxOptions;
+  /** Object keys of the ConfigMaps with the TCP and UDP services of ingress-nginx; `` for none. */
+  readonly streamServices: { readonly tcp: string; readonly udp: string };
 }
 
 /** For a folder of manifests, whose Ingresses need no IngressClass. */
@@ -44,6 +46,7 @@ export const ingressOfFiles: IngressOptions = {
   classless: true,
   externalNames: false,
   nginx: noNginxClass,
+  streamServices: { tcp: '', udp: '' },
 };
 
 /** Key: ``. */

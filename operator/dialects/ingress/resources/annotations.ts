@@ -5,6 +5,7 @@ import type { AccessLogContent } from '#proxy/common/contract/units/access-log.t
 import { balancingPolicies } from '#proxy/filters/schemas.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { autoCertAnnotation } from '#operator/resources/auto-cert.ts';
 import { nginxPrefix, protectingKeyOf } from '../nginx/annotations/catalogue.ts';
 import type { Translation } from '../nginx/annotations/translate.ts';
 import { accessLogAnnotations } from '#operator/resources/http-server/access-log.ts';
@@ -51,6 +52,7 @@ export function readableAnnotations(annotations: Readonly<Record<string, string>
       ([name]) =>
         name === legacyClassAnnotation ||
         name === allowHttp ||
+        name === autoCertAnnotation ||
         name.startsWith(ingressPrefix) ||
         isForeign(name) ||
         protectingKeyOf(name) !== null ||

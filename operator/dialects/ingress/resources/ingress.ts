@@ -102,6 +102,8 @@ export interface IngressSpec {
   readonly tls: readonly IngressTls[];
   /** cert-manager creates the Secrets of `tls` after the Ingress has been created. */
   readonly issued: boolean;
+  /** The hosts that get certificates by ACME. They are also in `tls`. */
+  readonly autoCert?: { readonly manager: string; readonly hosts: readonly string[] };
   readonly rules: readonly IngressRule[];
   /** Replaces `rules` if the Ingress exceeds a limit. */
   readonly closedHosts: readonly ClosedHost[];

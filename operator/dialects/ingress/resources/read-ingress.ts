@@ -5,6 +5,7 @@ import { addAll } from '#proxy/common/primitives/collections.ts';
 import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import { isMapping, listOf as list, mappingOf as mapping, textOf } from '#proxy/common/primitives/mapping.ts';
+import { autoCertOf } from '#operator/resources/auto-cert.ts';
 import { type NginxOptions, noNginxClass } from '../nginx/annotations/options.ts';
 import type { Translation } from '../nginx/annotations/translate.ts';
 import {
@@ -73,7 +74,23 @@ export function readIngress(
   }
   if (nginx !== null && nginx.route.canary !== null)
     return { value: { ...value, ...nothingClaimed, canaryRules: value.rules }, findings };
-  return { value: read.canary ? { ...value, ...nothingClaimed } : value, findings };
+  return {
+    value: read.canary ? { ...value, ...nothingClaimed } : withAutoCert(value, autoCertOf(annotations)),
+    findings,
+  };
+}
+
+/** Hosts that have a Secret keep it. */
+function withAutoCert(spec: IngressSpec, manager: string | null): IngressSpec {
+  if (manager === null) return spec;
+  const named = spec.tls.filter(({ secretName }) => secretName !== '');
+  const secured = new Set(named.flatMap(({ hosts }) => hosts));
+  const isSecured = (host: string): boolean => secured.has(host) || secured.has(`*${host.slice(host.indexOf('.'))}`);
+  const ruled = named.some(({ hosts }) => hosts.length === 0) ? [] : spec.rules.map(({ host }) => host);
+  const hosts = [...new Set(ruled)].filter((host) => host !== '' && !isSecured(host));
+  if (hosts.length === 0 && named.length > 0) return spec;
+  const entries = hosts.length === 0 ? [] : [{ index: spec.tls.length, hosts, secretName: '' }];
+  return { ...spec, tls: [...spec.tls, ...entries], autoCert: { manager, hosts } };
 }
 
 const nothingClaimed = { defaultBackend: null, tls: [], rules: [], closedHosts: [] };

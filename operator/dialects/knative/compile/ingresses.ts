@@ -8,6 +8,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { OwnerContent, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
+import { ownerContent } from '#operator/compile/routes/owner-content.ts';
 import { probeHash } from '../hash.ts';
 import { gatewayEndpoints } from '../options.ts';
 import { type KnativePath, type KnativeRule, knativeRoutes } from '../routes.ts';
@@ -17,7 +18,6 @@ import { digest, emit, type Output, sameOutput, type Source } from '#operator/co
 import { endpointsCell } from '#operator/compile/upstreams/endpoints.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import { hostMatches } from '#operator/dialects/ingress/compile/claims.ts';
-import { ownerContent } from '#operator/dialects/ingress/compile/hosts.ts';
 import { type IngressPort, ingressPortCell, ingressPorts } from '#operator/dialects/ingress/compile/listeners.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { objects, type Parsed } from '#operator/compile/engine/inputs.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type UnitContent, type UnitKind, unitKinds, unitReferences } from '#proxy/common/contract/units/units.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
+import { type UnitContent, type UnitKind, unitKinds } from '#proxy/common/contract/units/units.ts';
 import { nginxPrefix } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
 import { functionLabel, readyLabel, revisionName } from '../resources/revision.ts';
 import type { RawObject } from '#operator/resources/object.ts';

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { anonymousCaller, workloadId } from '#proxy/common/contract/mesh-identity.ts';
-import { unitKinds, unitReferences } from '#proxy/common/contract/units/units.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
+import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import { Views } from '#operator/fleet/publish/views/views.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';

@@ -12,8 +12,8 @@ import {
 } from '#proxy/common/contract/sidecar.ts';
 import { emit, type Output, sameOutput } from '#operator/compile/engine/emit.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
-import { ownerContent } from '#operator/dialects/ingress/compile/hosts.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
+import { ownerContent } from '#operator/compile/routes/owner-content.ts';
 import { meshService, type ServiceClaim } from './claims.ts';
 import { calledBy, directoryCell } from './directory.ts';
 import { answer, compileFilters, type MeshFilter } from './pipeline.ts';

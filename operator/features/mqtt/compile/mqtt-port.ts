@@ -5,6 +5,8 @@
 import { brokerUnitName } from '#proxy/common/contract/units/broker-unit.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { mqttPortClaims } from '#operator/compile/engine/inputs.ts';
+import { servesHttp } from '#operator/dialects/ingress/compile/stream-ports.ts';
 import { defaultKeepAlive } from '#operator/resources/http-server/http-server.ts';
 import type { MqttProxySpec } from '../resources/mqtt-proxy.ts';
 import {
@@ -14,15 +16,8 @@ import {
 } from '#operator/compile/listeners/certificates.ts';
 import { emit, type Output, type Source } from '#operator/compile/engine/emit.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
-import type { InputKind, Reader } from '#operator/compile/engine/graph.ts';
-import type { Group } from '#operator/compile/engine/group.ts';
-import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
-import { portClaims } from '#operator/compile/engine/inputs.ts';
-import { settingsOf } from '#operator/compile/listeners/listeners.ts';
+import type { Reader } from '#operator/compile/engine/graph.ts';
 import { listenerContent, listenerOf, portSettingsOf } from '#operator/compile/listeners/port-settings.ts';
-
-/** MQTTProxies on a port, oldest first. Key: the port number. */
-export const mqttPortClaims: InputKind<Group<Origin> | null> = { name: 'mqtt-port-claims', level: 0, absent: null };
 
 /** The port admits more connections than the broker, so that excess clients learn why they are refused. */
 const spareConnections = 1024;
@@ -66,7 +61,7 @@ function bindPortOf(read: Reader, port: number, origin: Origin): number | Diagno
   const taken = (why: string): Diagnostic =>
     diagnostic('MQTTPortTaken', origin, 'spec.port', `port ${port} ${why}; choose another port`);
   const fleet = read.get(fleetInput, '');
-  const ofFleet = fleet?.ports.find((each) => each.port === port);
+  const ofFleet = fleet?.ports.find((each) => each.port === port && each.stream !== 'udp');
   if (fleet === null) {
     if (port === 0) return 0;
     if (servesHttp(read, port)) return taken('serves HTTP');
@@ -78,7 +73,9 @@ function bindPortOf(read: Reader, port: number, origin: Origin): number | Diagno
         : `proxies do not listen on port ${port}; add \`${line}\` to \`proxy.ports\` in the values of the chart`;
     return diagnostic('PortNotExposed', origin, 'spec.port', message);
   } else if (ofFleet.mqttNamespace === undefined) {
-    return taken('serves HTTP, because it has no `mqttNamespace` in `proxy.ports` of the chart');
+    return taken(
+      `serves ${ofFleet.stream === undefined ? 'HTTP' : 'TCP'}, because it has no \`mqttNamespace\` in \`proxy.ports\` of the chart`,
+    );
   } else if (ofFleet.mqttNamespace !== origin.namespace) {
     return taken('belongs to another namespace by its `mqttNamespace` in `proxy.ports` of the chart');
   }
@@ -86,10 +83,4 @@ function bindPortOf(read: Reader, port: number, origin: Origin): number | Diagno
   const first = claimants.find(({ namespace }) => fleet === null || namespace === origin.namespace) ?? origin;
   const isFirst = first.namespace === origin.namespace && first.name === origin.name;
   return isFirst ? (ofFleet?.bindPort ?? port) : taken(`is used by MQTTProxy ${first.namespace}/${first.name}`);
-}
-
-function servesHttp(read: Reader, port: number): boolean {
-  const ingress = read.get(ingressOptions, '');
-  if (port === ingress.http || port === ingress.https || port === ingress.private) return true;
-  return read.get(portClaims, String(port)) !== null || settingsOf(read, String(port)) !== null;
 }

@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import { logTo } from '#proxy/common/process/log.ts';
+import { operatorPolicyOf } from '#operator/control/connect-policy.ts';
 import type { Access } from '../discovery/registries.ts';
 import { zookeeperDriver } from '../drivers/zookeeper/driver.ts';
 import { serviceRegistrySchema } from '../resources/service-registry.ts';
-import { announcePolicyOf, registryPolicyOf } from '../settings.ts';
+import { announcePolicyOf } from '../settings.ts';
 import { createStore } from '#operator/control/store.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
 import { soon } from '#test/support/servers/registries/followed.ts';
@@ -90,7 +91,7 @@ function lists(server: RegistryServer, name: string, ...pods: number[]): Promise
 }
 
 function policyWith(tenancy: string): AnnouncePolicy {
-  const policy = registryPolicyOf({ restrictUpstreams: true, allowUpstreams: ['10.9.0.0/16'] }, {});
+  const policy = operatorPolicyOf({ restrictUpstreams: true, allowUpstreams: ['10.9.0.0/16'] }, {});
   return announcePolicyOf(policy, { tenancy, podNamespace: 'system' });
 }
 

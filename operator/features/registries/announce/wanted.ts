@@ -3,8 +3,8 @@
 import { isIP } from 'node:net';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { digest } from '#operator/compile/engine/emit.ts';
-import { addressesOf, tcpPorts } from '#operator/compile/upstreams/endpoints.ts';
-import { spokenOf } from '#operator/compile/tenancy/references.ts';
+import { addressesOf } from '#operator/compile/upstreams/endpoints.ts';
+import { spokenOf, portsWith } from '#operator/compile/tenancy/references.ts';
 import type { Announcement } from '../discovery/driver.ts';
 import type { EndpointSliceSpec } from '#operator/resources/builtin/endpoint-slice.ts';
 import type { RawObject } from '#operator/resources/object.ts';
@@ -112,7 +112,7 @@ function placesOf(service: RawObject, slices: readonly Slice[]): readonly Place[
     return [{ address: endpoint.host, port: endpoint.port, scheme: endpoint.secure ? 'https' : 'http', outside: true }];
   }
   const spec = serviceSchema.safeParse(service.spec).data ?? serviceSchema.parse({});
-  const ports = tcpPorts(spec.ports);
+  const ports = portsWith('TCP', spec.ports);
   const port = portOf(ports, service.annotations[portKey]?.trim());
   if (port === undefined) {
     const choices = ports.slice(0, 16).map((each) => each.name || each.port);

@@ -4,8 +4,8 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { logTo } from '#proxy/common/process/log.ts';
 import { createMetrics } from '#proxy/common/process/metrics/metrics.ts';
+import { operatorPolicyOf } from '#operator/control/connect-policy.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { registryPolicyOf } from '../settings.ts';
 import { createStore } from '#operator/control/store.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
@@ -44,7 +44,7 @@ async function start(objects: readonly RawObject[], listed: Record<string, Insta
   const names: Record<string, string[] | Promise<string[]>> = { 'a.test': ['10.0.1.1'] };
   const registries = new Registries({
     drivers: { consul: () => Promise.resolve(driver) },
-    policy: registryPolicyOf({ restrictUpstreams: true, allowUpstreams: [] }, {}),
+    policy: operatorPolicyOf({ restrictUpstreams: true, allowUpstreams: [] }, {}),
     lookup: (name) => Promise.resolve(names[name] ?? []),
     refresh: (stale) => void statuses.update({ stale }),
     store,

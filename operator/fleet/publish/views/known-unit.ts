@@ -4,7 +4,8 @@ import type { CompiledUnit } from '#operator/compile/result.ts';
 import { allFunctions, isRunner, runnerAudience } from '#proxy/common/contract/units/function-unit.ts';
 import { measureUnit } from '#proxy/common/contract/units/hash.ts';
 import { contentFor, withoutNewer } from '#proxy/common/contract/units/older-units.ts';
-import { unitKinds, unitReferences, type AnyUnit, type UnitKind } from '#proxy/common/contract/units/units.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
+import { unitKinds, type AnyUnit, type UnitKind } from '#proxy/common/contract/units/units.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 
 /** A unit with the precomputed data that views need. */
@@ -27,13 +28,13 @@ export interface UnitStep {
 export interface UnitTables {
   readonly units: ReadonlyMap<string, KnownUnit>;
   readonly ownersOf: ReadonlyMap<string, ReadonlySet<string>>;
-  /** Listeners, brokers and functions: the units that an audience selects. */
+  /** Listeners, brokers, functions and challenges: the units that an audience selects. */
   roots(): Iterable<KnownUnit>;
 }
 
 /** A runner gets functions and never a listener, whatever the listener's audience is called. */
 export function isRootFor(unit: AnyUnit, audiences: readonly string[]): boolean {
-  if (unit.kind === 'listener' || unit.kind === 'broker') {
+  if (unit.kind === 'listener' || unit.kind === 'broker' || unit.kind === 'challenge') {
     return audiences.includes(unit.content.audience) && !isRunner(audiences);
   }
   if (unit.kind !== 'function') return false;

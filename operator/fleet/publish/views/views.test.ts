@@ -10,7 +10,8 @@ import {
   upstreamUnit,
 } from '#test/support/fixtures/units.ts';
 import { ViewVersion } from '#proxy/common/contract/units/hash.ts';
-import { unitKinds, unitReferences, type AnyUnit } from '#proxy/common/contract/units/units.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
+import { unitKinds, type AnyUnit } from '#proxy/common/contract/units/units.ts';
 import type { View } from './view.ts';
 import { Views } from './views.ts';
 

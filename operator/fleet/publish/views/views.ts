@@ -11,6 +11,7 @@ import { knownUnit, type KnownUnit, type UnitStep, type UnitTables } from './kno
 import { View } from './view.ts';
 
 const idleViews = 8;
+const rootKinds: ReadonlySet<string> = new Set(['listener', 'broker', 'function', 'challenge']);
 
 export class Views {
   private readonly units = new Map<string, KnownUnit>();
@@ -83,7 +84,7 @@ export class Views {
     if (after !== undefined) {
       this.units.set(after.unit.name, after);
       const { kind } = after.unit;
-      if (kind === 'listener' || kind === 'broker' || kind === 'function') this.rootNames.add(after.unit.name);
+      if (rootKinds.has(kind)) this.rootNames.add(after.unit.name);
       if (after.hangsOn !== null) {
         const owners = this.ownersOf.get(after.hangsOn);
         if (owners === undefined) this.ownersOf.set(after.hangsOn, new Set([after.unit.name]));

@@ -6,7 +6,8 @@
 //      (an owner names its listener; everything else points to the right)
 //   listener, owner ──▶ certificate (live)
 //   listener, rule ──▶ broker ──▶ pipeline (broker-unit.ts)
-//   function: for runners only (function-unit.ts)
+//   owner ──▶ endpoints (stream-unit.ts)
+//   function: for runners only (function-unit.ts); challenge: for all listeners (challenge-unit.ts)
 //
 // Live units (endpoints, certificate) change in place, have their own sequence and are not part of a version. All
 // durations are integer milliseconds and all sizes are bytes. Compile has applied every default.
@@ -18,9 +19,11 @@
 import { z } from 'zod';
 import { accessLogContent } from './access-log.ts';
 import { brokerContent, listenerMqtt } from './broker-unit.ts';
+import { challengeContent } from './challenge-unit.ts';
 import { functionContent } from './function-unit.ts';
 import { hostTls } from './host-tls.ts';
 import { meshFields } from '../mesh-identity.ts';
+import { listenerStreams, streamContent } from './stream-unit.ts';
 import { upstreamRate } from './upstream-rate.ts';
 import { healthContent, outliersContent, selectionContent, stickyContent } from './balancing.ts';
 import { endpointsContent, upstreamProtocol } from './endpoints-unit.ts';
@@ -87,6 +90,9 @@ const listenerContent = z.strictObject({
   http3: z.literal(true).optional().meta({ since: 17 }),
   meshTls: meshFields.listener,
   mqtt: listenerMqtt.optional().meta({ since: 14, protects: true }),
+  streams: listenerStreams.optional().meta({ since: 19, protects: true }),
+  /** `namespace/name` of the Gateway that has the port for itself. */
+  gateway: z.string().optional().meta({ since: 19 }),
   /** Networks whose forwarding headers are trusted. This and the next field default to the process settings. */
   trustedPeers: strings.optional(),
   /** Peers whose connections begin with a PROXY header. */
@@ -132,6 +138,7 @@ const ownerContent = z.strictObject({
   /** Live units; set only on an https listener. */
   certificates: z.array(unitName).optional(),
   tls: hostTls.optional().meta({ since: 12, protects: true }),
+  stream: streamContent.optional().meta({ since: 19, protects: true }),
   ipFilter: ipFilterContent.nullable(),
   xForwardedFor: z.boolean(),
   /** Bytes; negative = no limit; 0 = 4 MiB, but none for a gRPC call. */
@@ -421,6 +428,7 @@ export const unitKinds = {
   certificate: { content: certificateContent, live: true },
   function: { content: functionContent, live: false },
   broker: { content: brokerContent, live: false },
+  challenge: { content: challengeContent, live: false },
 } as const;
 
 export type UnitKind = keyof typeof unitKinds;
@@ -446,40 +454,3 @@ export interface Unit<K extends UnitKind = UnitKind> {
 
 /** A unit of any kind, as a union that narrows by `kind`. */
 export type AnyUnit = { [K in UnitKind]: Unit<K> }[UnitKind];
-
-/** Names of the units that `unit` refers to. An owner's listener is not among them: that edge points the other way. */
-export function unitReferences(unit: AnyUnit): string[] {
-  switch (unit.kind) {
-    case 'listener': {
-      const { tls, mqtt } = unit.content;
-      const ofMqtt = mqtt === undefined ? [] : [mqtt.broker, ...mqtt.certificates];
-      return [...new Set(ofMqtt.concat(tls?.defaultCertificate ?? []))];
-    }
-    case 'broker':
-      return [...new Set(Object.values(unit.content.service?.pipelines ?? {}))];
-    case 'value':
-    case 'endpoints':
-    case 'certificate':
-    case 'function':
-      return [];
-    case 'owner': {
-      const { rules, before, after, certificates = [], tls } = unit.content;
-      return [...rules, ...[before, after, tls?.passthrough].flatMap((name) => name ?? []), ...certificates];
-    }
-    case 'rule':
-      return [...new Set(unit.content.paths.flatMap((path) => (path.through ?? []).concat(path.pipeline ?? [])))];
-    case 'pipeline':
-      return [
-        ...new Set(
-          unit.content.filters.flatMap(({ upstreams, sharedValues = {} }) => [
-            ...Object.values(upstreams),
-            ...Object.values(sharedValues),
-          ]),
-        ),
-      ];
-    case 'upstream':
-      return unit.content.endpoints === null ? [] : [unit.content.endpoints];
-    default:
-      return unit satisfies never;
-  }
-}

@@ -12,6 +12,7 @@ import {
   type KeyObject,
 } from 'node:crypto';
 import { isIP } from 'node:net';
+import { sha256 } from './digest.ts';
 
 export interface KeyedCertificate {
   /** PEM. */
@@ -65,7 +66,7 @@ function issuerExtension(authority: KeyedCertificate): Buffer {
   return extension(oid.authorityKeyId, false, sequence(tlv(0x80, keyId(publicKeyOf(authority)))));
 }
 
-function publicKeyOf({ key }: KeyedCertificate): Buffer {
+function publicKeyOf({ key }: Pick<KeyedCertificate, 'key'>): Buffer {
   return createPublicKey(key).export({ type: 'spki', format: 'der' });
 }
 
@@ -106,6 +107,32 @@ const selfMadeLife = 3650 * 86_400_000;
 export function selfMadeCertificate(now: number): KeyedCertificate {
   const validity = { from: new Date(now - 300_000), to: new Date(now + selfMadeLife) };
   return issueServer(createAuthority(defaultHost, validity), defaultHost, [defaultHost], validity);
+}
+
+/** The certificate that answers a TLS-ALPN-01 challenge (RFC 8737 3). */
+export function validationCertificate(host: string, keyAuthorization: string, now: number): KeyedCertificate {
+  const { privateKey, publicKey } = newKeys();
+  const extensions = [
+    extension(oid.subjectAltName, false, sequence(generalName(host))),
+    extension(oid.acmeIdentifier, true, octets(sha256(keyAuthorization))),
+  ];
+  const validity = { from: new Date(now - 300_000), to: new Date(now + 86_400_000) };
+  return keyed(privateKey, seal(privateKey, { issuer: 'ACME', subject: 'ACME', validity, publicKey, extensions }));
+}
+
+/** A request for a certificate with one name and no subject (RFC 2986), as DER. `key` is PEM. */
+export function signingRequest(host: string, key: string): Buffer {
+  const extensions = sequence(extension(oid.subjectAltName, false, sequence(generalName(host))));
+  const attributes = tlv(0xa0, sequence(objectId(oid.extensionRequest), tlv(0x31, extensions)));
+  return signed(
+    sequence(integer(Buffer.from([0])), sequence(), publicKeyOf({ key }), attributes),
+    createPrivateKey(key),
+  );
+}
+
+/** P-256, as PEM. */
+export function newPrivateKey(): string {
+  return keyed(newKeys().privateKey, '').key;
 }
 
 interface Leaf {
@@ -149,21 +176,23 @@ interface Draft {
 }
 
 function seal(issuerKey: KeyObject, draft: Draft): string {
-  const algorithm = sequence(objectId(oid.ecdsaWithSha256));
   const toBeSigned = sequence(
     tlv(0xa0, integer(Buffer.from([2]))),
     // Positive and of at most 20 octets (RFC 5280 4.1.2.2).
     integer(Buffer.concat([Buffer.from([0x40]), randomBytes(15)])),
-    algorithm,
+    sequence(objectId(oid.ecdsaWithSha256)),
     name(draft.issuer),
     sequence(time(draft.validity.from), time(draft.validity.to)),
     name(draft.subject),
     draft.publicKey,
     tlv(0xa3, sequence(...draft.extensions)),
   );
-  const signature = sign('sha256', toBeSigned, issuerKey);
-  const der = sequence(toBeSigned, algorithm, tlv(0x03, Buffer.concat([Buffer.from([0]), signature])));
-  return pem('CERTIFICATE', der);
+  return pem('CERTIFICATE', signed(toBeSigned, issuerKey));
+}
+
+function signed(content: Buffer, key: KeyObject): Buffer {
+  const signature = Buffer.concat([Buffer.from([0]), sign('sha256', content, key)]);
+  return sequence(content, sequence(objectId(oid.ecdsaWithSha256)), tlv(0x03, signature));
 }
 
 function keyed(key: KeyObject, certificate: string): KeyedCertificate {
@@ -194,6 +223,8 @@ const oid = {
   extendedKeyUsage: '551d25',
   serverAuth: '2b06010505070301',
   clientAuth: '2b06010505070302',
+  extensionRequest: '2a864886f70d01090e',
+  acmeIdentifier: '2b0601050507011f',
 } as const;
 
 function tlv(tag: number, content: Buffer): Buffer {

@@ -20,8 +20,9 @@ async function visit({ address }: Http3Listener, more: Partial<Dial> = {}) {
 }
 
 function withHosts(hosts: Readonly<Record<string, HostTls>>) {
-  const passthrough = () => ({ open: (connection: { destroy(): void }) => connection.destroy() }) as never;
-  return { hostTls: { any: () => true, of: (host: string) => hosts[host], passthrough } };
+  return {
+    hostTls: { any: () => true, of: (host: string) => hosts[host], streamOf: () => null, challengeOf: () => null },
+  };
 }
 
 describe('the handshake', () => {
@@ -49,7 +50,7 @@ describe('the handshake', () => {
   it('is not offered without TLS 1.3', async () => {
     await using server = await startHttp3({}, { maxVersion: 'TLSv1.2' });
     const headers = new HeaderList();
-    server.listener.transport?.announce(headers, 'a.test');
+    server.listener.transport?.announce?.(headers, 'a.test');
     expect([headers.length, server.logs.join()]).toEqual([0, expect.stringContaining('allow no HTTP/3')]);
   });
 

@@ -40,7 +40,7 @@ function handler(exchange: Exchange): void {
 
 function announced({ listener }: Http3Listener, authority = 'a.test'): string | undefined {
   const list = new HeaderList();
-  listener.transport?.announce(list, authority);
+  listener.transport?.announce?.(list, authority);
   return list.get('alt-svc');
 }
 

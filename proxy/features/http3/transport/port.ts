@@ -144,7 +144,7 @@ export class Http3Port implements Transport, UdpOwner, Swept {
     const before = this.sockets.bound;
     this.refreshAt = performance.now() + refreshMs;
     try {
-      this.sockets.refresh();
+      void this.sockets.refresh();
     } catch (error) {
       this.warn('addresses', { err: error }, 'cannot list the local addresses for HTTP/3; set `address` of the port');
     }

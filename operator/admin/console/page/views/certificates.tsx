@@ -8,8 +8,16 @@ import { useRead } from '../state/use-read.ts';
 
 const columns: readonly Column<CertificateRow>[] = [
   { title: 'Time left', shape: 'narrow', cell: TimeLeft },
-  { title: 'Names', cell: ({ id, names }) => <Names names={names} none={id} /> },
-  { title: 'Issuer', cell: ({ issuer }) => issuer },
+  { title: 'Names', cell: ({ id, names, renewal }) => <Names names={names} none={renewal?.host ?? id} /> },
+  {
+    title: 'Issuer',
+    cell: ({ issuer, renewal }) => (
+      <>
+        {issuer}
+        {renewal !== undefined && <p>{renewal.problem || 'Renews by itself.'}</p>}
+      </>
+    ),
+  },
   {
     title: 'Valid',
     shape: 'narrow',
@@ -46,7 +54,7 @@ export function CertificatesView() {
             <Empty title={query.q === '' ? 'There are no certificates yet' : 'No certificate matches'}>
               <p>
                 Name a TLS Secret in <code>tls</code> of an Ingress, or in <code>certificateRefs</code> of an HTTPServer
-                or Gateway.
+                or Gateway. An AutoCertManager gets certificates by itself.
               </p>
             </Empty>
           )
@@ -56,9 +64,10 @@ export function CertificatesView() {
   );
 }
 
-function TimeLeft({ daysLeft }: CertificateRow) {
+function TimeLeft({ daysLeft, renewal }: CertificateRow) {
+  if (daysLeft === null && renewal?.problem === '') return <Badge tone="pending">ordered</Badge>;
   if (daysLeft === null) return <Badge tone="error">unusable</Badge>;
   if (daysLeft < 0) return <Badge tone="error">expired</Badge>;
-  const tone = daysLeft <= 7 ? 'error' : daysLeft <= 21 ? 'warning' : 'ok';
+  const tone = renewal?.isLate === false ? 'ok' : daysLeft <= 7 ? 'error' : daysLeft <= 21 ? 'warning' : 'ok';
   return <Badge tone={tone}>{daysLeft < 1 ? 'less than a day' : plural(Math.floor(daysLeft), 'day')}</Badge>;
 }

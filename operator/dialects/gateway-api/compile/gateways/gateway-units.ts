@@ -1,6 +1,8 @@
 // The units and facts of a Gateway: its own ports, and for each HTTPS port its certificates and an owner without rules
 // that holds them. Routes bring their own owners.
 
+import { ownerContent } from '#operator/compile/routes/owner-content.ts';
+import { streamListener } from '#operator/compile/routes/stream-units.ts';
 import { seniority } from '#operator/compile/tenancy/areas.ts';
 import { holderAgainst } from '#operator/compile/tenancy/holders.ts';
 import { hostRefusal, isStrict } from '#operator/compile/tenancy/hosts.ts';
@@ -11,9 +13,9 @@ import { defaultFleet } from '#operator/dialects/gateway-api/resources/placement
 import { keyOf } from '#operator/resources/object.ts';
 import { emit, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
+import { isRoute } from '../../resources/shared.ts';
 import { type GatewayFacts, isUsable, type ListenerFacts, type WantedService } from '../facts.ts';
 import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
-import { ownerContent } from '#operator/dialects/ingress/compile/hosts.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { objects, type Parsed, portClaims } from '#operator/compile/engine/inputs.ts';
 import { namedDefault } from '#operator/compile/listeners/listeners.ts';
@@ -24,9 +26,12 @@ import { attachmentCell } from '../routes/attach.ts';
 import { gatewayRoutes } from '../claims.ts';
 import { classOf, missingClassRemedy } from './classes.ts';
 import { clientCertificateCell } from './client-certificate.ts';
+import { noValidation } from './client-validation.ts';
 import { allListeners, type GatewayState, gatewayStateCell, isAccepted, type ListenerState } from './gateways.ts';
-import { certificateName, listenerCertificates } from './listener-certificates.ts';
+import { certificateName, listenerCertificates, orderedCertificates } from './listener-certificates.ts';
+import { terminatesTls } from './listener-rules.ts';
 import { findGateway, ownPortSettings, portOfGateways } from './port-settings.ts';
+import { sharedStreamPortCell } from './ports.ts';
 
 const nothing: Output = { units: [], diagnostics: [] };
 
@@ -64,7 +69,7 @@ export const gatewayCell: CellKind<Output> = {
   },
 };
 
-/** For a Gateway or ListenerSet. `lost`: the findings about hostnames that other tenants hold. */
+/** For a Gateway or ListenerSet. `lost`: the findings about hostnames that other tenants hold, or that ACME fails for. */
 export function listenerFacts(
   read: Reader,
   holder: Parsed,
@@ -75,7 +80,9 @@ export function listenerFacts(
   const faults = lost.map((finding) => (finding?.code === 'HostPending' ? null : finding));
   return {
     listeners: states.map((each, index) => factsOf(each, counts.get(each.spec.name) ?? 0, faults[index] ?? null)),
-    lost: lost.filter((finding) => finding !== null),
+    lost: states.flatMap(
+      (each, index) => lost[index] ?? orderedCertificates(read, holder.source, each, index).diagnostics,
+    ),
   };
 }
 
@@ -110,20 +117,20 @@ function withoutEffect({ source }: Parsed, { infrastructure }: GatewaySpec, { pl
 
 function serviceOf(read: Reader, state: GatewayState, spec: GatewaySpec): WantedService | undefined {
   const { placement, refused } = state;
-  const ports = [
-    ...new Set(
-      allListeners(state)
-        .filter(isAccepted)
-        .map((listener) => listener.spec.port),
-    ),
+  const accepted = allListeners(state).filter(isAccepted);
+  const portsOf = (has: (protocol: string) => boolean): number[] => [
+    ...new Set(accepted.flatMap(({ spec: { protocol, port } }) => (has(protocol) ? [port] : []))),
   ];
+  const ports = portsOf(() => true);
   if (placement.kind === 'shared' || refused !== undefined || ports.length === 0) return undefined;
   const { labels = {}, annotations = {} } = spec.infrastructure ?? {};
   const addresses = spec.addresses.map(({ value }) => value).filter((value) => value !== '');
   const service = { fleet: placement.fleet, ports, addresses, labels, annotations };
-  if (!read.get(ingressOptions, '').http3) return service;
-  const secure = allListeners(state).filter((listener) => isAccepted(listener) && listener.spec.protocol === 'HTTPS');
-  return { ...service, udpPorts: secure.map((listener) => listener.spec.port) };
+  const { http3 } = read.get(ingressOptions, '');
+  const udpPorts = portsOf((protocol) => protocol === 'UDP' || (http3 && protocol === 'HTTPS'));
+  const tcpPorts = portsOf((protocol) => protocol !== 'UDP');
+  if (udpPorts.length === 0) return service;
+  return { ...service, udpPorts, udpOnly: udpPorts.filter((port) => !tcpPorts.includes(port)) };
 }
 
 /** Route counts by listener. Key: the object key of a Gateway or ListenerSet. */
@@ -150,7 +157,7 @@ const validRouteCell: CellKind<boolean> = {
   same: (before, after) => before === after,
   compute(key, read) {
     const object = read.get(objects, key)?.object;
-    return (object?.kind === 'HTTPRoute' || object?.kind === 'GRPCRoute') && object.spec.fault === null;
+    return isRoute(object) && object.spec.fault === null;
   },
 };
 
@@ -176,14 +183,16 @@ export function certificateUnits(read: Reader, holder: Parsed, states: readonly 
   const { namespace, name } = source.origin;
   const secure = states.flatMap((listener, index) => {
     const { served, secrets } = listener;
-    const isSecure = served?.scheme === 'https' && lostHostname(read, holder, listener, index) === null;
-    return isSecure ? [{ served, secrets }] : [];
+    const isSecure =
+      served !== null && terminatesTls(listener.spec) && lostHostname(read, holder, listener, index) === null;
+    return isSecure ? [{ served, secrets, ordered: orderedCertificates(read, source, listener, index).units }] : [];
   });
   const precedence = { rank: 1, createdAt: object?.createdAt ?? '', key: `${namespace}/${name}` };
   return [...Map.groupBy(secure, ({ served }) => served.unit)].flatMap(([unit, listeners]) => {
-    const certificates = listeners.flatMap(({ served, secrets }) =>
-      listenerCertificates(read, served, secrets, source),
-    );
+    const certificates = listeners.flatMap(({ served, secrets, ordered }) => [
+      ...listenerCertificates(read, served, secrets, source),
+      ...ordered,
+    ]);
     const content = {
       ...ownerContent(unit, precedence, []),
       certificates: certificates.map((each) => each.unit.name),
@@ -197,18 +206,30 @@ export function certificateUnits(read: Reader, holder: Parsed, states: readonly 
 }
 
 function ownPorts(read: Reader, state: GatewayState, source: Source): CompiledUnit[] {
-  const units = new Map<number, CompiledUnit>();
   const listeners = allListeners(state);
-  for (const { served, bindPort, clients } of listeners) {
-    if (served?.placement.kind !== 'separate' || bindPort === null || units.has(bindPort)) continue;
+  return [...Map.groupBy(listeners, ({ served }) => served?.unit).values()].flatMap((onPort) => {
+    // Only listeners that terminate TLS know whether the port verifies clients.
+    const {
+      served = null,
+      bindPort = null,
+      clients = noValidation,
+    } = onPort.find(({ spec }) => terminatesTls(spec)) ?? onPort[0] ?? {};
+    if (served === null) return [];
+    const { placement, stream, port } = served;
+    const isRaw = stream === 'tcp' || stream === 'udp';
+    if (placement.kind === 'shared' && isRaw) read.hold(sharedStreamPortCell, `${stream}/${port}`);
+    if (placement.kind === 'shared' || bindPort === null) return [];
     const inherited = ownPortSettings(read, served.scheme === 'https', clients);
     // Other fleets have different peers, which their proxies' flags specify.
-    const settings =
-      served.placement.fleet === defaultFleet ? inherited : { ...inherited, trustedPeers: '', proxyProtocolFrom: '' };
-    const content = listenerContent(bindPort, settings, defaultCertificate(listeners, served.port));
-    units.set(bindPort, emit('listener', served.unit, { ...content, audience: served.placement.fleet }, [source]));
-  }
-  return [...units.values()];
+    const peers = placement.fleet === defaultFleet ? {} : { trustedPeers: '', proxyProtocolFrom: '' };
+    const servesRequests = onPort.some((each) => each.served?.stream === undefined);
+    const settings = { ...inherited, ...peers, http3: inherited.http3 && servesRequests };
+    const content = isRaw
+      ? streamListener(bindPort, settings, stream)
+      : listenerContent(bindPort, settings, defaultCertificate(listeners, port));
+    if (!isRaw && !servesRequests) content.streams = 'tls';
+    return emit('listener', served.unit, { ...content, audience: placement.fleet, gateway: served.gateway }, [source]);
+  });
 }
 
 /** Clients without a known server name get the first certificate of the listener without a hostname. */

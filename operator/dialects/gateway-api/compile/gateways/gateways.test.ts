@@ -140,7 +140,7 @@ describe('a Gateway', () => {
 
 describe('a listener', () => {
   it.each<[Fields, string, string]>([
-    [{ ...http, protocol: 'TCP' }, 'UnsupportedProtocol', 'ListenerNotAccepted'],
+    [{ ...http, protocol: 'SCTP' }, 'UnsupportedProtocol', 'ListenerNotAccepted'],
     [{ ...https, protocol: 'HTTP' }, 'UnsupportedValue', 'ListenerNotAccepted'],
     [{ ...https, tls: { ...https.tls, mode: 'Passthrough' } }, 'UnsupportedValue', 'ListenerNotAccepted'],
     [{ ...https, tls: { ...https.tls, options: { 'x.io/min': '1.3' } } }, 'UnsupportedValue', 'ListenerNotAccepted'],
@@ -258,7 +258,7 @@ describe('a separate Gateway', () => {
     );
   const web = gateway([
     { ...http, port: 81 },
-    { ...http, name: 'tcp', protocol: 'TCP' },
+    { ...http, name: 'tcp', protocol: 'SCTP' },
   ]);
 
   it('asks for a Service, and binds the port that it records', () => {

@@ -6,6 +6,7 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { GatewayListener, GatewaySpec } from '#operator/dialects/gateway-api/resources/gateway.ts';
+import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
@@ -28,6 +29,10 @@ import {
   type Listeners,
   narrowerThan,
   overlapOf,
+  hasTls,
+  streamModeOf,
+  terminatesTls,
+  managerOf,
 } from './listener-rules.ts';
 import { admittedSets, maxSetListeners } from './listener-sets.ts';
 import { gatewayOptions } from '../options.ts';
@@ -194,7 +199,7 @@ function validateAllListeners(
 
 /** Finds the conflicts of ListenerSets. `winners` hold their port and hostname, in order of precedence. */
 function settle(
-  { read, spec, placement }: ValidationContext,
+  { read, origin, spec, placement }: ValidationContext,
   admitted: readonly TypedObject<'ListenerSet'>[],
   isApart: boolean,
 ): { readonly winners: Listeners; readonly conflicts: ReadonlyMap<GatewayListener, Conflict | null> } {
@@ -208,7 +213,7 @@ function settle(
     const conflict = conflictWithEarlier(listener, { listeners: earlier });
     conflicts.set(listener, conflict);
     // A listener with the wrong protocol for a shared port must not keep others from that port.
-    const wanted = { port: listener.port, https: listener.protocol === 'HTTPS', clients: noValidation };
+    const wanted = wantedPort(listener, origin, noValidation);
     if (conflict !== null || (placement.kind === 'shared' && 'unavailable' in sharedPort(read, wanted))) continue;
     winners.push(listener);
     if (listener.hostname !== undefined) tenants.set(listener, namespace);
@@ -226,12 +231,17 @@ function validateListener(
   const { origin, diagnostics } = holder;
   const at = `spec.listeners[${index}]`;
   const { name, port, hostname = '' } = listener;
-  const https = listener.protocol === 'HTTPS';
-  const clients = https ? validationOf(validation, port) : noValidation;
+  const stream = streamModeOf(listener);
+  const terminates = terminatesTls(listener);
+  const clients = terminates ? validationOf(validation, port) : noValidation;
   const conflict = holder.conflictOf(listener);
   const unsupported = conflict !== null && origin.kind === 'ListenerSet' ? null : listenerRefusal(listener);
-  const invalid = index >= holder.room ? tooMany : (unsupported ?? (lacksAuthority(clients) ? noAuthority : null));
-  const bound = invalid === null && conflict === null ? bind(validation, { port, https, clients }) : unbound;
+  const unusable = unsupported ?? (lacksAuthority(clients) ? noAuthority : portClash(validation, holder, listener));
+  const invalid = index >= holder.room ? tooMany : unusable;
+  const bound =
+    invalid === null && conflict === null
+      ? bind(validation, wantedPort(listener, validation.origin, clients))
+      : unbound;
   const refused = invalid ?? bound.refused;
   const kinds = kindsOf(listener);
   for (const [code, fault] of [
@@ -241,7 +251,7 @@ function validateListener(
   ] as const) {
     if (fault !== null) diagnostics.push(diagnostic(code, origin, `${at}.${fault.field}`, fault.message));
   }
-  const { secrets, unresolved } = https ? secretsOf(read, origin, listener, at) : { secrets: [], unresolved: [] };
+  const { secrets, unresolved } = terminates ? secretsOf(read, origin, listener, at) : { secrets: [], unresolved: [] };
   diagnostics.push(...unresolved.map(({ finding }) => finding));
   const [first] = [...clients.unresolved, ...unresolved];
   const facts = {
@@ -254,7 +264,7 @@ function validateListener(
   };
   const { unit, bindPort } = bound;
   const served: ServedListener | null =
-    unit === null || (https && secrets.length === 0)
+    unit === null || (terminates && secrets.length === 0 && managerOf(listener) === null)
       ? null
       : {
           gateway: `${validation.origin.namespace}/${validation.origin.name}`,
@@ -263,11 +273,33 @@ function validateListener(
           placement,
           unit,
           port,
-          scheme: https ? 'https' : 'http',
+          scheme: hasTls(listener) ? 'https' : 'http',
+          ...(stream === undefined ? {} : { stream }),
           hostname,
           narrower: narrowerThan(listener, holder.rivals),
         };
   return { spec: listener, facts, served, bindPort, clients, secrets };
+}
+
+function wantedPort(listener: GatewayListener, { namespace }: Origin, clients: ClientValidation): WantedPort {
+  return { port: listener.port, https: hasTls(listener), stream: streamModeOf(listener), clients, namespace };
+}
+
+/** Listeners that the specification allows on one port, but that one port of ours cannot serve together. */
+function portClash(
+  validation: ValidationContext,
+  { rivals }: Holder,
+  listener: GatewayListener,
+): FieldFault<ListenerRefusal> | null {
+  const { port } = listener;
+  const stream = streamModeOf(listener);
+  const isTerminated = rivals.listeners.some((other) => other.port === port && terminatesTls(other));
+  const taken = (why: string) =>
+    ({ reason: 'PortUnavailable', field: 'port', message: `port ${port} ${why}; choose another port` }) as const;
+  if (!isTerminated) return null;
+  if (stream === 'udp' && validation.read.get(ingressOptions, '').http3) return taken('serves HTTP/3');
+  const verifies = stream === 'passthrough' && validationOf(validation, port).clientAuth !== 'none';
+  return verifies ? taken('verifies client certificates') : null;
 }
 
 const tooMany: FieldFault<ListenerRefusal> = {
@@ -308,7 +340,9 @@ function bind({ read, origin, placement, isOpen }: ValidationContext, wanted: Wa
   if (!isOpen) return unbound;
   if (placement.kind === 'separate') {
     const bindPort = allocatedPort(read, origin, wanted.port);
-    return bindPort === null ? unbound : { ...unbound, unit: listenerOf(bindPort, '', placement.fleet), bindPort };
+    const scope =
+      wanted.stream === 'tcp' || wanted.stream === 'udp' ? `${placement.fleet}/${wanted.stream}` : placement.fleet;
+    return bindPort === null ? unbound : { ...unbound, unit: listenerOf(bindPort, '', scope), bindPort };
   }
   const found = sharedPort(read, wanted);
   if ('unit' in found) return { ...unbound, unit: found.unit };

@@ -3,9 +3,10 @@
 
 import { diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { autoCertificates } from '#operator/compile/hooks.ts';
 import type { GatewayListener } from '#operator/dialects/gateway-api/resources/gateway.ts';
 import { noCertificate } from '#operator/compile/listeners/certificates.ts';
-import { emit, type Source } from '#operator/compile/engine/emit.ts';
+import { emit, type Source, type Output } from '#operator/compile/engine/emit.ts';
 import { refusal } from '#operator/compile/tenancy/grants.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
@@ -13,6 +14,7 @@ import { secretPair } from '#operator/compile/listeners/secret-pairs.ts';
 import type { ServedListener } from '../routes/attachment.ts';
 import type { Unresolved } from './client-validation.ts';
 import { covers } from '../hostnames.ts';
+import { managerOf } from './listener-rules.ts';
 
 export interface ListenerSecrets {
   /** `namespace/name` of the Secrets that the listener may use, whether or not they exist. */
@@ -21,15 +23,16 @@ export interface ListenerSecrets {
 }
 
 /** `at`: the path of the listener. */
-export function secretsOf(read: Reader, object: Origin, { tls }: GatewayListener, at: string): ListenerSecrets {
+export function secretsOf(read: Reader, object: Origin, listener: GatewayListener, at: string): ListenerSecrets {
   const secrets = new Set<string>();
   const unresolved: Unresolved[] = [];
   const invalid = (...finding: Parameters<typeof diagnostic>): void => {
     unresolved.push({ reason: 'InvalidCertificateRef', finding: diagnostic(...finding) });
   };
-  const references = tls?.certificateRefs ?? [];
-  if (references.length === 0) {
-    const message = 'an HTTPS listener needs a certificate; name a Secret of type kubernetes.io/tls';
+  const references = listener.tls?.certificateRefs ?? [];
+  if (references.length === 0 && managerOf(listener) === null) {
+    const message =
+      'a listener that terminates TLS needs a certificate; name a Secret of type kubernetes.io/tls, or give it a `hostname` and use an AutoCertManager';
     invalid('ListenerReferenceInvalid', object, `${at}.tls.certificateRefs`, message);
   }
   for (const [index, { group, kind, namespace = object.namespace, name }] of references.entries()) {
@@ -53,6 +56,28 @@ export function secretsOf(read: Reader, object: Origin, { tls }: GatewayListener
 
 export function certificateName({ gateway, name }: ServedListener, secret: string): string {
   return `certificate/${gateway}/listeners/${name}/${secret}`;
+}
+
+/** `index`: the position of the listener in the spec. */
+export function orderedCertificates(
+  read: Reader,
+  source: Source,
+  { spec, served }: { readonly spec: GatewayListener; readonly served: ServedListener | null },
+  index: number,
+): Output {
+  const manager = managerOf(spec);
+  if (manager === null || served === null) return { units: [], diagnostics: [] };
+  const { placement, gateway: name, hostname } = served;
+  const gateway = placement.kind === 'separate' ? { name, audience: placement.fleet } : undefined;
+  const prefix = `certificate/${name}/listeners/${served.name}`;
+  return autoCertificates(read, {
+    source,
+    path: `spec.listeners[${index}].hostname`,
+    manager,
+    hosts: [hostname],
+    prefix,
+    gateway,
+  });
 }
 
 /** In order of preference. */

@@ -1,8 +1,10 @@
 // The specification's rules for a listener that can be checked from the Gateway's spec alone: protocol, conflicts and
 // route kinds.
 
+import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts';
 import type { GatewayListener, GatewaySpec } from '#operator/dialects/gateway-api/resources/gateway.ts';
 import { gatewayGroup } from '#operator/dialects/gateway-api/resources/shared.ts';
+import { autoCertAnnotation, autoCertOf } from '#operator/resources/auto-cert.ts';
 import type { Fault, GatewayFacts, ListenerFacts, ListenerRefusal } from '../facts.ts';
 import { covers } from '../hostnames.ts';
 
@@ -14,10 +16,37 @@ export interface Listeners {
 
 export type Conflict = FieldFault<'HostnameConflict' | 'ProtocolConflict'>;
 
-const routeKinds = ['HTTPRoute', 'GRPCRoute'];
+const httpKinds = ['HTTPRoute', 'GRPCRoute'];
+const kindsByProtocol: ReadonlyMap<string, readonly string[]> = new Map([
+  ['HTTP', httpKinds],
+  ['HTTPS', httpKinds],
+  ['TLS', ['TLSRoute']],
+  ['TCP', ['TCPRoute']],
+  ['UDP', ['UDPRoute']],
+]);
 
-function speaksHttp({ protocol }: GatewayListener): boolean {
-  return protocol === 'HTTP' || protocol === 'HTTPS';
+/** Absent for HTTP and HTTPS. */
+export function streamModeOf({ protocol, tls }: GatewayListener): StreamContent['mode'] | undefined {
+  if (protocol === 'TLS') return tls?.mode === 'Passthrough' ? 'passthrough' : 'terminate';
+  return protocol === 'TCP' ? 'tcp' : protocol === 'UDP' ? 'udp' : undefined;
+}
+
+/** HTTPS and TLS listeners can share a port, because the server name tells them apart. */
+export function hasTls({ protocol }: GatewayListener): boolean {
+  return protocol === 'HTTPS' || protocol === 'TLS';
+}
+
+export function terminatesTls(listener: GatewayListener): boolean {
+  return hasTls(listener) && streamModeOf(listener) !== 'passthrough';
+}
+
+/** The AutoCertManager that certifies the listener's hostname, or null. */
+export function managerOf(listener: GatewayListener): string | null {
+  return terminatesTls(listener) && listener.hostname !== undefined ? autoCertOf(listener.tls?.options) : null;
+}
+
+function canShare(a: GatewayListener, b: GatewayListener): boolean {
+  return a.protocol === b.protocol || (hasTls(a) && hasTls(b));
 }
 
 export function gatewayRefusal(spec: GatewaySpec): FieldFault<NonNullable<GatewayFacts['refused']>['reason']> | null {
@@ -40,15 +69,24 @@ export function gatewayRefusal(spec: GatewaySpec): FieldFault<NonNullable<Gatewa
 
 export function listenerRefusal(listener: GatewayListener): FieldFault<ListenerRefusal> | null {
   const { protocol, tls, allowedRoutes } = listener;
-  if (!speaksHttp(listener)) {
-    const message = `protocol ${protocol} is not supported; use HTTP or HTTPS`;
+  if (!kindsByProtocol.has(protocol)) {
+    const message = `protocol ${protocol} is not supported; use HTTP, HTTPS, TLS, TCP or UDP`;
     return { reason: 'UnsupportedProtocol', field: 'protocol', message };
   }
-  if (protocol === 'HTTP' && tls !== undefined) {
-    return unsupported('tls', 'protocol HTTP does not use `tls`; set `protocol: HTTPS`');
+  if (!hasTls(listener) && tls !== undefined) {
+    const other = protocol === 'HTTP' ? 'HTTPS' : 'TLS';
+    return unsupported('tls', `protocol ${protocol} does not use \`tls\`; set \`protocol: ${other}\``);
   }
-  if (tls?.mode === 'Passthrough') return unsupported('tls.mode', 'HTTPS cannot be passed through; use `Terminate`');
-  const [option] = Object.keys(tls?.options ?? {});
+  if (protocol === 'HTTPS' && tls?.mode === 'Passthrough') {
+    return unsupported(
+      'tls.mode',
+      'HTTPS cannot be passed through; use `Terminate`, or `protocol: TLS` with a TLSRoute',
+    );
+  }
+  if ((protocol === 'TCP' || protocol === 'UDP') && listener.hostname !== undefined) {
+    return unsupported('hostname', `protocol ${protocol} has no hostnames; remove the field, or set \`protocol: TLS\``);
+  }
+  const option = Object.keys(tls?.options ?? {}).find((key) => key !== autoCertAnnotation);
   if (option !== undefined) {
     const message = `TLS options such as ${option} are not supported; set versions and ciphers in \`proxy.ports\` of the chart instead`;
     return unsupported('tls.options', message);
@@ -63,17 +101,19 @@ function unsupported(field: string, message: string): FieldFault<ListenerRefusal
   return { reason: 'UnsupportedValue', field, message };
 }
 
-/** The other listeners on the same port. Those with an unsupported protocol never conflict. */
+/** The other listeners on the same port. UDP has ports of its own, and an unsupported protocol never conflicts. */
 function siblingsOf(listener: GatewayListener, { listeners }: Listeners): readonly GatewayListener[] {
-  return listeners.filter((other) => other !== listener && other.port === listener.port && speaksHttp(other));
+  const isAlike = ({ protocol }: GatewayListener): boolean =>
+    kindsByProtocol.has(protocol) && (protocol === 'UDP') === (listener.protocol === 'UDP');
+  return listeners.filter((other) => other !== listener && other.port === listener.port && isAlike(other));
 }
 
 /** The specification forbids picking a winner, so all listeners of a conflict are refused. */
 export function conflictOf(listener: GatewayListener, spec: Listeners): Conflict | null {
-  if (!speaksHttp(listener)) return null;
+  if (!kindsByProtocol.has(listener.protocol)) return null;
   const { port, protocol, hostname } = listener;
   const siblings = siblingsOf(listener, spec);
-  const different = siblings.find((other) => other.protocol !== protocol);
+  const different = siblings.find((other) => !canShare(listener, other));
   if (different !== undefined) {
     const message = `port ${port} is ${protocol} here, but ${different.protocol} in listener ${different.name}; move one of them to another port`;
     return { reason: 'ProtocolConflict', field: 'protocol', message };
@@ -86,10 +126,9 @@ export function conflictOf(listener: GatewayListener, spec: Listeners): Conflict
 
 /** A ListenerSet's listener loses to an earlier one, which is not named because it may be another tenant's. */
 export function conflictWithEarlier(listener: GatewayListener, earlier: Listeners): Conflict | null {
-  const { port, protocol, hostname } = listener;
-  // UDP has ports of its own.
-  const siblings = protocol === 'UDP' ? [] : siblingsOf(listener, earlier);
-  const different = siblings.find((other) => other.protocol !== protocol);
+  const { port, hostname } = listener;
+  const siblings = siblingsOf(listener, earlier);
+  const different = siblings.find((other) => !canShare(listener, other));
   if (different !== undefined) {
     const message = `port ${port} is ${different.protocol} in the Gateway or an older ListenerSet; use that protocol, or another port`;
     return { reason: 'ProtocolConflict', field: 'protocol', message };
@@ -110,7 +149,9 @@ export function narrowerThan(listener: GatewayListener, spec: Listeners): string
 export function overlapOf(listener: GatewayListener, spec: Listeners): ListenerFacts['overlap'] {
   if (listener.protocol !== 'HTTPS') return undefined;
   const { hostname: own = '', port } = listener;
-  const other = siblingsOf(listener, spec).find(({ hostname = '' }) => covers(own, hostname) || covers(hostname, own));
+  const other = siblingsOf(listener, spec)
+    .filter(({ protocol }) => protocol === 'HTTPS')
+    .find(({ hostname = '' }) => covers(own, hostname) || covers(hostname, own));
   if (other === undefined) return undefined;
   const message = `the hostname overlaps with that of listener ${other.name} on port ${port}; a client that reuses a connection for the other listener gets 421`;
   return { reason: 'OverlappingHostnames', message };
@@ -120,14 +161,15 @@ export function kindsOf(listener: GatewayListener): {
   readonly supported: readonly string[];
   readonly fault: FieldFault<'InvalidRouteKinds'> | null;
 } {
-  if (!speaksHttp(listener)) return { supported: [], fault: null };
+  const possible = kindsByProtocol.get(listener.protocol);
+  if (possible === undefined) return { supported: [], fault: null };
   const { kinds } = listener.allowedRoutes;
-  if (kinds.length === 0) return { supported: routeKinds, fault: null };
-  const known = kinds.filter(({ group, kind }) => group === gatewayGroup && routeKinds.includes(kind));
+  if (kinds.length === 0) return { supported: possible, fault: null };
+  const known = kinds.filter(({ group, kind }) => group === gatewayGroup && possible.includes(kind));
   const supported = [...new Set(known.map(({ kind }) => kind))];
   const unknown = kinds.find((kind) => !known.includes(kind));
   if (unknown === undefined) return { supported, fault: null };
-  const message = `${unknown.kind} of group ${JSON.stringify(unknown.group)} is not supported; use HTTPRoute or GRPCRoute of group ${gatewayGroup}`;
+  const message = `${unknown.kind} of group ${JSON.stringify(unknown.group)} is not supported; use ${possible.join(' or ')} of group ${gatewayGroup}`;
   const field = `allowedRoutes.kinds[${kinds.indexOf(unknown)}]`;
   return { supported, fault: { reason: 'InvalidRouteKinds', field, message } };
 }

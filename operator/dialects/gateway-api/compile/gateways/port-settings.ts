@@ -2,16 +2,16 @@
 
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
-import { defaultKeepAlive } from '#operator/resources/http-server/http-server.ts';
 import { fleetPort } from '#operator/compile/listeners/fleet.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { find, type Parsed, type PortSettings } from '#operator/compile/engine/inputs.ts';
 import { portSettingsOf } from '#operator/compile/listeners/port-settings.ts';
+import { usualPort } from '#operator/dialects/ingress/compile/stream-ports.ts';
 import { gatewayPorts } from '../claims.ts';
 import { classOf } from './classes.ts';
 import { type ClientValidation, clientValidationOf, lacksAuthority, noValidation } from './client-validation.ts';
-import { conflictOf, gatewayRefusal, listenerRefusal } from './listener-rules.ts';
+import { conflictOf, gatewayRefusal, listenerRefusal, hasTls, terminatesTls } from './listener-rules.ts';
 import { setListeners } from './listener-sets.ts';
 
 /** `key`: `namespace/name`. */
@@ -20,12 +20,10 @@ export function findGateway(read: Reader, key: string): Parsed<'Gateway'> | null
   return find(read, 'Gateway', key.slice(0, slash), key.slice(slash + 1));
 }
 
-const defaults = { keepAlive: true, keepAliveTimeout: defaultKeepAlive, maxConnections: 10_240 };
-
 /** Limits, trusted peers and the TLS policy come from the fleet's Ingress port with the same protocol. */
 export function ownPortSettings(read: Reader, https: boolean, { clientAuth, ca }: ClientValidation): PortSettings {
   const ingress = read.get(ingressOptions, '');
-  const model = fleetPort(read, String(ingress[https ? 'https' : 'http'])) ?? defaults;
+  const model = fleetPort(read, String(ingress[https ? 'https' : 'http'])) ?? usualPort;
   const fixed = { address: '', https, http3: ingress.http3, refused: false, clientCa: '', clientCrl: '' };
   const settings = portSettingsOf({ ...model, ...fixed });
   if (clientAuth === 'none') return settings;
@@ -48,10 +46,15 @@ export function portOfGateways(
     if (classOf(read, spec.gatewayClassName).state !== 'ours' || gatewayRefusal(spec) !== null) continue;
     if (spec.addresses.some(({ value }) => value !== '')) continue;
     const all = [...spec.listeners.filter((each) => conflictOf(each, spec) === null), ...setListeners(read, object)];
-    const listener = all.find((each) => String(each.port) === port && listenerRefusal(each) === null);
+    const listener = all.find(
+      (each) =>
+        String(each.port) === port && (each.protocol === 'HTTP' || hasTls(each)) && listenerRefusal(each) === null,
+    );
     if (listener === undefined) continue;
-    const https = listener.protocol === 'HTTPS';
-    const clients = https ? clientValidationOf(read, source.origin, spec, listener.port) : noValidation;
+    const https = hasTls(listener);
+    const clients = terminatesTls(listener)
+      ? clientValidationOf(read, source.origin, spec, listener.port)
+      : noValidation;
     if (!lacksAuthority(clients))
       return { gateway, title: `Gateway ${gateway}`, settings: ownPortSettings(read, https, clients) };
   }

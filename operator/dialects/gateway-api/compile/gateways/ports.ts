@@ -1,14 +1,25 @@
 // Finds the listener unit for a listener of a Gateway. A shared Gateway uses a port of the fleet or the folder, and must
 // agree with its settings. A separate one binds the port that the leader has recorded in the Gateway's Service.
 
+import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { type Output, emit, sameOutput } from '#operator/compile/engine/emit.ts';
+import { fleetSource } from '#operator/compile/listeners/fleet-listeners.ts';
+import { isStrict } from '#operator/compile/tenancy/hosts.ts';
 import { gatewayServiceName, isGatewayService } from '#operator/dialects/gateway-api/resources/placement.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
-import type { Reader } from '#operator/compile/engine/graph.ts';
+import { type Reader, type CellKind, levels } from '#operator/compile/engine/graph.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 import { deciderOf, settingsOf } from '#operator/compile/listeners/listeners.ts';
 import { listenerOf } from '#operator/compile/listeners/port-settings.ts';
+import {
+  type StreamPort,
+  type StreamProtocol,
+  fleetStreamPort,
+  streamPort,
+} from '#operator/dialects/ingress/compile/stream-ports.ts';
+import { hasStreamServiceCell } from '#operator/dialects/ingress/nginx/compile/stream-services.ts';
 import { allocatedPorts } from '../claims.ts';
 import type { ClientValidation } from './client-validation.ts';
 import { gatewayOptions } from '../options.ts';
@@ -17,10 +28,14 @@ export interface WantedPort {
   readonly port: number;
   readonly https: boolean;
   readonly clients: ClientValidation;
+  readonly stream?: StreamContent['mode'] | undefined;
+  /** That of the Gateway. */
+  readonly namespace: string;
 }
 
 export function sharedPort(read: Reader, wanted: WantedPort): { unit: string } | { unavailable: string } {
-  const { port, https, clients } = wanted;
+  const { port, https, clients, stream } = wanted;
+  if (stream === 'tcp' || stream === 'udp') return sharedStreamPort(read, stream, wanted);
   const ofFleet = read.get(fleetInput, '') !== null;
   const separate = ofFleet ? ', or use a GatewayClass with the placement `separate`' : '';
   if (port === read.get(ingressOptions, '').private) {
@@ -38,12 +53,42 @@ export function sharedPort(read: Reader, wanted: WantedPort): { unit: string } |
     unavailable: `port ${port} ${what}, as set by ${deciderOf(read, String(port))}; choose another port${separate}`,
   });
   if (settings.https !== https) return differs(`is ${settings.https ? 'HTTPS' : 'HTTP'}`);
+  if (stream === 'passthrough' && settings.clientAuth !== 'none') return differs('verifies client certificates');
   const isSame = settings.clientAuth === clients.clientAuth && settings.caCertBase64.trim() === clients.ca.trim();
   if (clients.clientAuth !== 'none' && !isSame) {
     return differs(`verifies ${settings.clientAuth === 'none' ? 'no client certificates' : 'clients differently'}`);
   }
   return { unit: listenerOf(port, settings.address) };
 }
+
+/** Whoever has such a port gets all of its traffic, so with strict tenancy the administrator assigns it. */
+function sharedStreamPort(read: Reader, protocol: StreamProtocol, { port, namespace }: WantedPort): StreamPort {
+  const found = streamPort(read, protocol, port);
+  if ('unavailable' in found) return found;
+  if (read.get(hasStreamServiceCell, `${protocol}/${port}`)) {
+    return { unavailable: `port ${port} is in the ConfigMap of --${protocol}-services-configmap; choose another port` };
+  }
+  const stated = fleetStreamPort(read, protocol, port);
+  const owner = stated?.gatewayNamespace;
+  if (stated === undefined || owner === namespace || (owner === undefined && !isStrict(read))) return found;
+  const unavailable = `port ${port} is not assigned to namespace ${namespace}; set its \`gatewayNamespace\` in \`proxy.ports\` of the chart, or choose another port`;
+  return { unavailable };
+}
+
+/** The listener unit of a TCP or UDP port, which several Gateways may share. Key: `protocol/port`. */
+export const sharedStreamPortCell: CellKind<Output> = {
+  name: 'gateway-stream-port',
+  level: levels.pipelines,
+  same: sameOutput,
+  compute(key, read) {
+    const [protocol, port] = key.split('/');
+    const found = streamPort(read, protocol === 'udp' ? 'udp' : 'tcp', Number(port));
+    return {
+      units: 'unit' in found ? [emit('listener', found.unit, found.content, [fleetSource])] : [],
+      diagnostics: [],
+    };
+  },
+};
 
 /** The port on the proxy Pods. Null until the leader has allocated one. */
 export function allocatedPort(read: Reader, gateway: Origin, port: number): number | null {

@@ -7,6 +7,7 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ParentRef } from '#operator/dialects/gateway-api/resources/shared.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import { objects, watchedNamespaces } from '#operator/compile/engine/inputs.ts';
+import { isRoute } from '../../resources/shared.ts';
 import type { AttachedListener, ParentReason, ParentVerdict, RouteAttachment } from './attachment.ts';
 import { parentOf } from '../claims.ts';
 import { gatewayStateCell, type ListenerState } from '../gateways/gateways.ts';
@@ -16,14 +17,14 @@ import { allowsNamespace } from '../gateways/namespaces.ts';
 
 const unattached: RouteAttachment = { parents: [], listeners: [], diagnostics: [] };
 
-/** Key: the object key of an HTTPRoute or a GRPCRoute. */
+/** Key: the object key of a route. */
 export const attachmentCell: CellKind<RouteAttachment> = {
   name: 'gateway-attachment',
   level: levels.pipelines,
   same: sameValue,
   compute(key, read) {
     const { object, source } = read.get(objects, key) ?? {};
-    if (source === undefined || (object?.kind !== 'HTTPRoute' && object?.kind !== 'GRPCRoute')) return unattached;
+    if (source === undefined || !isRoute(object)) return unattached;
     const { origin } = source;
     const { parentRefs, hostnames } = object.spec;
     const parents: ParentVerdict[] = [];

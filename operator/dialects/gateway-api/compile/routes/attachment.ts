@@ -1,6 +1,7 @@
 // What a route learns about its parents. attach.ts computes it from the listeners of gateways.ts.
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts';
 
 /**
  * `shared`: the listeners are ports that Ingresses and HTTPServers also use. `separate`: the Gateway has ports of its own on
@@ -21,7 +22,10 @@ export interface ServedListener {
   readonly unit: string;
   /** The port as clients see it. */
   readonly port: number;
+  /** `https` if the port has TLS. */
   readonly scheme: 'http' | 'https';
+  /** Absent for HTTP and HTTPS. */
+  readonly stream?: StreamContent['mode'];
   /** In lower case. `*.a.io` stands for one or more labels, and `` for any host. */
   readonly hostname: string;
   /** The more specific hostnames of the Gateway's other listeners on this port, including those that are not served. */

@@ -1,9 +1,10 @@
-// Resolves a backendRef of a route: a port of a Service, a Pipeline or a FunctionSpec. It creates no units. The caller
+// Resolves a backendRef of a route: a port of a Service, a Pipeline or a FunctionSpec. It creates no pipeline. The caller
 // builds the rule's pipeline around the result.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { functionSchema } from '#proxy/filters/schemas.ts';
+import { holdEndpoints } from '#operator/compile/routes/stream-units.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import type { FilterEntry } from '#operator/resources/pipeline/pipeline.ts';
 import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
@@ -95,7 +96,47 @@ export function sharesOf<T extends { readonly weight?: number | null | undefined
   });
 }
 
-function serviceBackend(read: Reader, ref: BackendReference, use: BackendUse): Backend {
+/** For TCP, UDP and TLS routes: the endpoints unit of a Service. `terminates`: the gateway has decrypted the traffic. */
+export function streamBackend(
+  read: Reader,
+  ref: BackendReference,
+  use: BackendUse,
+  terminates: boolean,
+): string | Invalid {
+  const { route, path } = use;
+  const refuse = (reason: RouteReference, field: string, message: string): Invalid =>
+    invalid(use, reason, diagnostic('BackendInvalid', route, `${path}.${field}`, message));
+  if (ref.group !== '' || ref.kind !== 'Service') {
+    return refuse(
+      'InvalidKind',
+      'kind',
+      `kind ${JSON.stringify(ref.kind)} of group ${JSON.stringify(ref.group)} cannot be a backend of a ${route.kind}; use a Service`,
+    );
+  }
+  const found = servicePortOf(read, ref, use);
+  if ('type' in found) return found;
+  const { target, port, number } = found;
+  const title = `Service ${target.namespace}/${target.name}`;
+  if (found.service.type === 'ExternalName') {
+    return refuse('BackendNotFound', 'name', `${title} is of type ExternalName; use a Service with an EndpointSlice`);
+  }
+  if (terminates && backendTlsOf(read, target, { port: port?.name ?? '', gateway: '' }) !== null) {
+    return refuse(
+      'UnsupportedProtocol',
+      'name',
+      `${title} has a BackendTLSPolicy, but a TLSRoute does not encrypt again; use a listener with \`mode: Passthrough\``,
+    );
+  }
+  return holdEndpoints(read, target, number, route.kind === 'UDPRoute');
+}
+
+type Invalid = Extract<Backend, { type: 'invalid' }>;
+
+function protocolOf({ route }: BackendUse): string {
+  return route.kind === 'UDPRoute' ? 'UDP' : 'TCP';
+}
+
+function servicePortOf(read: Reader, ref: BackendReference, use: BackendUse): Omit<FoundPort, 'secure'> | Invalid {
   const { route, path } = use;
   const target = { kind: 'Service', namespace: namespaceOf(ref, use), name: ref.name };
   const title = `Service ${target.namespace}/${target.name}`;
@@ -108,11 +149,18 @@ function serviceBackend(read: Reader, ref: BackendReference, use: BackendUse): B
     return invalid(use, 'BackendNotFound', diagnostic('BackendInvalid', route, `${path}.name`, message));
   }
   const number = ref.port ?? 0;
-  const port = service.ports.find((each) => each.port === number && each.protocol === 'TCP');
+  const port = service.ports.find((each) => each.port === number && each.protocol === protocolOf(use));
   // A Service of type ExternalName need not list its ports.
-  if (port === undefined && (number === 0 || service.type !== 'ExternalName')) {
-    return missingPort(service, number, title, use);
-  }
+  const isMissing = port === undefined && (number === 0 || service.type !== 'ExternalName');
+  return isMissing ? missingPort(service, number, title, use) : { target, service, port, number };
+}
+
+function serviceBackend(read: Reader, ref: BackendReference, use: BackendUse): Backend {
+  const { route, path } = use;
+  const found = servicePortOf(read, ref, use);
+  if ('type' in found) return found;
+  const { target, service, port, number } = found;
+  const title = `Service ${target.namespace}/${target.name}`;
   const tls = backendTlsOf(read, target, { port: port?.name ?? '', gateway: use.gateway });
   if (tls !== null && 'closed' in tls) {
     const message = `${title} gets no requests, because ${tls.closed}`;
@@ -137,13 +185,14 @@ function appProtocolOf(port: ServicePort | undefined): string {
   return port?.appProtocol.toLowerCase() ?? '';
 }
 
-function missingPort({ ports }: ServiceSpec, number: number, title: string, use: BackendUse): Backend {
+function missingPort({ ports }: ServiceSpec, number: number, title: string, use: BackendUse): Invalid {
+  const wanted = protocolOf(use);
   const other = ports.find(({ port }) => port === number);
-  const known = ports.filter(({ protocol }) => protocol === 'TCP').map(({ port }) => port);
-  const remedy = known.length === 0 ? 'add a TCP port to the Service' : `set \`port\` to ${known.join(' or ')}`;
+  const known = ports.filter(({ protocol }) => protocol === wanted).map(({ port }) => port);
+  const remedy = known.length === 0 ? `add a ${wanted} port to the Service` : `set \`port\` to ${known.join(' or ')}`;
   const fault =
     other !== undefined
-      ? `port ${number} of ${title} uses ${other.protocol}, not TCP`
+      ? `port ${number} of ${title} uses ${other.protocol}, not ${wanted}`
       : number === 0
         ? `the reference to ${title} has no port`
         : `${title} has no port ${number}`;
@@ -222,7 +271,7 @@ function namespaceOf({ namespace }: BackendReference, { route }: BackendUse): st
   return namespace === undefined || namespace === null || namespace === '' ? route.namespace : namespace;
 }
 
-function invalid({ route }: BackendUse, reason: RouteReference | null, finding: Diagnostic): Backend {
+function invalid({ route }: BackendUse, reason: RouteReference | null, finding: Diagnostic): Invalid {
   return {
     type: 'invalid',
     status: route.kind === 'GRPCRoute' ? 503 : 500,

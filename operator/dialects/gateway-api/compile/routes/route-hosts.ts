@@ -13,6 +13,7 @@ import { servedMembers } from '#operator/dialects/ingress/compile/order.ts';
 import { areaOf, seniority } from '#operator/compile/tenancy/areas.ts';
 import { holderAgainst } from '#operator/compile/tenancy/holders.ts';
 import { hostRefusal, isStrict, mayAnswerFor, pendingFinding } from '#operator/compile/tenancy/hosts.ts';
+import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { ServedListener } from './attachment.ts';
 import { type Bypass, bypassesOf } from './bypasses.ts';
 import { covers, hostMatchOf } from '../hostnames.ts';
@@ -37,15 +38,17 @@ export interface HostVerdict {
   readonly isTaken?: true;
 }
 
-interface Hosted {
-  readonly route: RouteObject;
+interface Hosted<Route = RouteObject> {
+  readonly route: Route;
   readonly origin: Origin;
   readonly listener: ServedListener;
   readonly hostname: string;
 }
 
-export function hostVerdict(read: Reader, hosted: Hosted): HostVerdict {
-  const { listener, hostname } = hosted;
+type AnyRoute = RouteObject | TypedObject<'TLSRoute'>;
+
+export function hostVerdict(read: Reader, hosted: Hosted<AnyRoute>): HostVerdict {
+  const { route, listener, hostname } = hosted;
   const { narrower } = listener;
   if (narrower.some((other) => covers(other, hostname))) return { share: null, diagnostics: [] };
   const except = narrower.filter((other) => covers(hostname, other)).toSorted();
@@ -60,7 +63,8 @@ export function hostVerdict(read: Reader, hosted: Hosted): HostVerdict {
     return { share: alone, diagnostics, isTaken: true };
   }
   if (read.get(ingressPortCell, listener.scheme) !== listener.unit) return { share: alone, diagnostics: [] };
-  const { yielding, closed, ...found } = amongIngresses(read, hosted);
+  if (route.kind === 'TLSRoute') return { share: alone, ...beforeIngress(read, hosted) };
+  const { yielding, closed, ...found } = amongIngresses(read, { ...hosted, route });
   return { share: { except, yielding, closed }, ...found };
 }
 
@@ -77,7 +81,7 @@ export function challengeRefusal(read: Reader, hosted: Hosted): Diagnostic | nul
   return diagnostic('ChallengeNotAllowed', origin, fieldOf(hosted), message);
 }
 
-function tenancyRefusal(read: Reader, hosted: Hosted): Diagnostic | null {
+function tenancyRefusal(read: Reader, hosted: Hosted<AnyRoute>): Diagnostic | null {
   if (!isStrict(read)) return null;
   const { route, origin, listener, hostname } = hosted;
   if (route.spec.hostnames.length === 0 && hostMatchOf(hostname)?.kind !== 'exact') {
@@ -93,6 +97,18 @@ function tenancyRefusal(read: Reader, hosted: Hosted): Diagnostic | null {
   // A Gateway or ListenerSet shares its hosts with the routes that it allows.
   if (holder !== null && keyOf(holder) === listener.parent) return pendingFinding(read, origin, match, fieldOf(hosted));
   return hostRefusal(read, { object: origin, createdAt: route.createdAt }, match, fieldOf(hosted));
+}
+
+/** A connection goes to a TLSRoute or to the Ingresses of its host, whichever is older. */
+function beforeIngress(read: Reader, hosted: Hosted<AnyRoute>): Omit<HostVerdict, 'share'> {
+  const { route, origin, hostname } = hosted;
+  const [first] = hostname === '' || hostname.startsWith('*') ? [] : servedMembers(read, hostname);
+  if (first === undefined) return { diagnostics: [] };
+  const [member, { id }] = first;
+  const isTaken = member.slice(0, member.indexOf(' ')) <= route.createdAt;
+  const message = `${memberTitle(id)} also has ${hostname}, and the older of the two gets all TLS connections; use another hostname`;
+  const diagnostics = [diagnostic('HostConflict', origin, fieldOf(hosted), message)];
+  return isTaken ? { diagnostics, isTaken } : { diagnostics };
 }
 
 function amongIngresses(read: Reader, hosted: Hosted): Omit<HostShare, 'except'> & Omit<HostVerdict, 'share'> {
@@ -134,7 +150,7 @@ function amongIngresses(read: Reader, hosted: Hosted): Omit<HostShare, 'except'>
   return { yielding, closed: guard !== null, diagnostics, bypasses };
 }
 
-function fieldOf({ route, hostname }: Hosted): string {
+function fieldOf({ route, hostname }: Hosted<AnyRoute>): string {
   const index = route.spec.hostnames.indexOf(hostname);
   return index === -1 ? 'spec.hostnames' : `spec.hostnames[${index}]`;
 }

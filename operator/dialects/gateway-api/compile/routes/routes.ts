@@ -5,11 +5,11 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { OwnerContent, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
+import { ownerContent } from '#operator/compile/routes/owner-content.ts';
 import { isService } from '#operator/dialects/gateway-api/resources/shared.ts';
 import { emit, type Output, sameOutput } from '#operator/compile/engine/emit.ts';
-import type { RouteFacts } from '../facts.ts';
+import type { RouteFacts, ParentFacts } from '../facts.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
-import { ownerContent } from '#operator/dialects/ingress/compile/hosts.ts';
 import { objects, type Parsed } from '#operator/compile/engine/inputs.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { seniority } from '#operator/compile/tenancy/areas.ts';
@@ -103,9 +103,7 @@ function portUnits(compiling: Compiling, unit: string, listeners: readonly Attac
   const first = listeners[0]?.listener;
   if (isStrict(read) && first?.placement.kind === 'shared') {
     content.keepsHosts = true;
-    const parents = listeners.map(({ listener }) => listener.parent.split('/')[1] ?? '');
-    if (first.scheme === 'https')
-      content.certificateNamespaces = [...new Set([route.namespace, ...parents])].toSorted();
+    if (first.scheme === 'https') content.certificateNamespaces = certificateNamespaces(route.namespace, listeners);
   }
   return [emit('owner', ownerName(route, unit), content, [parsed.source]), ...rules];
 }
@@ -208,21 +206,32 @@ function duplicates({ read, parsed, route }: Compiling, { listeners }: RouteAtta
   });
 }
 
-function factsOf(
-  { route, actions, excess, serving }: Compiling,
-  attachment: RouteAttachment,
-  mesh: ServiceParents | null,
-): RouteFacts {
-  const problems = [...actions.problems, ...(mesh?.problems ?? [])];
+/** `serving`: the listeners on which the route gets traffic. */
+export function parentFacts({ parents }: RouteAttachment, serving: ReadonlySet<ServedListener>): ParentFacts[] {
   const serves = (parent: string, sections: readonly string[]): boolean =>
     [...serving].some((each) => each.parent === parent && sections.includes(each.name.replace(`${parent}/`, '')));
-  const gateways = attachment.parents.map(({ index, gateway, parent, controller, sections, reason, message }) => ({
+  return parents.map(({ index, gateway, parent, controller, sections, reason, message }) => ({
     index,
     ...(controller === undefined ? {} : { controller }),
     ...(reason !== 'Accepted' || serves(parent, sections) ? {} : { idle: true as const }),
     ...(parent.startsWith('Gateway/') ? {} : { gateway }),
     ...(reason === 'Accepted' ? {} : { refused: { reason, message } }),
   }));
+}
+
+/** With strict tenancy on a shared port, the namespaces whose certificates may serve the route. */
+export function certificateNamespaces(namespace: string, listeners: readonly AttachedListener[]): string[] {
+  const parents = listeners.map(({ listener }) => listener.parent.split('/')[1] ?? '');
+  return [...new Set([namespace, ...parents])].toSorted();
+}
+
+function factsOf(
+  { route, actions, excess, serving }: Compiling,
+  attachment: RouteAttachment,
+  mesh: ServiceParents | null,
+): RouteFacts {
+  const problems = [...actions.problems, ...(mesh?.problems ?? [])];
+  const gateways = parentFacts(attachment, serving);
   const { fault, rules } = route.spec;
   const { matches, diagnostics } = matchesOf(route);
   const invalid = problems.filter((problem) => problem.type === 'Accepted');
@@ -250,6 +259,6 @@ function unsupported(message: string) {
 }
 
 /** Several listeners can produce the same findings. */
-function distinct(all: readonly Diagnostic[]): Diagnostic[] {
+export function distinct(all: readonly Diagnostic[]): Diagnostic[] {
   return [...new Map(all.map((one) => [`${one.path} ${one.message}`, one])).values()];
 }

@@ -16,12 +16,21 @@ import type { GrpcRule, HttpRule } from '#operator/dialects/gateway-api/resource
 import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
 import { withoutResponse } from '#operator/compile/routes/backend-warnings.ts';
 import type { Source } from '#operator/compile/engine/emit.ts';
+import type { ExternalAuthFilter } from '../../resources/route-filters.ts';
 import type { RouteReference } from '../facts.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import type { Parsed } from '#operator/compile/engine/inputs.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { type Backend, backendOf, type BackendReference, sharesOf } from './backends.ts';
-import { faultOf, type FilterFault, type FilterStep, prefixOf, type PublicListener, stepsOf } from './filter-steps.ts';
+import {
+  faultOf,
+  type FilterFault,
+  type FilterStep,
+  prefixOf,
+  type PublicListener,
+  stepsOf,
+  externalAuthOf,
+} from './filter-steps.ts';
 import { limitWarnings } from './limit-warnings.ts';
 import { limitsOf, statedLimits } from './rule-limits.ts';
 import { type PipelinePlan, RulePipelines } from './rule-pipelines.ts';
@@ -135,11 +144,12 @@ export class RuleActions {
     return targets;
   }
 
-  /** Null if requests must be blocked because an ExtensionRef is unresolved. */
+  /** Null if requests must be blocked because an ExtensionRef or an authorization server is unresolved. */
   private stepsOf(use: RuleUse, filters: readonly RouteFilter[], above: string): Step[] | null {
     const steps = filters.flatMap((filter, index): (Step | null)[] => {
       const path = `${above}.filters[${index}]`;
-      const { extensionRef, requestMirror, cors } = filter;
+      const { extensionRef, requestMirror, externalAuth, cors } = filter;
+      if (externalAuth !== undefined) return [this.externalAuth(use, externalAuth, `${path}.externalAuth`)];
       if (extensionRef !== undefined) return [this.extension(use, extensionRef, `${path}.extensionRef`)];
       if (requestMirror !== undefined) return this.mirror(use, requestMirror, `${path}.requestMirror.backendRef`);
       if (cors?.allowCredentials === true && cors.allowOrigins.includes('*')) {
@@ -166,6 +176,20 @@ export class RuleActions {
     }
     const found = this.backend(use, ref, path);
     return found.type === 'pipeline' ? found.name : null;
+  }
+
+  private externalAuth(use: RuleUse, filter: ExternalAuthFilter, path: string): Step | null {
+    const found = this.backend(use, filter.backendRef, `${path}.backendRef`);
+    if (found.type === 'pool')
+      return { name: 'external-auth', kind: 'ForwardAuth', fields: externalAuthOf(filter, found), path };
+    if (found.type !== 'invalid') {
+      this.wrongKind(
+        use,
+        `${path}.backendRef`,
+        'the authorization server must be a Service of a route on a Gateway, so the requests fail',
+      );
+    }
+    return null;
   }
 
   /** A mirror with an unresolved backend is skipped, as the specification requires. */

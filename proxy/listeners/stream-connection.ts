@@ -1,8 +1,8 @@
-// A TLS connection that a backend terminates: bytes are copied in both directions, with backpressure and half-closing.
+// A TCP or TLS connection that is relayed to a backend, with backpressure and half-closing in both directions.
 // It counts towards the connection limits of its port, and has the timeouts of a tunnel. The gateway cannot see where
 // requests end, so a drain leaves it open until tunnels are closed.
 
-import type { Socket } from 'node:net';
+import type { OnReadOpts, Socket } from 'node:net';
 import { ConnectionMemory } from '#proxy/protocols/exchange/client-memory.ts';
 import type { Cut } from '#proxy/protocols/exchange/cut.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -18,20 +18,46 @@ import {
 import { ownSocket, resetSocket } from '#proxy/protocols/http/socket-events.ts';
 
 /** Connects one client connection to its backend. */
-export interface PassthroughRoute {
+export interface StreamRoute {
+  /** TLS ends at the gateway. */
+  readonly terminates: boolean;
+  /** Milliseconds. Replaces the port's timeouts for tunnels, also for a client that does not read. */
+  readonly idleTimeout: number | undefined;
   /** Calls `connected` or `failed`, unless `close` comes first. */
-  open(connection: Passthrough): void;
+  open(connection: StreamConnection): void;
   close(peer: Peer, outcome: Omit<Outcome, 'status'>): void;
 }
 
-export class Passthrough implements ServedConnection {
+const minReadBytes = 2048;
+const maxReadBytes = 256 * 1024;
+
+export class StreamConnection implements ServedConnection {
   /** Like other tunnels, it is exempt from `connectionLifetime`. */
   readonly madeAt: number = Number.POSITIVE_INFINITY;
   readonly memory: ConnectionMemory;
   readonly peer: Peer;
+  /** For the backend's socket. Node would allocate 64 KiB for each read. */
+  readonly onread: OnReadOpts = {
+    buffer: () => this.readMemory,
+    callback: (size) => {
+      const { readMemory: memory, client } = this;
+      if (this.backend !== null) this.forward(this.backend, client, memory.subarray(0, size));
+      const { length } = memory;
+      const fitting =
+        size === length
+          ? Math.min(4 * length, maxReadBytes)
+          : size < length / 4
+            ? Math.max(length / 4, minReadBytes)
+            : length;
+      // A write that is still in progress keeps its memory.
+      if (fitting !== length || client.writableLength > 0) this.readMemory = Buffer.allocUnsafeSlow(fitting);
+      return true;
+    },
+  };
+  private readMemory = Buffer.allocUnsafeSlow(minReadBytes);
   private readonly client: Socket;
   private readonly context: ServerContext;
-  private readonly route: PassthroughRoute;
+  private readonly route: StreamRoute;
   private backend: Socket | null = null;
   private openSockets = 1;
   private error: ProxyError | null = null;
@@ -39,8 +65,8 @@ export class Passthrough implements ServedConnection {
   private writeDeadline = never;
   private closeDeadline = never;
 
-  /** `client` is paused, and its ClientHello is still to be read. */
-  constructor(client: Socket, context: ServerContext, route: PassthroughRoute) {
+  /** `client` is paused. Nothing is read from it until the backend is connected. */
+  constructor(client: Socket, context: ServerContext, route: StreamRoute) {
     this.client = client;
     this.context = context;
     this.route = route;
@@ -52,6 +78,7 @@ export class Passthrough implements ServedConnection {
   connected(backend: Socket): void {
     this.backend = backend;
     this.openSockets++;
+    this.idleDeadline = deadlineOf(this.route.idleTimeout ?? this.context.limits.tunnelTimeout);
     this.relay(backend, () => this.client);
     this.client.resume();
   }
@@ -104,14 +131,7 @@ export class Passthrough implements ServedConnection {
 
   private relay(socket: Socket, other: () => Socket | null): void {
     ownSocket(socket, {
-      receive: (data) => {
-        const { tunnelTimeout, writeTimeout } = this.context.limits;
-        const to = other();
-        this.idleDeadline = deadlineOf(tunnelTimeout);
-        if (to?.writable !== true || to.write(data)) return;
-        socket.pause();
-        if (to === this.client) this.writeDeadline = deadlineOf(writeTimeout);
-      },
+      receive: (data) => this.forward(socket, other(), data),
       inputEnded: () => void other()?.end(),
       drained: () => {
         if (socket === this.client) this.writeDeadline = never;
@@ -123,6 +143,15 @@ export class Passthrough implements ServedConnection {
         else this.writeDeadline = Math.min(this.writeDeadline, deadlineOf(this.context.limits.writeTimeout));
       },
     });
+  }
+
+  private forward(from: Socket, to: Socket | null, data: Buffer): void {
+    const { tunnelTimeout, writeTimeout } = this.context.limits;
+    const { idleTimeout } = this.route;
+    this.idleDeadline = deadlineOf(idleTimeout ?? tunnelTimeout);
+    if (to?.writable !== true || to.write(data)) return;
+    from.pause();
+    if (to === this.client) this.writeDeadline = deadlineOf(idleTimeout ?? writeTimeout);
   }
 
   private finish(): void {

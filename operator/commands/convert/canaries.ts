@@ -1,0 +1,66 @@
+// Canaries of ingress-nginx as parts of the stable Ingress's route: a rule for each header or cookie, and weights for the rest.
+
+import type { Route } from '#operator/dialects/ingress/nginx/annotations/route.ts';
+import type { Fields } from '#operator/dialects/ingress/nginx/annotations/route.ts';
+import { anyHost, placeKey } from '#operator/dialects/ingress/compile/claims.ts';
+import type { IngressBackend, IngressPath } from '#operator/dialects/ingress/resources/ingress.ts';
+import { entries } from '#operator/resources/references.ts';
+import type { SurveyedHost } from './survey.ts';
+
+export interface CanaryOfPath {
+  readonly route: Readonly<Route>;
+  readonly backend: IngressBackend;
+}
+
+/** The oldest canary in the namespace that has the path. */
+export function canaryOf(
+  { canaries }: SurveyedHost,
+  namespace: string,
+  host: string,
+  path: IngressPath,
+): CanaryOfPath | null {
+  for (const { raw, spec } of canaries) {
+    const paths = (spec.canaryRules ?? []).flatMap((rule) => ((rule.host || anyHost) === host ? rule.paths : []));
+    const same = paths.find((other) => placeKey(other) === placeKey(path));
+    if (raw.namespace === namespace && same !== undefined && spec.nginx !== null)
+      return { route: spec.nginx.route, backend: same.backend };
+  }
+  return null;
+}
+
+const totalWeight = 1_000_000;
+
+/** `rule` is that of the stable Ingress. Among rules with one header each, the first wins, as among the steps. */
+export function withCanary(rule: Fields, { route }: CanaryOfPath, canaryRefs: readonly Fields[]): Fields[] {
+  const stableRefs = entries(rule['backendRefs']);
+  return (route.canary?.steps ?? []).map(({ when = [], do: actions }) => {
+    const { chance, value = '', equals = '', matches } = when.at(-1) ?? {};
+    if (chance !== undefined) {
+      const share = Math.round(chance * totalWeight);
+      const unit = share % 10_000 === 0 ? 10_000 : 1;
+      const weighted = (refs: readonly Fields[], weight: number): Fields[] =>
+        refs.map((ref) => ({ ...ref, weight: weight / unit }));
+      return { ...rule, backendRefs: [...weighted(stableRefs, totalWeight - share), ...weighted(canaryRefs, share)] };
+    }
+    const headers = [headerMatch(value, equals.replaceAll('$$', '$'), matches)];
+    return {
+      ...rule,
+      matches: entries(rule['matches']).map((match) => ({ ...match, headers })),
+      backendRefs: actions[0]?.result === '' ? stableRefs : canaryRefs,
+    };
+  });
+}
+
+/** `variable` is `${http_NAME}` or `${cookie_NAME}`. The expressions of routes must match the whole value. */
+function headerMatch(variable: string, equals: string, pattern: string | undefined): Fields {
+  const [, from, name = ''] = /^\$\{(http|cookie)_(.*)\}$/.exec(variable) ?? [];
+  if (from === 'cookie')
+    return {
+      type: 'RegularExpression',
+      name: 'Cookie',
+      value: `(?:.*; *)?${name.replaceAll('.', '\\.')}=${equals}(?:;.*)?`,
+    };
+  return pattern === undefined
+    ? { name, value: equals }
+    : { type: 'RegularExpression', name, value: `.*(?:${pattern}).*` };
+}

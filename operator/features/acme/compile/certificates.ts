@@ -1,0 +1,161 @@
+// The certificate units of an object that asks for them, and for each name the request to the keeper and its challenge unit.
+
+import { type Diagnostic, diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { type ChallengeContent, autoCertLabel } from '#proxy/common/contract/units/challenge-unit.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { titleOf } from '#operator/admin/traffic/names.ts';
+import { type Output, digest, emit, sameOutput } from '#operator/compile/engine/emit.ts';
+import { type CellKind, type InputKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import type { AutoCertRequest } from '#operator/compile/hooks.ts';
+import { noCertificate } from '#operator/compile/listeners/certificates.ts';
+import { secretPair } from '#operator/compile/listeners/secret-pairs.ts';
+import { isStrict, mayAnswerFor } from '#operator/compile/tenancy/hosts.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import type { TypedObject } from '#operator/resources/typed-object.ts';
+import { type ManagerSpec, isCertifiable } from '../resources/manager.ts';
+import { managerFor } from './managers.ts';
+
+export type ChallengeType = ChallengeContent['type'] | 'dns-01';
+
+/** A certificate to keep valid. */
+export interface Wanted {
+  readonly id: string;
+  /** The object key. */
+  readonly manager: string;
+  readonly name: string;
+  /** In order of preference. */
+  readonly challenges: readonly ChallengeType[];
+  /** As in a challenge unit. */
+  readonly gateway: string;
+  readonly audience: string;
+}
+
+/** What the keeper knows about a certificate. The certificate itself arrives as a Secret, whose key pages never show. */
+export interface Progress {
+  readonly challenge?: Pick<ChallengeContent, 'type' | 'token' | 'keyAuthorization'> | undefined;
+  /** The last error and the next attempt. */
+  readonly problem?: string | undefined;
+}
+
+export const progressKind = 'AutoCertProgress';
+/** Key: the object key, with an empty namespace and the id of the certificate. */
+export const progress: InputKind<Progress | null> = { name: 'auto-cert-progress', level: 0, absent: null };
+export const wantedPrefix = 'acme/';
+export const maxNamesPerObject = 1000;
+
+/** Key: `wantedPrefix` and the JSON of a Wanted. */
+const wantedCell: CellKind<Output> = {
+  name: 'auto-cert-wanted',
+  level: levels.lookups,
+  same: sameOutput,
+  compute(key, read) {
+    const facts = JSON.parse(key.slice(wantedPrefix.length)) as Wanted;
+    const { id, manager, name: host, gateway, audience } = facts;
+    const challenge = read.get(progress, `${progressKind}//${id}`)?.challenge;
+    if (challenge === undefined) return { units: [], diagnostics: [], facts };
+    const [kind = '', namespace = '', name = ''] = manager.split('/');
+    const source = { origin: { kind, namespace, name }, inputs: digest(challenge) };
+    return {
+      units: [emit('challenge', `challenge/${id}`, { ...challenge, host, gateway, audience }, [source])],
+      diagnostics: [],
+      facts,
+    };
+  },
+};
+
+export function certificatesFor(read: Reader, request: AutoCertRequest): Output {
+  const { source, path, prefix, gateway } = request;
+  const manager = managerFor(read, request);
+  if ('code' in manager) return { units: [], diagnostics: [manager] };
+  const diagnostics: Diagnostic[] = [];
+  const refuse = (message: string): [] => {
+    diagnostics.push(diagnostic('AutoCertUnavailable', source.origin, path, message));
+    return [];
+  };
+  const names = namesOf(read, request, manager, refuse);
+  const units = [...names].slice(0, maxNamesPerObject).flatMap(([name, hosts]) => {
+    const challenges = challengesOf(manager.spec, name);
+    const isByDns = challenges[0] === 'dns-01';
+    const obstacle = obstacleOf(read, request, { manager, name, challenges, hosts });
+    if (obstacle !== null) return refuse(`${name} ${obstacle}`);
+    // A Gateway with its own address must prove that the name leads to it, and not to another tenant.
+    const { name: scope = '', audience = 'default' } = isByDns ? {} : (gateway ?? {});
+    const id = digest([keyOf(manager), name, scope]);
+    const wanted: Wanted = { id, manager: keyOf(manager), name, challenges, gateway: scope, audience };
+    read.hold(wantedCell, wantedPrefix + JSON.stringify(wanted));
+    const problem = read.get(progress, `${progressKind}//${id}`)?.problem;
+    if (problem !== undefined)
+      diagnostics.push(diagnostic('CertificateNotIssued', source.origin, path, `${name}: ${problem}`));
+    const stored = secretPair(read, `/acme-${id}`);
+    const content = 'pair' in stored ? { ...stored.pair, names: hosts } : noCertificate;
+    return [emit('certificate', `${prefix}/${autoCertLabel}/${name}`, content, [source])];
+  });
+  if (names.size > maxNamesPerObject)
+    refuse(`the object has ${names.size} names, but only ${maxNamesPerObject} get certificates; split it`);
+  if (names.size + diagnostics.length === 0)
+    refuse('the object has no host to get a certificate for; give its rules a `host`');
+  return { units, diagnostics };
+}
+
+type Manager = TypedObject<'AutoCertManager'>;
+
+/** The hosts of the object, by the name of the certificate that serves them. */
+function namesOf(
+  read: Reader,
+  request: AutoCertRequest,
+  manager: Manager,
+  refuse: (message: string) => void,
+): Map<string, string[]> {
+  const listed = new Set(manager.spec.domains.map(({ name }) => name));
+  const isOwn = !isStrict(read) || manager.namespace === request.source.origin.namespace;
+  const names = new Map<string, string[]>();
+  for (const host of new Set([...request.hosts, ...(request.takesDomains === true && isOwn ? listed : [])])) {
+    const name =
+      listed.size === 0 ? host : [host, `*${host.slice(host.indexOf('.'))}`].find((each) => listed.has(each));
+    if (name !== undefined) getOrInsert(names, name, () => []).push(host);
+    // As in Easegress, the other hosts of an HTTPServer may have certificates of their own.
+    else if (request.takesDomains !== true || !isOwn)
+      refuse(`${host} is not among the \`domains\` of ${titleOf(manager)}; add it there`);
+  }
+  return names;
+}
+
+function challengesOf(spec: ManagerSpec, name: string): ChallengeType[] {
+  if (spec.enableDNS01 && spec.domains.some((each) => each.name === name && each.dnsProvider !== undefined))
+    return ['dns-01'];
+  if (name.startsWith('*')) return [];
+  return [
+    ...(spec.enableHTTP01 ? (['http-01'] as const) : []),
+    ...(spec.enableTLSALPN01 ? (['tls-alpn-01'] as const) : []),
+  ];
+}
+
+interface Candidate extends Pick<Wanted, 'name' | 'challenges'> {
+  readonly manager: Manager;
+  readonly hosts: readonly string[];
+}
+
+/** Why the object does not get the certificate; null if it does. */
+function obstacleOf(
+  read: Reader,
+  { source, gateway }: AutoCertRequest,
+  { manager, name, challenges, hosts }: Candidate,
+): string | null {
+  const { namespace } = source.origin;
+  if (!isCertifiable(name)) return 'is no name that a CA certifies; use a full DNS name';
+  if (challenges.length === 0) {
+    const remedy = name.startsWith('*') ? 'a wildcard needs an entry of `domains` with a `dnsProvider`' : 'enable one';
+    return `has no challenge in ${titleOf(manager)}; ${remedy}`;
+  }
+  if (!isStrict(read)) return null;
+  const isByDns = challenges[0] === 'dns-01';
+  if (gateway !== undefined) {
+    const isForeign = isByDns && manager.namespace !== namespace;
+    return isForeign
+      ? `is proved by DNS, which needs a manager in namespace ${namespace} for a Gateway with its own address`
+      : null;
+  }
+  return hosts.every((host) => mayAnswerFor(read, namespace, host))
+    ? null
+    : 'belongs to another namespace; ask for the certificate there';
+}

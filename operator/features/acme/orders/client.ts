@@ -1,0 +1,172 @@
+// The requests of ACME (RFC 8555 6 and 7) for one account: signatures, nonces, and errors with the CA's own words.
+
+import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
+import { calculateJwkThumbprint, FlattenedSign, type JWK } from 'jose';
+import { z } from 'zod';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { tryJson } from '#proxy/common/primitives/mapping.ts';
+import { build } from '#proxy/common/process/build.ts';
+import { Outbound, readAtMost, responseTo } from '#proxy/common/process/outbound.ts';
+import type { ManagerAccess } from '../compile/managers.ts';
+
+/** A problem document of the CA, or its verdict on an order. */
+export class AcmeError extends Error {
+  /** Without `urn:ietf:params:acme:error:`. */
+  readonly type: string;
+  /** 0 for a verdict. */
+  readonly status: number;
+  /** From `Retry-After`, in milliseconds. */
+  readonly retryAfter: number | null;
+
+  constructor(problem: unknown, status = 0, retryAfter: number | null = null) {
+    const { type, detail, subproblems = [] } = problemSchema.parse(problem);
+    const short = type.slice(type.lastIndexOf(':') + 1);
+    const details = [detail, ...subproblems.map((each) => each.detail)].filter((text) => text !== '').join('; ');
+    super(`the CA says: ${details || `status ${status}`}${short === '' ? '' : ` (${short})`}`);
+    this.type = short;
+    this.status = status;
+    this.retryAfter = retryAfter;
+  }
+}
+
+const detail = z.string().catch('');
+const problemSchema = z
+  .object({ type: detail, detail, subproblems: z.array(z.object({ detail })).optional().catch([]) })
+  .catch({ type: '', detail: '' });
+
+const directorySchema = z.object({
+  newNonce: z.string(),
+  newAccount: z.string(),
+  newOrder: z.string(),
+  renewalInfo: z.string().optional(),
+});
+type Directory = z.infer<typeof directorySchema>;
+
+export interface Answer {
+  readonly text: string;
+  readonly location: string;
+  readonly retryAfter: number | null;
+}
+
+const timeoutMs = 30_000;
+const maxBodyBytes = 1024 * 1024;
+const maxBadNonces = 10;
+const directoryMs = 3_600_000;
+
+export class AcmeClient {
+  private readonly access: ManagerAccess;
+  private readonly outbound: Outbound;
+  private known: { readonly directory: Directory; readonly until: number } | null = null;
+  private nonce: string | undefined;
+
+  constructor(access: ManagerAccess, outbound: Outbound) {
+    this.access = access;
+    this.outbound = outbound;
+  }
+
+  async directory(signal: AbortSignal): Promise<Directory> {
+    if (this.known === null || this.known.until < Date.now()) {
+      const directory = parsed(directorySchema, await this.send(this.access.spec.directoryURL, signal));
+      this.known = { directory, until: Date.now() + directoryMs };
+    }
+    return this.known.directory;
+  }
+
+  /** Creates the account of the key, or finds it. Returns its URL. */
+  async register(key: string, signal: AbortSignal): Promise<string> {
+    const { email, externalAccount } = this.access.spec;
+    const { newAccount: url } = await this.directory(signal);
+    const contact = [`mailto:${email}`];
+    const externalAccountBinding =
+      externalAccount &&
+      (await signed(
+        jwkOf(key),
+        { alg: 'HS256', kid: externalAccount.keyID, url },
+        Buffer.from(this.access.hmacKey, 'base64url'),
+      ));
+    const answer = await this.post(
+      { key },
+      url,
+      { contact, termsOfServiceAgreed: true, externalAccountBinding },
+      signal,
+    );
+    // An account that exists keeps its former contact.
+    const known = parsed(z.object({ contact: z.array(z.string()).optional() }), answer).contact;
+    if (known !== undefined && known.join() !== contact.join())
+      await this.post({ key, url: answer.location }, answer.location, { contact }, signal);
+    return answer.location;
+  }
+
+  /** Without a payload, this reads the resource. */
+  async post(
+    account: { readonly key: string; readonly url?: string | undefined },
+    url: string,
+    payload: object | null,
+    signal: AbortSignal,
+  ): Promise<Answer> {
+    const identity = account.url === undefined ? { jwk: jwkOf(account.key) } : { kid: account.url };
+    for (let attempt = 1; ; attempt++) {
+      const nonce = this.takeNonce() ?? (await this.newNonce(signal));
+      const body = await signed(payload, { alg: 'ES256', nonce, url, ...identity }, createPrivateKey(account.key));
+      try {
+        return await this.send(url, signal, 'POST', JSON.stringify(body));
+      } catch (error) {
+        if (!(error instanceof AcmeError) || error.type !== 'badNonce' || attempt === maxBadNonces) throw error;
+      }
+    }
+  }
+
+  async send(url: string, stop: AbortSignal, method = 'GET', body?: string): Promise<Answer> {
+    const target = new URL(url);
+    if (target.protocol !== 'https:') throw new Error(`the CA names ${target.origin}, which has no TLS`);
+    const { ca } = this.access;
+    const signal = AbortSignal.any([stop, AbortSignal.timeout(timeoutMs)]);
+    const headers = {
+      'User-Agent': `easegress/${build}`,
+      ...(body !== undefined && { 'Content-Type': 'application/jose+json' }),
+    };
+    const request = this.outbound.open(target, { method, headers, signal, ...(ca !== '' && { ca }) });
+    const response = await responseTo(request, body).catch((cause: unknown) => {
+      throw new Error(`cannot reach ${target.host}: ${signal.aborted ? 'no response' : messageOf(cause)}`, { cause });
+    });
+    const text = (await readAtMost(response, maxBodyBytes))?.toString() ?? '';
+    const { statusCode: status = 0, headers: fields } = response;
+    const { 'replay-nonce': nonce, 'retry-after': wait = '', location = '' } = fields;
+    if (typeof nonce === 'string') this.nonce = nonce;
+    const delay = /^\d+$/.test(wait) ? Number(wait) * 1000 : Date.parse(wait) - Date.now();
+    const retryAfter = Number.isNaN(delay) ? null : Math.max(0, delay);
+    if (status >= 300) throw new AcmeError(tryJson(text), status, retryAfter);
+    return { text, location, retryAfter };
+  }
+
+  private takeNonce(): string | undefined {
+    const { nonce } = this;
+    this.nonce = undefined;
+    return nonce;
+  }
+
+  private async newNonce(signal: AbortSignal): Promise<string> {
+    await this.send((await this.directory(signal)).newNonce, signal, 'HEAD');
+    return this.takeNonce() ?? '';
+  }
+}
+
+export function parsed<T>(schema: z.ZodType<T>, { text }: Answer): T {
+  const { data } = schema.safeParse(tryJson(text));
+  if (data === undefined) throw new Error('the response of the CA is not ACME; check `directoryURL`');
+  return data;
+}
+
+export async function keyAuthorizationOf(token: string, accountKey: string): Promise<string> {
+  return `${token}.${await calculateJwkThumbprint(jwkOf(accountKey))}`;
+}
+
+function jwkOf(key: string): JWK {
+  return createPublicKey(key).export({ format: 'jwk' }) as JWK;
+}
+
+function signed(payload: object | null, header: { alg: string; [name: string]: unknown }, key: KeyObject | Uint8Array) {
+  return new FlattenedSign(Buffer.from(payload === null ? '' : JSON.stringify(payload)))
+    .setProtectedHeader(header)
+    .sign(key);
+}

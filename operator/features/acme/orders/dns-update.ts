@@ -1,0 +1,148 @@
+// Adds and removes a TXT record by a dynamic update (RFC 2136) with a TSIG signature (RFC 8945), over TCP.
+
+import { createHmac, randomInt } from 'node:crypto';
+import { resolveCname, Resolver } from 'node:dns/promises';
+import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { codeOf, messageOf } from '#proxy/common/primitives/errors.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import { Outbound } from '#proxy/common/process/outbound.ts';
+import { serverOf } from '../compile/managers.ts';
+import type { DnsProvider } from '../resources/manager.ts';
+
+interface Zone extends Omit<DnsProvider, 'secret'> {
+  /** In base64. */
+  readonly secret: string;
+  readonly outbound: Outbound;
+}
+
+const types = { soa: 6, txt: 16, tsig: 250 };
+const classes = { internet: 1, none: 254, any: 255 };
+const refusals: Readonly<Record<number, string>> = {
+  5: 'REFUSED; allow the key to update TXT records',
+  9: 'NOTAUTH; check `zone`, `keyName`, `algorithm`, `secret` and the clock',
+  10: 'NOTZONE; check `zone`',
+};
+const timeoutMs = 10_000;
+const propagationMs = 120_000;
+const maxAliases = 8;
+
+/** Resolves once the zone's servers have the record. Other values of the name stay, as for a host and its wildcard. */
+export async function publishText(
+  zone: Zone,
+  challenged: string,
+  value: string,
+  signal: AbortSignal,
+): Promise<AsyncDisposable> {
+  const { host, port } = serverOf(zone);
+  const address = await allowedAddress(zone, host);
+  const primary = resolverAt(address, port);
+  const isInZone = (name: string): boolean => `.${name}`.endsWith(`.${zone.zone}`);
+  let name = challenged;
+  for (let count = 0; count < maxAliases; count++) {
+    const [target] = await (isInZone(name) ? primary.resolveCname(name) : resolveCname(name)).catch(() => []);
+    if (target === undefined) break;
+    name = target.toLowerCase();
+  }
+  if (!isInZone(name))
+    throw new Error(`${name} is not in zone ${zone.zone}; correct \`zone\`, or add a CNAME that leads there`);
+  const update = (isAdding: boolean): Promise<void> => send(address, port, updateMessage(zone, name, value, isAdding));
+  await update(true);
+  const servers = await primary.resolveNs(zone.zone).catch(() => []);
+  const until = Date.now() + propagationMs;
+  const arrival = async (server: string): Promise<void> => {
+    const [known = server] = await primary.resolve4(server).catch(() => []);
+    const found = await allowedAddress(zone, known);
+    const resolver = found === address ? primary : resolverAt(found, 53);
+    // A server that cannot be reached from here throws, and is not waited for.
+    const texts = (): Promise<string[][]> =>
+      resolver
+        .resolveTxt(name)
+        .catch((error: unknown) => (/NOTFOUND|NODATA/.test(codeOf(error)) ? [] : Promise.reject(error)));
+    while (Date.now() < until && !(await texts()).flat().includes(value)) await sleep(1000, undefined, { signal });
+  };
+  await Promise.allSettled(servers.slice(0, 16).map(arrival));
+  // After a stop, the next leader may already rely on the record. One that stays behind does no harm.
+  return { [Symbol.asyncDispose]: async () => (signal.aborted ? undefined : update(false).catch(() => undefined)) };
+}
+
+async function allowedAddress({ outbound }: Zone, host: string): Promise<string> {
+  outbound.checkHost(host);
+  return new Promise((resolve, reject) => {
+    outbound.lookup(host, {}, (error, address) =>
+      error === null && typeof address === 'string'
+        ? resolve(address)
+        : reject(error ?? new Error(`${host} has no address`)),
+    );
+  });
+}
+
+function resolverAt(address: string, port: number): Resolver {
+  const resolver = new Resolver({ timeout: 2000, tries: 2 });
+  resolver.setServers([joinHostPort(address, port)]);
+  return resolver;
+}
+
+function updateMessage(
+  { zone, keyName, algorithm, secret }: Zone,
+  name: string,
+  value: string,
+  isAdding: boolean,
+): Buffer {
+  const id = randomInt(65_536);
+  const updateOpcode = 5 << 11;
+  const text = Buffer.concat([Buffer.from([value.length]), Buffer.from(value)]);
+  const record = [
+    encoded(name),
+    words(types.txt, isAdding ? classes.internet : classes.none, 0, isAdding ? 30 : 0, text.length),
+    text,
+  ];
+  const message = (additional: number): Buffer[] => [
+    words(id, updateOpcode, 1, 0, 1, additional),
+    encoded(zone),
+    words(types.soa, classes.internet),
+    ...record,
+  ];
+  const seconds = Math.floor(Date.now() / 1000);
+  const fudge = 300;
+  const signing = [
+    encoded(algorithm),
+    words(Math.floor(seconds / 2 ** 32), (seconds >>> 16) & 0xffff, seconds & 0xffff, fudge),
+  ];
+  const covered = Buffer.concat([...message(0), encoded(keyName), words(classes.any, 0, 0), ...signing, words(0, 0)]);
+  const mac = createHmac(algorithm.slice('hmac-'.length), Buffer.from(secret, 'base64')).update(covered).digest();
+  const signature = Buffer.concat([...signing, words(mac.length), mac, words(id, 0, 0)]);
+  return Buffer.concat([
+    ...message(1),
+    encoded(keyName),
+    words(types.tsig, classes.any, 0, 0, signature.length),
+    signature,
+  ]);
+}
+
+async function send(host: string, port: number, message: Buffer): Promise<void> {
+  const title = `the DNS server ${joinHostPort(host, port)}`;
+  const socket = connect({ host, port, signal: AbortSignal.timeout(timeoutMs) });
+  socket.write(Buffer.concat([words(message.length), message]));
+  let head = Buffer.alloc(0);
+  try {
+    // The length, the ID and the flags. Queries show afterwards whether the record exists.
+    for await (const chunk of socket) if ((head = Buffer.concat([head, chunk as Buffer])).length >= 6) break;
+  } catch (cause) {
+    throw new Error(`cannot reach ${title}: ${messageOf(cause)}`, { cause });
+  }
+  if (head.length < 6) throw new Error(`${title} closed the connection`);
+  const code = head.readUInt8(5) & 0x0f;
+  if (code !== 0) throw new Error(`${title} answers the update with ${refusals[code] ?? `code ${code}`}`);
+}
+
+function words(...values: number[]): Buffer {
+  return Buffer.from(values.flatMap((value) => [value >> 8, value & 0xff]));
+}
+
+function encoded(name: string): Buffer {
+  return Buffer.from(
+    [...name.split('.'), ''].map((label) => String.fromCharCode(label.length) + label).join(''),
+    'latin1',
+  );
+}

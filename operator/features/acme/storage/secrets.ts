@@ -1,0 +1,105 @@
+// Records as Secrets in the operator's namespace. A write names the version that it replaces, so of two leaders one fails.
+
+import { mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { isBefore } from '#proxy/common/primitives/resource-versions.ts';
+import type { ApiDeps } from '#operator/kubernetes/client/deps.ts';
+import { ListWatch } from '#operator/kubernetes/watch/list-watch.ts';
+import { type ApiObject, readApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
+import type { Storage, StorageListener } from './storage.ts';
+
+/** Its value is the release. */
+const label = 'easegress.megaease.com/acme-of';
+const field = 'record.json';
+
+interface SecretDeps extends ApiDeps {
+  readonly namespace: string;
+  readonly release: string;
+}
+
+export class SecretStorage implements Storage, Disposable {
+  readonly texts = new Map<string, string>();
+  trouble: string | null;
+  /** Resolves after the first list, or when that has failed. */
+  readonly opened: Promise<void>;
+  private readonly deps: SecretDeps;
+  private readonly path: string;
+  private readonly prefix: string;
+  private readonly versions = new Map<string, string>();
+  private readonly changed: StorageListener;
+  private readonly watch: ListWatch<ApiObject>;
+
+  constructor(deps: SecretDeps, changed: StorageListener) {
+    const { namespace, release } = deps;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const unread = `the Secrets of namespace ${namespace} are not read`;
+    const settle = (trouble: string | null): void => {
+      this.trouble = trouble;
+      resolve();
+      changed([]);
+    };
+    this.deps = deps;
+    this.changed = changed;
+    this.opened = promise;
+    this.trouble = unread;
+    this.path = `/api/v1/namespaces/${namespace}/secrets`;
+    this.prefix = `${release}-acme-`;
+    this.watch = new ListWatch({
+      ...deps,
+      path: this.path,
+      labels: `${label}=${release}`,
+      metadataOnly: false,
+      keep: (object) => object,
+      tell: (changes) =>
+        changed(changes.map((each) => (each.type === 'upsert' ? this.take(each.value) : this.drop(each.key)))),
+      listed: () => settle(null),
+      restored: () => this.versions.clear(),
+      troubled: (trouble) => {
+        if (trouble !== null && this.trouble !== null) settle(`${unread}: ${trouble.message}`);
+      },
+    });
+    void this.watch.run();
+  }
+
+  readonly placeOf = (name: string): string => `Secret ${this.deps.namespace}/${this.prefix}${name}`;
+
+  async write(name: string, text: string | null): Promise<void> {
+    const { client, release } = this.deps;
+    const resourceVersion = this.versions.get(name);
+    const path = `${this.path}/${this.prefix}${name}`;
+    if (text === null)
+      return void (await client.request({ method: 'DELETE', path, body: { preconditions: { resourceVersion } } }));
+    const labels = { [label]: release, 'app.kubernetes.io/managed-by': 'easegress-operator' };
+    const body = {
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name: this.prefix + name, labels, resourceVersion },
+      stringData: { [field]: text },
+    };
+    const target =
+      resourceVersion === undefined
+        ? ({ method: 'POST', path: this.path } as const)
+        : ({ method: 'PUT', path } as const);
+    this.changed([this.take(readApiObject(await client.request({ ...target, body })))]);
+  }
+
+  [Symbol.dispose](): void {
+    this.watch[Symbol.dispose]();
+  }
+
+  /** The watch may lag behind the response to our own write. */
+  private take({ metadata, data }: ApiObject): string {
+    const name = metadata.name.slice(this.prefix.length);
+    const encoded = mappingOf(data)[field];
+    if (isBefore(metadata.resourceVersion, this.versions.get(name) ?? '')) return name;
+    this.versions.set(name, metadata.resourceVersion);
+    this.texts.set(name, typeof encoded === 'string' ? Buffer.from(encoded, 'base64').toString() : '');
+    return name;
+  }
+
+  private drop(key: string): string {
+    const name = key.slice(key.indexOf('/') + 1 + this.prefix.length);
+    this.versions.delete(name);
+    this.texts.delete(name);
+    return name;
+  }
+}

@@ -1,0 +1,31 @@
+// The answer to an ACME challenge (RFC 8555 8.3, RFC 8737). Name: `challenge/<id of the certificate>`. All proxies of its
+// audience get it. It is not live, because the operator must know that they have it before the CA asks.
+
+import { z } from 'zod';
+
+export const challengeContent = z.strictObject({
+  audience: z.string(),
+  type: z.enum(['http-01', 'tls-alpn-01']),
+  host: z.string(),
+  /** Only listeners with the same `gateway` answer; `` stands for those without one. */
+  gateway: z.string(),
+  token: z.string(),
+  keyAuthorization: z.string(),
+});
+export type ChallengeContent = z.infer<typeof challengeContent>;
+
+/** The step in the names of certificate units that the operator renews itself. */
+export const autoCertLabel = 'autoCert';
+
+export function isAutoCert(unit: string): boolean {
+  return unit.split('/').at(-2) === autoCertLabel;
+}
+
+/** The last 21 days. A certificate that renews itself may live less than that, and counts for its last quarter. */
+export function expiresSoon(
+  { name, content }: { readonly name: string; readonly content: { notBefore: number; notAfter: number } },
+  now: number,
+): boolean {
+  const quarter = isAutoCert(name) ? (content.notAfter - content.notBefore) / 4 : Number.POSITIVE_INFINITY;
+  return content.notAfter - now < Math.min(21 * 86_400_000, quarter);
+}

@@ -1,0 +1,41 @@
+import type { AnyUnit } from './units.ts';
+
+/** Names of the units that `unit` refers to. An owner's listener is not among them: that edge points the other way. */
+export function unitReferences(unit: AnyUnit): string[] {
+  switch (unit.kind) {
+    case 'listener': {
+      const { tls, mqtt } = unit.content;
+      const ofMqtt = mqtt === undefined ? [] : [mqtt.broker, ...mqtt.certificates];
+      return [...new Set(ofMqtt.concat(tls?.defaultCertificate ?? []))];
+    }
+    case 'broker':
+      return [...new Set(Object.values(unit.content.service?.pipelines ?? {}))];
+    case 'value':
+    case 'endpoints':
+    case 'certificate':
+    case 'function':
+    case 'challenge':
+      return [];
+    case 'owner': {
+      const { rules, before, after, certificates = [], tls, stream } = unit.content;
+      const endpoints = new Set(stream?.backends.map((backend) => backend.endpoints));
+      const optional = [before, after, tls?.passthrough, ...endpoints];
+      return [...rules, ...optional.flatMap((name) => name ?? []), ...certificates];
+    }
+    case 'rule':
+      return [...new Set(unit.content.paths.flatMap((path) => (path.through ?? []).concat(path.pipeline ?? [])))];
+    case 'pipeline':
+      return [
+        ...new Set(
+          unit.content.filters.flatMap(({ upstreams, sharedValues = {} }) => [
+            ...Object.values(upstreams),
+            ...Object.values(sharedValues),
+          ]),
+        ),
+      ];
+    case 'upstream':
+      return unit.content.endpoints === null ? [] : [unit.content.endpoints];
+    default:
+      return unit satisfies never;
+  }
+}

@@ -1,0 +1,36 @@
+// The parts of units for TCP, UDP and TLS routes. Such a route is an owner with `stream`. Its one rule has the server names,
+// and a path without a pipeline, which counts its connections and answers HTTP requests for those names with 503.
+
+import { z } from 'zod';
+
+/** The port serves no HTTP. With `tls`, the server name selects the route. */
+export const listenerStreams = z.enum(['tcp', 'udp', 'tls']);
+
+export const streamContent = z.strictObject({
+  /** The last two are for TLS. */
+  mode: z.enum(['tcp', 'udp', 'passthrough', 'terminate']),
+  /** Each connection picks one by weight. Those that pick one without endpoints are closed. */
+  backends: z.array(z.strictObject({ endpoints: z.string().nullable(), weight: z.number().int().min(1) })),
+  /** Server names that belong to more specific listeners: `a.io` or `*.a.io`. */
+  exceptHosts: z.array(z.string()).optional(),
+  /** Every connection to a backend begins with a PROXY header of this version. */
+  proxyProtocol: z.enum(['v1', 'v2']).optional(),
+  /** Milliseconds; 0 disables it. */
+  idleTimeout: z.number().int().min(0),
+  /** For each proxy. */
+  maxConnections: z.number().int().min(1).optional(),
+});
+export type StreamContent = z.infer<typeof streamContent>;
+
+/** What clients speak on a port, as the scheme of a URL. */
+export function schemeOfListener(content: {
+  readonly protocol: string;
+  readonly streams?: string | undefined;
+  readonly mqtt?: unknown;
+}): string {
+  return content.streams ?? (content.mqtt === undefined ? content.protocol : content.protocol.replace('http', 'mqtt'));
+}
+
+export function streamProtocolOf({ mode }: StreamContent): 'TCP' | 'UDP' | 'TLS' {
+  return mode === 'tcp' ? 'TCP' : mode === 'udp' ? 'UDP' : 'TLS';
+}

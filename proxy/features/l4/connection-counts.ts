@@ -1,0 +1,27 @@
+// Counts the connections of routes with a limit, over all threads of a proxy. Each thread writes its own word, so one that
+// replaces a crashed thread starts from zero.
+
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import type { ThreadContext } from '#proxy/runtime/worker/thread-feature.ts';
+
+export class ConnectionCounts {
+  private readonly context: Pick<ThreadContext, 'shared' | 'index' | 'group'>;
+  private readonly words = new Map<string, Int32Array>();
+
+  constructor(context: Pick<ThreadContext, 'shared' | 'index' | 'group'>) {
+    this.context = context;
+  }
+
+  /** Returns the function that gives the slot back, or null if the route has `max` connections. */
+  take(route: string, max: number): (() => void) | null {
+    const { shared, index, group } = this.context;
+    const words = getOrInsert(this.words, route, () =>
+      shared(`l4/${route}`, group?.count ?? 1).fill(0, index, index + 1),
+    );
+    const leave = (): void => void Atomics.sub(words, index, 1);
+    Atomics.add(words, index, 1);
+    if (words.reduce((sum, _, thread) => sum + Atomics.load(words, thread), 0) <= max) return leave;
+    leave();
+    return null;
+  }
+}

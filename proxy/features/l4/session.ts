@@ -1,0 +1,120 @@
+// One connection or UDP flow of a route: whether it is admitted, which endpoints it may use, and its record for the access
+// log and the metrics. Like a tunnel, it survives configuration changes, and is closed a while after its route was removed.
+
+import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts';
+import type { EndpointsContent } from '#proxy/common/contract/units/units.ts';
+import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Outcome, Peer } from '#proxy/protocols/exchange/exchange.ts';
+import type { OpenTunnel } from '#proxy/runtime/request/tunnels.ts';
+import { connectionRecord } from '#proxy/runtime/worker/connection-record.ts';
+import type { Hosts } from '#proxy/runtime/worker/routes.ts';
+import type { ThreadContext } from '#proxy/runtime/worker/thread-feature.ts';
+import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { endpointServers } from '#proxy/upstream/balancing/endpoint-servers.ts';
+import { ConnectionCounts } from './connection-counts.ts';
+
+export interface SessionDeps extends Pick<ThreadContext, 'hosts' | 'backends' | 'tunnels' | 'observer' | 'log'> {
+  readonly counts: ConnectionCounts;
+}
+
+interface Target {
+  readonly listener: string;
+  /** The server name; `` without TLS. */
+  readonly host: string;
+  readonly owner: ReturnType<Hosts['chooseStream']>;
+  readonly scheme: 'tcp' | 'udp' | 'tls';
+}
+
+export type Endpoint = ReturnType<typeof endpointServers>[number];
+
+const maxAttempts = 3;
+
+export class Session implements OpenTunnel {
+  unroutedAt = 0;
+  /** Absent for the passthrough of an Ingress. */
+  readonly stream: StreamContent | undefined;
+  /** The endpoints unit that was picked. */
+  backend = '';
+  /** The endpoint that was tried last. */
+  endpoint: Endpoint | null = null;
+  end: () => void = () => undefined;
+  private readonly deps: SessionDeps;
+  private readonly target: Target;
+  private readonly time = Date.now();
+  private readonly startedAt = performance.now();
+  private address = '';
+  private leave: (() => void) | null = null;
+
+  constructor(deps: SessionDeps, target: Target) {
+    this.deps = deps;
+    this.target = target;
+    this.stream = target.owner?.content.stream;
+  }
+
+  /** The endpoints to try in this order, or why the client is refused. finish() must follow in both cases. */
+  admit(address: string): Endpoint[] | ProxyError {
+    const { owner } = this.target;
+    const { counts, backends, tunnels } = this.deps;
+    this.address = address;
+    if (owner === null) return new ProxyError('NoRoute', 'no route takes this connection');
+    if (!owner.allows(address)) return new ProxyError('IpDenied', 'the address list of the route refuses this client');
+    const max = this.stream?.maxConnections;
+    if (max !== undefined && (this.leave = counts.take(owner.name, max)) === null)
+      return new ProxyError('PoolFull', `the route has ${max} connections, which is its limit`);
+    this.backend = owner.content.tls?.passthrough ?? pickBackend(this.stream?.backends ?? []) ?? '';
+    if (this.backend === '') return new ProxyError('RouteUnavailable', 'the route or its backend is invalid');
+    const endpoints = candidates(backends.endpointsOf(this.backend), address);
+    if (endpoints.length === 0) return new ProxyError('NoEndpoint', `${this.backend} has no usable endpoint`);
+    tunnels.add(this);
+    return endpoints;
+  }
+
+  isRouted(): boolean {
+    const { listener, host, owner } = this.target;
+    const current = this.deps.hosts(listener).chooseStream(host);
+    return current !== null && current.name === owner?.name && current.allows(this.address);
+  }
+
+  finish(peer: Peer, { error, ...counts }: Omit<Outcome, 'status'> & Pick<RequestRecord, 'isLogged'>): void {
+    const { listener, host, owner, scheme } = this.target;
+    const { endpoint, stream } = this;
+    this.leave?.();
+    this.deps.tunnels.remove(this);
+    const isOfIngress = owner !== null && stream === undefined;
+    const to = endpoint === null ? this.backend : joinHostPort(endpoint.host, endpoint.port);
+    const how = isOfIngress || stream?.mode === 'passthrough' ? 'TLS passthrough' : scheme.toUpperCase();
+    const authority = host || joinHostPort(peer.localAddress, peer.localPort);
+    this.deps.observer.done({
+      ...connectionRecord(listener, error, peer),
+      ...counts,
+      ...(stream === undefined ? {} : { rule: owner?.ruleNames[0] ?? '', pathIndex: 0 }),
+      owner: owner?.name ?? '',
+      method: 'CONNECT',
+      target: authority,
+      authority,
+      scheme: isOfIngress ? 'https' : scheme,
+      time: this.time,
+      durationMs: performance.now() - this.startedAt,
+      tags: [to === '' ? how : `${how} to ${to}`],
+    });
+  }
+}
+
+/** Null for the share of an invalid backend. */
+function pickBackend(backends: StreamContent['backends']): string | null {
+  let left = Math.random() * backends.reduce((sum, { weight }) => sum + weight, 0);
+  return backends.find(({ weight }) => (left -= weight) < 0)?.endpoints ?? null;
+}
+
+/** At random, like kube-proxy, unless the Service has `sessionAffinity: ClientIP`. */
+function candidates(endpoints: EndpointsContent | null, client: string): Endpoint[] {
+  const rank = (address: string): number =>
+    endpoints?.affinity === 'client' ? Number.parseInt(shortDigest(`${client} ${address}`), 16) : Math.random();
+  return endpointServers(endpoints, false)
+    .map((server) => ({ server, rank: rank(server.host) }))
+    .toSorted((a, b) => a.rank - b.rank)
+    .slice(0, maxAttempts)
+    .map(({ server }) => server);
+}

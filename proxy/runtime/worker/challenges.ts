@@ -1,0 +1,46 @@
+// The open ACME challenges of a data thread. Listeners ask here before they ask their routes.
+
+import type { ChallengeContent } from '#proxy/common/contract/units/challenge-unit.ts';
+import type { Unit } from '#proxy/common/contract/units/units.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { validationCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
+import type { ServedCertificate } from '#proxy/listeners/tls/tls-contexts.ts';
+import { acmePrefix } from '../request/request-rules.ts';
+import type { Staged } from './staged.ts';
+
+export class Challenges {
+  private readonly byUnit = new Map<string, ChallengeContent>();
+  /** Made on first use, because few threads are asked. */
+  private readonly certificates = new WeakMap<ChallengeContent, ServedCertificate>();
+
+  get isEmpty(): boolean {
+    return this.byUnit.size === 0;
+  }
+
+  prepare({ name, content }: Unit<'challenge'>): Staged {
+    return { commit: () => void this.byUnit.set(name, content), discard: () => undefined };
+  }
+
+  remove(name: string): void {
+    this.byUnit.delete(name);
+  }
+
+  /** The body for a request of HTTP-01. `gateway` is that of the listener. */
+  answerOf(gateway: string, host: string, target: string): string | null {
+    const isAsked = ({ token }: ChallengeContent): boolean => target === acmePrefix + token;
+    return this.of('http-01', gateway, host).find(isAsked)?.keyAuthorization ?? null;
+  }
+
+  certificateOf(gateway: string, host: string): ServedCertificate | null {
+    const [challenge] = this.of('tls-alpn-01', gateway, host);
+    if (challenge === undefined) return null;
+    return getOrInsert(this.certificates, challenge, () => {
+      const pair = validationCertificate(host, challenge.keyAuthorization, Date.now());
+      return { name: `challenge ${host}`, content: { ...pair, names: [host], notBefore: 0, notAfter: 0 } };
+    });
+  }
+
+  private of(type: ChallengeContent['type'], gateway: string, host: string): ChallengeContent[] {
+    return [...this.byUnit.values()].filter((one) => one.type === type && one.gateway === gateway && one.host === host);
+  }
+}

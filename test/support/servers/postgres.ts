@@ -1,0 +1,35 @@
+// A real PostgreSQL on loopback that trusts the user `test`.
+
+import { execFile, execFileSync } from 'node:child_process';
+import { mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { until } from '#test/support/gateway/fleet.ts';
+import { reservePort } from '../ports.ts';
+import { Program } from '../program.ts';
+
+const execute = promisify(execFile);
+/** It refuses to run as root. */
+const asUser = ['--user', '--map-user=1000'];
+
+export async function startPostgres() {
+  const script = join(import.meta.dirname, '../../../hack/install/test-servers/postgres.sh');
+  const bin = execFileSync(script, { encoding: 'utf8' }).trim();
+  await using run = new AsyncDisposableStack();
+  const dir = run.use(await mkdtempDisposable(join(tmpdir(), 'postgres-'))).path;
+  const data = join(dir, 'data');
+  const port = await reservePort();
+  await execute('unshare', [...asUser, join(bin, 'initdb'), '-D', data, '-U', 'test', '-A', 'trust', '--no-sync']);
+  const flags = ['-D', data, '-p', String(port), '-h', '127.0.0.1', '-k', '', '-c', 'shared_memory_type=mmap'];
+  const program = run.use(new Program('postgres', 'unshare', [...asUser, join(bin, 'postgres'), ...flags], dir));
+  /** Asks the server, or whatever listens on `via`. */
+  const psql = async (sql: string, via = port): Promise<string> =>
+    (await execute(join(bin, 'psql'), [`postgres://test@127.0.0.1:${via}/postgres`, '-XAtc', sql])).stdout.trim();
+  await until('PostgreSQL answers', async () => {
+    await program.check();
+    return (await psql('select 1').catch(() => '')) === '1';
+  });
+  const running = run.move();
+  return { port, psql, [Symbol.asyncDispose]: () => running.disposeAsync() };
+}
