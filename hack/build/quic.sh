@@ -8,12 +8,8 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 cd "$root/proxy/features/http3/quic"
 
-version=1.96.0
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}"
-rust="$cache/rust-$version"
-if ! [ -x "$rust/bin/cargo" ]; then
-  micromamba create -y -q -p "$rust" -c conda-forge "rust=$version" "rust-std-wasm32-unknown-unknown=$version" >&2
-fi
+rust=$("$root/hack/install/rust.sh")
 # ring has parts in C.
 if ! hash clang-14 llvm-ar-14 2>/dev/null; then
   apt-get update -qq >&2

@@ -101,6 +101,8 @@ export class Context implements RequestContext {
   private namedResponses: Map<string, PipelineResponse> | null = null;
   private hooks: ((response: PipelineResponse) => void)[] | null = null;
   /** Shared with all branches. */
+  /** Not null while a hook holds the response. */
+  hold: { afterwards: (() => void) | null } | null = null;
   private doneHooks: (() => void)[] | null = null;
   private keptBodies: RepeatableBody[] | null = null;
   private dataFields: Record<string, unknown> | null = null;
@@ -212,6 +214,18 @@ export class Context implements RequestContext {
     this.hooks.push(fn);
   }
 
+  holdResponse(): (() => void) | null {
+    if (this.closed) return null;
+    this.hold = { afterwards: null };
+    return () => this.releaseResponse();
+  }
+
+  private releaseResponse(): void {
+    const { hold } = this;
+    this.hold = null;
+    hold?.afterwards?.();
+  }
+
   onDone(fn: () => void): void {
     (this.doneHooks ??= []).push(fn);
   }
@@ -316,6 +330,7 @@ export class Context implements RequestContext {
   abort(cause: ProxyError): void {
     if (this.aborted !== null || this.closed) return;
     this.aborted = cause;
+    if (this.hold !== null) return this.releaseResponse();
     // While handle() runs, the flow is on the call stack and checks `aborted` as soon as handle() returns.
     if (!this.handling) this.flow?.resume(this, this.endDeferred(cause));
   }
@@ -342,11 +357,11 @@ export class Context implements RequestContext {
     this.replaceResponse(defaultNamespace, response);
   }
 
-  /** Runs the onResponse() hooks in reverse order. If a hook throws, the next call continues with the rest. */
+  /** Runs the onResponse() hooks in reverse order. If one throws or holds, the next call continues with the rest. */
   runResponseHooks(response: PipelineResponse): void {
     const { hooks } = this;
     if (hooks === null) return;
-    for (let hook = hooks.pop(); hook !== undefined; hook = hooks.pop()) hook(response);
+    while (this.hold === null && hooks.length > 0) hooks.pop()?.(response);
   }
 
   /**

@@ -133,6 +133,11 @@ export interface RequestContext {
   readonly failure: ProxyError | null;
   /** Runs once, in reverse order of registration, before any head goes to the client, even our own. */
   onResponse(fn: (response: PipelineResponse) => void): void;
+  /**
+   * For an onResponse() callback: the other callbacks and the client wait until the returned function is called. Null if
+   * the response cannot wait, as in a branch or after a timeout.
+   */
+  holdResponse(): (() => void) | null;
   /** Runs once when the response or tunnel has ended, or the client has left. `fn` must not throw. */
   onDone(fn: () => void): void;
   /**
@@ -199,8 +204,8 @@ export interface FilterScope {
   timer(ms: number, fn: () => void): () => void;
   /** Increments an event that the schema lists, shown as `easegress_filter_events_total`. */
   count(event: string): void;
-  /** Returns a counter for an event that the schema cannot list. Only while `create` runs. */
-  counter(event: string): () => void;
+  /** Returns a counter for an event that the schema cannot list. Null if the filter has too many. */
+  counter(event: string): ((amount?: number) => void) | null;
   /** `value` is the value of the field that the schema's `metrics` names. Only while `create` runs. */
   meter(value: string): Meter;
   /** Only while `create` runs. */

@@ -4,13 +4,13 @@
 
 import { fnv1 } from '#proxy/common/primitives/fnv.ts';
 
-const maxEvents = 40;
+export const maxEvents = 40;
 
-/** Returns null if 40 other events have taken all cells. `shared`: see FilterScope. */
-export function cellOf(event: string, shared: (key: string, slots: number) => Int32Array): number | null {
+/** Returns null if other events have taken all cells from `first` on. `shared`: see FilterScope. */
+export function cellOf(event: string, shared: (key: string, slots: number) => Int32Array, first = 0): number | null {
   const taken = shared('events', maxEvents);
   const mark = fnv1(event) | 0;
-  for (let cell = 0; cell < maxEvents; cell++) {
+  for (let cell = first; cell < maxEvents; cell++) {
     const found = Atomics.compareExchange(taken, cell, 0, mark);
     if (found === 0 || found === mark) return cell;
   }

@@ -50,6 +50,7 @@ const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Fig
   memory: async (own) => (await import('./compare/memory.ts')).measureMemory(own),
   connections: async (own) => (await import('./idle-memory.ts')).measureConnections(own),
   sidecars: async (own) => (await import('./sidecars.ts')).measureSidecars(own),
+  'proxy-wasm': async (own) => (await import('./proxy-wasm.ts')).measureProxyWasm(own),
   streams: async (own) => (await import('./streams.ts')).measureStreams(own),
   http3: () => program('http3.ts'),
   mqtt: () => program('mqtt.ts'),

@@ -1,6 +1,7 @@
 // The rows of the limits page for WasmHost.
 
 import { dataLimits } from '#proxy/common/contract/reports/shared-data.ts';
+import { maxHttpCalls } from '#proxy/filters/wasm-host/proxy-wasm/http-calls.ts';
 import { wasmHostSchema } from '#proxy/filters/wasm-host/schema.ts';
 
 export function wasmRows(size: (bytes: number) => string): (readonly [string, string, string, string])[] {
@@ -10,6 +11,12 @@ export function wasmRows(size: (bytes: number) => string): (readonly [string, st
   return [
     ['CPU time of a WebAssembly run', timeout, '`timeout`, up to 1s', fails],
     ['memory of a WebAssembly module, in each data thread', `${maxMemoryMiB} MiB`, '`maxMemoryMiB`', fails],
+    [
+      'open HTTP calls of a proxy-wasm module, in each data thread',
+      maxHttpCalls.toLocaleString('en'),
+      'none',
+      'the module is told of a failure',
+    ],
     [
       'shared data of a WebAssembly filter: keys; size; one key; one value',
       [keys.toLocaleString('en'), size(bytes), size(keyBytes), size(valueBytes)].join('; '),

@@ -27,7 +27,7 @@ export const custom = defineFilter({
       const count = (event: string): void => {
         const add = counters.get(event);
         if (add === undefined) throw new Error(`${JSON.stringify(event)} is not among \`metrics\``);
-        add();
+        add?.();
       };
       const own = readFilter(await definition.create(readSpec(fields, spec.spec), { name: scope.name, count }));
       return new CustomInstance(own, { spec, scope, file, results, readsBodies: bodyCall.test(text) });

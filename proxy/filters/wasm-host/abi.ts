@@ -1,5 +1,5 @@
-// What a module must export and may import (the ABI of Easegress), and the check of a module against it. The operator runs the
-// check too, so a wrong module is reported when it is applied.
+// What a module of the Easegress ABI must export and may import, and the check of a module against its ABI. The operator runs
+// the check too, so a wrong module is reported when it is applied.
 
 import { gunzipSync } from 'node:zlib';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
@@ -9,6 +9,7 @@ import { ModuleError, Sections } from '#proxy/toolkit/wasm/binary.ts';
 import { engine } from '#proxy/toolkit/wasm/engine.ts';
 import { type External, type Outline, outlineOf } from '#proxy/toolkit/wasm/outline.ts';
 import { isToolchainImport } from '#proxy/toolkit/wasm/toolchain-imports.ts';
+import { pluginModule, pluginSignatures, versionExport } from './proxy-wasm/abi.ts';
 
 export const maxModuleBytes = 16 * 1024 * 1024;
 export const hostModule = 'easegress.';
@@ -79,6 +80,8 @@ const allExports: Readonly<Record<string, string>> = { ...requiredExports, wasm_
 export interface CheckedModule {
   readonly binary: Uint8Array;
   readonly outline: Outline;
+  /** It is built for proxy-wasm. */
+  readonly isPlugin: boolean;
 }
 
 /** `stored` is a module: raw, gzipped or in base64. `digest` is its digest, or empty. Throws ModuleError. */
@@ -90,9 +93,11 @@ export function checkModule(stored: Buffer, digest = ''): CheckedModule {
   const binary = unpacked(stored);
   if (!engine.validate(binary)) throw new ModuleError('the module is damaged or incomplete; build or copy it again');
   const outline = outlineOf(new Sections(binary));
-  checkExports(outline.exports);
-  for (const one of outline.imports) checkImport(one);
-  return { binary, outline };
+  const isPlugin = outline.exports.some(({ name }) => name.startsWith(versionExport));
+  (isPlugin ? checkPluginExports : checkExports)(outline.exports);
+  const [module, signatures] = isPlugin ? [pluginModule, pluginSignatures] : [hostModule, hostSignatures];
+  for (const one of outline.imports) checkImport(one, module, signatures);
+  return { binary, outline, isPlugin };
 }
 
 export function hexOf(digest: string): string {
@@ -123,13 +128,18 @@ function unpacked(stored: Buffer): Buffer {
   return bytes;
 }
 
+function checkPluginExports(exports: readonly External[]): void {
+  const has = (...names: string[]): boolean => exports.some(({ name }) => names.includes(name));
+  if (!has(`${versionExport}0_2_0`, `${versionExport}0_2_1`)) {
+    throw new ModuleError('the module needs a version of proxy-wasm other than 0.2; build it with a current SDK');
+  }
+  if (!has('memory') || !has('proxy_on_memory_allocate', 'malloc')) {
+    throw new ModuleError('the module does not export `memory` and `proxy_on_memory_allocate`; build it with an SDK');
+  }
+}
+
 function checkExports(exports: readonly External[]): void {
   const names = new Set(exports.map(({ name }) => name));
-  if ([...names].some((name) => name.startsWith('proxy_abi_version'))) {
-    throw new ModuleError(
-      'the module is built for proxy-wasm, which is not supported; port it to the ABI of Easegress',
-    );
-  }
   const missing = Object.keys(requiredExports).filter((name) => !names.has(name));
   if (missing.length > 0) {
     const list = missing.map((name) => `\`${name}\``).join(', ');
@@ -142,17 +152,19 @@ function checkExports(exports: readonly External[]): void {
   }
 }
 
-function checkImport({ name, type }: External): void {
+function checkImport({ name, type }: External, module: string, signatures: Readonly<Record<string, string>>): void {
   if (isToolchainImport(name) && type.startsWith('(')) return;
-  const own = name.startsWith(hostModule) ? name.slice(hostModule.length) : '';
-  if (!Object.hasOwn(hostSignatures, own)) {
-    const known = Object.keys(hostSignatures).map((one) => hostModule + one);
+  const own = name.startsWith(module) ? name.slice(module.length) : '';
+  const imported = `the module imports ${JSON.stringify(name.slice(0, 80))}`;
+  if (!Object.hasOwn(signatures, own)) {
+    if (module === pluginModule)
+      throw new ModuleError(`${imported}, which the gateway lacks; build it without that call`);
+    const known = Object.keys(signatures).map((one) => module + one);
     const near = nearest(name, known);
     const remedy =
       near === null ? 'it can import functions of `easegress` and of WASI preview 1' : `did you mean \`${near}\`?`;
-    throw new ModuleError(`the module imports ${JSON.stringify(name.slice(0, 80))}, which does not exist; ${remedy}`);
+    throw new ModuleError(`${imported}, which does not exist; ${remedy}`);
   }
-  const expected = hostSignatures[own as HostName];
-  if (type !== expected)
-    throw new ModuleError(`the import \`${own}\` is ${type.slice(0, 80)}; declare it as ${expected}`);
+  if (type !== signatures[own])
+    throw new ModuleError(`the import \`${own}\` is ${type.slice(0, 80)}; declare it as ${signatures[own]}`);
 }

@@ -2,7 +2,7 @@
 //
 //   buffer the bodies that it can ask for ─▶ take a slot ─▶ wasm_run ─▶ result
 //
-// A module from a URL is fetched in the background. Until it has arrived, the filter's previous module runs.
+// That is the ABI of Easegress; proxy-wasm/ has the other one. A module from a URL is fetched in the background. Until it has arrived, the filter's previous module runs.
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
@@ -25,10 +25,13 @@ import { DataTable } from '#proxy/toolkit/shared-data/table.ts';
 import { TimeLimitError } from '#proxy/toolkit/wasm/time-limit.ts';
 import { Fault } from '#proxy/toolkit/template/errors.ts';
 import { decodedBody } from '#proxy/toolkit/template/http/decoded-body.ts';
-import { hostModule, maxModuleBytes } from './abi.ts';
+import { maxModuleBytes } from './abi.ts';
+import { pauseReason } from './failures.ts';
 import type { Run } from './host-functions.ts';
 import { type LoadedModule, loadedModule, loadModule, type ModuleUse } from './load-module.ts';
+import { isStream } from './messages.ts';
 import { Program } from './program.ts';
+import { Plugin } from './proxy-wasm/plugin.ts';
 import { RunSlots } from './run-slots.ts';
 import { isUrl, moduleResults, sourceOf, wasmHostSchema, type WasmHostSpec } from './schema.ts';
 
@@ -37,15 +40,18 @@ export const wasmHost = defineFilter({
   async create(spec, scope) {
     const { code, digest, maxMemoryMiB } = spec;
     const use = { tenant: scope.tenant, maxMemoryMiB, digest };
+    const start = starter(spec, scope);
     const loaded = isUrl(code) ? loadedModule(use) : await loadModule(storedModule(spec, scope), use);
-    const source =
-      loaded === undefined ? download(spec, scope, use) : { program: await programOf(loaded, spec, scope) };
+    const source = loaded === undefined ? download(spec, scope, use, start) : { program: await start(loaded) };
     return new WasmHost(source, spec, scope);
   },
 });
 
+type Runnable = Program | Plugin;
+type Start = (loaded: LoadedModule) => Promise<Runnable>;
+
 interface ProgramSource {
-  readonly program: Program | null;
+  readonly program: Runnable | null;
   /** Why the last download failed. */
   readonly fault?: string;
 }
@@ -55,19 +61,29 @@ function storedModule({ code }: WasmHostSpec, scope: FilterScope): Buffer {
   return valueFrom === null ? Buffer.from(scope.value(code), 'base64') : scope.bytes({ valueFrom });
 }
 
-async function programOf(loaded: LoadedModule, spec: WasmHostSpec, scope: FilterScope): Promise<Program> {
+function starter(spec: WasmHostSpec, scope: FilterScope): Start {
   const { version = '', values = {} } = spec.sharedData ?? {};
-  const sharesData = loaded.imports.some((name) => name.startsWith(`${hostModule}host_cluster_`));
-  return new Program(loaded, spec, scope, sharesData ? new DataTable(await scope.sharedData(version, values)) : null);
+  const configuration = spec.configuration === undefined ? null : scope.bytes(spec.configuration);
+  return async (loaded) => {
+    const sharesData = loaded.imports.some((name) =>
+      /^(?:easegress\.host_cluster_|env\.proxy_.et_shared_data)/.test(name),
+    );
+    const table = sharesData ? new DataTable(await scope.sharedData(version, values)) : null;
+    return loaded.isPlugin
+      ? new Plugin(loaded, spec, { scope, table, configuration })
+      : new Program(loaded, spec, scope, table);
+  };
 }
 
-function download(spec: WasmHostSpec, scope: FilterScope, use: ModuleUse): ProgramSource {
+function download(spec: WasmHostSpec, scope: FilterScope, use: ModuleUse, start: Start): ProgramSource {
   const url = scope.value(spec.code);
   let fault = '';
-  const fetch = async (signal: AbortSignal): Promise<Program> => {
+  const fetch = async (signal: AbortSignal): Promise<Runnable> => {
     try {
       const stored = await scope.outbound.download(url, { maxBytes: maxModuleBytes, signal });
-      return await programOf(await loadModule(stored, use), spec, scope);
+      const program = await start(await loadModule(stored, use));
+      if (signal.aborted) program.stop();
+      return program;
     } catch (error) {
       fault = withoutSecrets(messageOf(error).slice(0, 1000));
       throw error;
@@ -75,7 +91,7 @@ function download(spec: WasmHostSpec, scope: FilterScope, use: ModuleUse): Progr
   };
   // The key is logged, and the query may have a token.
   const key = `${url.split('?')[0]}#${shortDigest(canonicalJson(spec))}`;
-  const background: Background<Program> = scope.background(key, fetch);
+  const background: Background<Runnable> = scope.background(key, fetch);
   return {
     get program() {
       return background.value;
@@ -94,7 +110,7 @@ class WasmHost implements FilterInstance {
   private readonly scope: FilterScope;
   private readonly slots: RunSlots;
   private readonly trouble: (error: unknown) => void;
-  private former: Program | null = null;
+  private last: Runnable | null = null;
 
   constructor(source: ProgramSource, spec: WasmHostSpec, scope: FilterScope) {
     this.source = source;
@@ -104,16 +120,18 @@ class WasmHost implements FilterInstance {
   }
 
   inherit(previous: FilterInstance): void {
-    if (this.source.program === null && previous instanceof WasmHost) this.former = previous.program();
+    if (this.source.program === null && previous instanceof WasmHost) this.last = previous.program();
   }
 
   readsResponse(namespace: string, own: string): boolean {
-    return namespace === own && this.program()?.needsWholeResponse === true;
+    const program = this.program();
+    return namespace === own && program instanceof Program && program.needsWholeResponse;
   }
 
   handle(ctx: RequestContext): ResultOrToken {
     const program = this.program();
     if (program === null) return this.unavailable(ctx, 'the module has not been fetched yet');
+    if (program instanceof Plugin) return this.refusal(program, ctx) ?? program.handle(ctx);
     const run: Run = { ctx, requestBody: null, responseBody: null, headerBytes: 0, tags: 0 };
     if (!program.readsRequestBody || !isBuffered(ctx.request)) return this.withResponse(program, run);
     return withRequestBody(ctx, (error, data) => {
@@ -137,10 +155,25 @@ class WasmHost implements FilterInstance {
     if (forMs > 0) yield { ...common, state: 'paused', reason: pauseReason, forMs };
   }
 
-  private program(): Program | null {
+  private program(): Runnable | null {
     const { program } = this.source;
-    if (program !== null) this.former = null;
-    return program ?? this.former;
+    if (program !== null && program !== this.last) {
+      this.last?.stop();
+      this.last = program;
+    }
+    return this.last;
+  }
+
+  /** Null if the module has an instance that can run. */
+  private refusal(program: Runnable, ctx: RequestContext): string | null {
+    if (program.pauseMs > 0) return this.unavailable(ctx, `the module is paused: ${pauseReason}`);
+    try {
+      program.prepare();
+      return null;
+    } catch (error) {
+      this.trouble(error);
+      return this.unavailable(ctx, messageOf(error).slice(0, 1000));
+    }
   }
 
   private withResponse(program: Program, run: Run): ResultOrToken {
@@ -177,13 +210,8 @@ class WasmHost implements FilterInstance {
 
   private run(program: Program, run: Run): string {
     const { ctx } = run;
-    if (program.pauseMs > 0) return this.unavailable(ctx, `the module is paused: ${pauseReason}`);
-    try {
-      program.prepare();
-    } catch (error) {
-      this.trouble(error);
-      return this.unavailable(ctx, messageOf(error).slice(0, 1000));
-    }
+    const refusal = this.refusal(program, ctx);
+    if (refusal !== null) return refusal;
     if (ctx.response === null) answerWith(ctx, 200);
     this.scope.count('runs');
     try {
@@ -231,12 +259,9 @@ function withDecodedResponse(run: Run, execute: () => number): number {
   return code;
 }
 
-const pauseReason = 'its failures have taken too much time from other requests';
-const streamType = /^\s*(?:text\/event-stream|application\/grpc)/i;
-
 /** Modules of some SDKs import every function, so bodies that could never be buffered are left to stream. */
 function isBuffered(message: PipelineRequest | PipelineResponse | null): boolean {
   if (message === null || message.body === null || message.body.length > maxWholeBody) return false;
   if ('status' in message && message.status === 101) return false;
-  return !streamType.test(message.headers.get('content-type') ?? '');
+  return !isStream(message);
 }

@@ -108,12 +108,7 @@ function responseFunctions(host: Host) {
   const field = (address: number): string => headerPart(host, address);
   return {
     host_resp_get_status_code: () => response().status,
-    host_resp_set_status_code(status: number) {
-      if (status === response().status) return;
-      if (status < 200 || status > 599) throw new Error(`it set the status ${status}, which is not from 200 to 599`);
-      response().status = status;
-      response().reason = '';
-    },
+    host_resp_set_status_code: (status: number) => http.setStatus(response(), status),
     host_resp_get_header: (name: number) => give(http.getHeader(response(), take(name))),
     host_resp_get_all_header: () => give(http.headerBlock(response())),
     host_resp_set_header: (name: number, value: number) => http.putHeader(response(), field(name), field(value), true),

@@ -10,6 +10,7 @@ export interface LoadedModule {
   readonly module: Module;
   /** Each as `module.name`. */
   readonly imports: readonly string[];
+  readonly isPlugin: boolean;
 }
 
 export interface ModuleUse {
@@ -31,9 +32,9 @@ export async function loadModule(stored: Buffer, use: ModuleUse): Promise<Loaded
   const hex = sha256Hex(stored);
   const known = loaded.get(keyOf(use, hex))?.deref();
   if (known !== undefined && hexOf(use.digest || hex) === hex) return known;
-  const { binary, outline } = checkModule(stored, use.digest);
+  const { binary, outline, isPlugin } = checkModule(stored, use.digest);
   const module = await engine.compile(withLimits(binary, (use.maxMemoryMiB * 2 ** 20) / pageBytes));
-  const made = { module, imports: outline.imports.map(({ name }) => name) };
+  const made = { module, isPlugin, imports: outline.imports.map(({ name }) => name) };
   for (const [key, reference] of loaded) if (reference.deref() === undefined) loaded.delete(key);
   loaded.set(keyOf(use, hex), new WeakRef(made));
   return made;

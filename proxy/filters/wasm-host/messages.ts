@@ -1,6 +1,7 @@
 // Reads and changes HTTP messages for a module, with the results that Go's net/http gives in Easegress. Texts are bytes. Whatever
 // a module sets is checked or escaped, so it cannot break the framing of a message.
 
+import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { type HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
@@ -13,7 +14,7 @@ const maxHeaders = 1000;
 const authority = /^[\w.~%!$&'()*+,;=:[\]-]{1,1024}$/;
 
 /** A message whose headers a module may change. Only requests have an authority, which stands for `Host`. */
-interface Message {
+export interface Message {
   readonly headers: HeaderList;
   authority?: string;
 }
@@ -116,4 +117,16 @@ function trimmed(text: string): string {
   while (start < end && isBlank(start)) start++;
   while (end > start && isBlank(end - 1)) end--;
   return text.slice(start, end);
+}
+
+/** Server-sent events and gRPC, whose head must not wait for the body. */
+export function isStream({ headers }: Message): boolean {
+  return /^\s*(?:text\/event-stream|application\/grpc)/i.test(headers.get('content-type') ?? '');
+}
+
+export function setStatus(response: ResponseHead, status: number): void {
+  if (status === response.status) return;
+  if (!(status >= 200 && status <= 599)) throw new Error(`it set the status ${status}, which is not from 200 to 599`);
+  response.status = Math.floor(status);
+  response.reason = '';
 }

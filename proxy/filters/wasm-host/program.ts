@@ -1,11 +1,7 @@
 // A module that runs in one data thread. Runs are synchronous, so a thread needs one instance. It is replaced after a failure,
 // and before a leak can fill its memory.
-//
-// Failed runs and new instances take time from all other requests of the thread. Beyond a tenth of it, the program pauses.
 
-import { asError } from '#proxy/common/primitives/errors.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import type { DataTable } from '#proxy/toolkit/shared-data/table.ts';
 import { discard } from '#proxy/toolkit/wasm/discard.ts';
 import { engine, type Memory, type Table } from '#proxy/toolkit/wasm/engine.ts';
@@ -14,11 +10,12 @@ import { TimeLimit } from '#proxy/toolkit/wasm/time-limit.ts';
 import { type HostFunction, toolchainImport } from '#proxy/toolkit/wasm/toolchain-imports.ts';
 import { hostModule, type HostName } from './abi.ts';
 import { allocatorOf } from './allocator.ts';
+import { LostTime, explainedTrap, startMs } from './failures.ts';
 import { GuestMemory } from './guest-memory.ts';
 import { type Host, hostFunctions, type Run } from './host-functions.ts';
 import type { LoadedModule } from './load-module.ts';
 import { ModuleLog } from './module-log.ts';
-import { maxTimeoutMs, type WasmHostSpec } from './schema.ts';
+import { type WasmHostSpec, timeoutOf } from './schema.ts';
 
 /** checkModule() has verified the types. */
 interface Exports {
@@ -40,8 +37,6 @@ interface Instance {
 
 type ProgramScope = Pick<FilterScope, 'count' | 'log' | 'now' | 'random'>;
 
-const startMs = 1000;
-const lostShare = 0.1;
 /** These take microseconds at most, so it is enough to read the clock for some of their calls. */
 const quickFunction = /^easegress\.host_(?:req|resp)_(?:get|set|add|del)_header$/;
 const quickCallsPerCheck = 16;
@@ -62,8 +57,7 @@ export class Program implements Host {
   private readonly imports: object;
   private instance: Instance | null = null;
   private current: Run | null = null;
-  /** When the time lost to failed runs and new instances will have been paid off. */
-  private settledAt = 0;
+  private readonly lost: LostTime;
   private quickCalls = 0;
 
   /** Throws if the module fails to start. */
@@ -81,7 +75,8 @@ export class Program implements Host {
     this.parameters = Object.entries(spec.parameters).flatMap((pair) =>
       pair.map((one) => Buffer.from(one).toString('latin1')),
     );
-    this.timeoutMs = Math.min(durationMs(spec.timeout) || maxTimeoutMs, maxTimeoutMs);
+    this.timeoutMs = timeoutOf(spec);
+    this.lost = new LostTime(scope.now, this.timeoutMs);
     this.maxBytes = spec.maxMemoryMiB * 2 ** 20;
     this.imports = this.link();
     this.start();
@@ -101,12 +96,8 @@ export class Program implements Host {
     return this.data as DataTable;
   }
 
-  /** The remaining pause, or 0. Three timeouts in a row are tolerated. */
   get pauseMs(): number {
-    if (this.settledAt === 0) return 0;
-    const owedMs = this.settledAt - this.scope.now();
-    if (owedMs <= 0) this.settledAt = 0;
-    return Math.max(0, owedMs - Math.max(this.timeoutMs * 2, 200) / lostShare);
+    return this.lost.pauseMs;
   }
 
   /** Starts an instance if there is none. Throws if that fails. */
@@ -115,7 +106,7 @@ export class Program implements Host {
     try {
       this.start();
     } finally {
-      this.lose(this.limit.usedMs);
+      this.lost.add(this.limit.usedMs);
     }
   }
 
@@ -129,7 +120,7 @@ export class Program implements Host {
       if (instance.memory.bytes.length > instance.retireBytes) this.stop();
       return result;
     } catch (error) {
-      this.lose(this.limit.usedMs);
+      this.lost.add(this.limit.usedMs);
       throw this.explained(error);
     } finally {
       this.current = null;
@@ -145,10 +136,6 @@ export class Program implements Host {
 
   random(): number {
     return this.scope.random();
-  }
-
-  private lose(ms: number): void {
-    this.settledAt = Math.max(this.settledAt, this.scope.now()) + ms / lostShare;
   }
 
   private start(): void {
@@ -176,14 +163,7 @@ export class Program implements Host {
   private explained(thrown: unknown): Error {
     const isFull = (this.instance?.memory.bytes.length ?? 0) * 2 > this.maxBytes;
     this.stop();
-    const error = asError(thrown);
-    if (error.name !== 'RuntimeError' && error.name !== 'RangeError') return error;
-    // The stack has the function name if the module was built with debug names.
-    const [, place] = /^\s+at (\S{1,200}) \(wasm:/m.exec(error.stack ?? '') ?? [];
-    const hint = isFull ? '; it may need more than `maxMemoryMiB`' : '';
-    return new Error(`it trapped${place === undefined ? '' : ` in ${place}`}: ${error.message}${hint}`, {
-      cause: error,
-    });
+    return explainedTrap(thrown, isFull);
   }
 
   private link(): object {

@@ -3,19 +3,26 @@
 import { z } from 'zod';
 import { defineFilterSchema, type FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { durationField, durationMs } from '#proxy/common/primitives/schema/duration.ts';
-import { flag, integer, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { flag, integer, map, requiredText, text, list } from '#proxy/common/primitives/schema/fields.ts';
 import {
   namesSource,
   sourced,
   type SourcedText,
   type ValueSource,
 } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
+import { checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
+import { poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 import { ModuleError } from '#proxy/toolkit/wasm/binary.ts';
 import { isServerUrl } from '#proxy/toolkit/fields/url-text.ts';
 import { checkModule, isEncodedModule } from './abi.ts';
 
 /** A run blocks the other requests of the thread. */
-export const maxTimeoutMs = 1000;
+const maxTimeoutMs = 1000;
+
+export function timeoutOf({ timeout }: Pick<WasmHostSpec, 'timeout'>): number {
+  return Math.min(durationMs(timeout) || maxTimeoutMs, maxTimeoutMs);
+}
 
 export const moduleResults = Array.from({ length: 9 }, (_, n) => `wasmResult${n + 1}`);
 
@@ -28,6 +35,12 @@ export function sourceOf(code: SourcedText): ValueSource | null {
   if (typeof code !== 'string') return code.valueFrom;
   return isUrl(code) || isEncodedModule(code) || code.length > 1024 ? null : { file: code };
 }
+
+const namedPool = poolSchema
+  .pick({ servers: true, service: true, protocol: true, loadBalance: true, circuitBreakerPolicy: true })
+  .extend({ name: requiredText('What the module calls the upstream or cluster.', 253) });
+const poolDefaults = poolSchema.parse({});
+const wholePool = ({ name: _name, ...pool }: z.infer<typeof namedPool>) => ({ ...poolDefaults, ...pool });
 
 const spec = z.strictObject({
   code: namesSource(
@@ -46,11 +59,22 @@ const spec = z.strictObject({
     })
     .meta({ protects: true })
     .optional(),
-  parameters: map(text('Value.', 65_536), 256, 'Passed to `wasm_init`.').default({}),
+  parameters: map(
+    text('Value.', 65_536),
+    256,
+    'Passed to `wasm_init`. For proxy-wasm, the configuration as a JSON object.',
+  ).default({}),
+  configuration: sourced(
+    text('For proxy-wasm: the configuration of the plug-in, instead of `parameters`.', 1_048_576),
+    { secrets: true },
+  ).optional(),
+  rootId: text('For proxy-wasm: the root context, if the module has several.', 253).optional(),
+  pools: list(namedPool, 16, 'For proxy-wasm: the servers that the module may call.').optional(),
+  mtls: mtlsSchema.meta({ description: 'TLS to the `https` servers of `pools`.', protects: true }).optional(),
   timeout: durationField('CPU time of one run, at most 1s. Then it is stopped with `wasmError`.').default('100ms'),
-  maxConcurrency: integer('Runs at the same time in one proxy. Others wait.', 1, 1024).default(10),
+  maxConcurrency: integer('Runs at the same time in one proxy. Others wait. Not for proxy-wasm.', 1, 1024).default(10),
   maxMemoryMiB: integer('Memory of the module in each data thread.', 1, 512).default(64),
-  readBody: flag('Buffers the bodies that the module can ask for. With `false` they stream.').default(true),
+  readBody: flag('Buffers the bodies that the module can ask for. With `false` it sees none.').default(true),
   sharedData: z
     .strictObject({
       version: text('Any text. When it changes, the module gets new, empty data.', 253).default(''),
@@ -69,17 +93,27 @@ export const wasmHostSchema = defineFilterSchema({
   kind: 'WasmHost',
   description: 'Runs a WebAssembly module.',
   spec,
-  results: ['outOfVM', 'wasmError', ...moduleResults],
-  answers: moduleResults,
+  results: ['outOfVM', 'wasmError', ...moduleResults, 'responded'],
+  answers: [...moduleResults, 'responded'],
   status: 'stable',
   identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
   hasBinaryValues: true,
   events: ['runs', 'errors', 'timeouts', 'unavailable', 'instances', 'logs_dropped'],
-  check: (fields) => [...checkCode(fields), ...checkTimeout(fields)],
-  checkValue: ({ digest }, _field, base64) =>
-    faultsOf(Buffer.from(base64, 'base64'), digest).map((fault) => [`cannot be used: ${fault}`]),
+  pools: ({ pools = [] }) =>
+    pools.map((pool, index) => ({
+      path: `pools[${index}]`,
+      id: pool.name,
+      role: pool.name,
+      pool: wholePool(pool),
+      verifies: true,
+    })),
+  check: (fields) => [...checkCode(fields), ...checkTimeout(fields), ...checkPools(fields), ...checkMtls(fields.mtls)],
+  checkValue: ({ digest }, field, base64) =>
+    field !== 'code'
+      ? []
+      : faultsOf(Buffer.from(base64, 'base64'), digest).map((fault) => [`cannot be used: ${fault}`]),
 });
 
 type Findings = ReturnType<NonNullable<FilterSchema['check']>>;
@@ -89,6 +123,14 @@ function checkCode({ code, digest = '' }: WasmHostSpec): Findings {
   if (!isUrl(code)) return faultsOf(Buffer.from(code, 'base64'), digest).map((fault) => ['code', fault]);
   if (!isServerUrl(code)) return [['code', 'the URL must start with `https://` or `http://` and have no password']];
   return digest === '' ? [['digest', 'a module from a URL needs `digest`; get it with `curl -L URL | sha256sum`']] : [];
+}
+
+function checkPools({ pools = [] }: WasmHostSpec): Findings {
+  return pools.flatMap((pool, index): Findings =>
+    pools.findIndex(({ name }) => name === pool.name) === index
+      ? checkPool(wholePool(pool), `pools[${index}]`)
+      : [[`pools[${index}].name`, `two pools are named ${JSON.stringify(pool.name)}; rename one`]],
+  );
 }
 
 function checkTimeout({ timeout }: WasmHostSpec): Findings {

@@ -22,8 +22,8 @@ export type FilterValues = ReadonlyMap<string, Buffer>;
 /** What scopes need from the runtime. */
 export interface ScopeDeps extends BackgroundDeps {
   readonly shared: (key: string, slots: number) => Int32Array;
-  /** The returned function increments the event with that index. */
-  readonly counter?: (series: string) => (event: number) => void;
+  /** The returned function adds to the event with that index; by default 1. */
+  readonly counter?: (series: string) => (event: number, amount?: number) => void;
   /** Registers the name of an event that the filter's schema does not list. */
   readonly nameEvent?: (series: string, event: number, name: string) => void;
   readonly meter?: (series: string) => Meter;
@@ -76,7 +76,8 @@ export class BuiltScope implements FilterScope {
   private readonly openTable: ScopeDeps['openTable'];
   private readonly writeLog: ScopeDeps['log'];
   private readonly events: readonly string[];
-  private readonly countEvent: ((event: number) => void) | undefined;
+  private readonly countEvent: ((event: number, amount?: number) => void) | undefined;
+  private readonly nameEvent: ScopeDeps['nameEvent'];
   private readonly kind: string;
   private deps: ScopeDeps | null;
   private former: ReadonlyMap<string, Background<unknown>> | null;
@@ -109,6 +110,7 @@ export class BuiltScope implements FilterScope {
     this.writeLog = deps.log;
     this.former = former;
     this.events = events;
+    this.nameEvent = deps.nameEvent;
     this.kind = kind;
     this.deps = deps;
     this.countEvent = events.length === 0 ? undefined : deps.counter?.(eventSeries(unit.name, name, kind));
@@ -206,14 +208,14 @@ export class BuiltScope implements FilterScope {
     this.countEvent?.(index);
   }
 
-  counter(event: string): () => void {
-    const cell = cellOf(event, (key, slots) => this.shared(key, slots));
+  counter(event: string): ((amount?: number) => void) | null {
+    const cell = cellOf(event, (key, slots) => this.shared(key, slots), this.events.length);
+    if (cell === null) return null;
     // Must match eventSeries().
     const series = `events/${this.id}/${this.kind}`;
-    const count = this.deps?.counter?.(series);
-    if (cell === null || count === undefined) return () => {};
-    this.deps?.nameEvent?.(series, cell, event);
-    return () => count(cell);
+    const count = this.countEvent ?? this.deps?.counter?.(series);
+    if (count !== undefined) this.nameEvent?.(series, cell, event);
+    return (amount) => count?.(cell, amount);
   }
 
   /** Called once the filter is built. Drops the values, which may be large or secret. */

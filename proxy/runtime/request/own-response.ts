@@ -3,7 +3,7 @@
 // called.
 
 import { messageOf } from '#proxy/common/primitives/errors.ts';
-import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import type { PipelineResponse } from '#proxy/pipeline/filter.ts';
@@ -44,4 +44,21 @@ export function emptyResponse(status: number, headers = new HeaderList()): Pipel
 
 export function internalError(error: unknown): ProxyError {
   return new ProxyError('Internal', messageOf(error), { cause: error });
+}
+
+/** Runs the response hooks. If one throws, the response becomes a 500, which the remaining ones still see. */
+export function afterHooks(ctx: Context, first: PipelineResponse, failed: (error: unknown) => void): PipelineResponse {
+  for (let response = first; ;) {
+    try {
+      ctx.runResponseHooks(response);
+      return response;
+    } catch (error) {
+      misuse.failures++;
+      failed(error);
+      response.body?.cancel(null);
+      response = emptyResponse(proxyErrors.FilterFailed.status);
+      ctx.answer = response;
+      ctx.hold = null;
+    }
+  }
 }

@@ -23,7 +23,7 @@ import type { RouteMatch } from '#proxy/router/route-match.ts';
 import { blame } from './blame.ts';
 import { GrpcDeadline, maxTimerMs } from './grpc-deadline.ts';
 import { GrpcStatus } from './grpc-status.ts';
-import { decorate, emptyResponse, internalError, type Refusal } from './own-response.ts';
+import { decorate, emptyResponse, internalError, type Refusal, afterHooks } from './own-response.ts';
 import { forwardedRequest } from './request-head.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { TracedRequest } from '#proxy/telemetry/tracing/traced-request.ts';
@@ -326,25 +326,20 @@ export class RequestRun {
       ctx.answer = response;
     }
     response = this.runHooks(ctx, response);
+    if (ctx.hold !== null) {
+      this.stage = 'after';
+      ctx.hold.afterwards = () => this.stageDone('passed');
+      return;
+    }
     ctx.close(null);
     this.send(response);
   }
 
-  /** If a callback throws, the response becomes a 500, which the remaining callbacks still see. */
-  private runHooks(ctx: Context, first: PipelineResponse): PipelineResponse {
-    let response = first;
-    for (;;) {
-      try {
-        ctx.runResponseHooks(response);
-        return response;
-      } catch (error) {
-        misuse.failures++;
-        this.refusal = 'FilterFailed';
-        this.refusalDetail = messageOf(error);
-        response.body?.cancel(null);
-        response = emptyResponse(proxyErrors.FilterFailed.status);
-      }
-    }
+  private runHooks(ctx: Context, response: PipelineResponse): PipelineResponse {
+    return afterHooks(ctx, response, (error) => {
+      this.refusal = 'FilterFailed';
+      this.refusalDetail = messageOf(error);
+    });
   }
 
   private endEarly(error: ProxyError): void {

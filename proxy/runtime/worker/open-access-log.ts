@@ -4,7 +4,7 @@ import { Outbound } from '#proxy/common/process/outbound.ts';
 import type { CollectorClient } from '#proxy/telemetry/otlp/collector-client.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { addOne, type SeriesHandle, threadCell } from '#proxy/common/process/metrics/series.ts';
+import { addToCell, type SeriesHandle, threadCell } from '#proxy/common/process/metrics/series.ts';
 import { AccessLog, type AccessLogFormat } from '#proxy/telemetry/access-log/access-log.ts';
 import { type LogExport, LogExporter } from '#proxy/telemetry/access-log/access-log-export.ts';
 import type { AccessLogTuning } from '#proxy/telemetry/access-log/access-log-settings.ts';
@@ -83,7 +83,7 @@ function openWriter(
 ): LogWriter | null {
   if (file === 'off') return null;
   const limits = accessLogTuning?.rotation ?? null;
-  const rotated = (): void => addOne(cells, threadCell.logRotations);
+  const rotated = (): void => addToCell(cells, threadCell.logRotations);
   return new LogWriter({
     place: file,
     isShared: threads > 1,

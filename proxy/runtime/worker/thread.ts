@@ -20,7 +20,7 @@ import type { TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.t
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import {
-  addOne,
+  addToCell,
   meterOf,
   type SeriesHandle,
   SeriesPages,
@@ -133,7 +133,8 @@ export function startPlane(
       common: {
         now: processNow,
         counters: (key, slots) => arena.counters(key, slots),
-        count: (upstream, event) => addOne(series.handle(upstreamEventSeries(upstream)), upstreamEvents.indexOf(event)),
+        count: (upstream, event) =>
+          addToCell(series.handle(upstreamEventSeries(upstream)), upstreamEvents.indexOf(event)),
         breakerChanged(name, reason) {
           const upstream = labelOf({ kind: 'upstream', name });
           if (reason === null) log.info({ upstream }, 'circuit breaker is closed again');
@@ -147,7 +148,7 @@ export function startPlane(
       thread: start.index,
       onEjected: (upstream, ejection) => answer({ type: 'ejected', upstream, ejection }),
       onFailures: (failures) => answer({ type: 'failures', failures }),
-      onStalled: () => addOne(series.thread, threadCell.stalledAnswers),
+      onStalled: () => addToCell(series.thread, threadCell.stalledAnswers),
     },
     loadFilters,
     pipeline: {
@@ -159,7 +160,7 @@ export function startPlane(
       shared: (key, slots) => arena.counters(key, slots),
       counter: (name) => {
         const handle = series.handle(name);
-        return (event) => addOne(handle, event);
+        return (event, amount) => addToCell(handle, event, amount);
       },
       meter: (name) => meterOf(series.handle(name)),
       thread,
@@ -183,10 +184,10 @@ export function startPlane(
       relays: new CidrSet(start.proxyProtocolFrom ?? []),
       addressSlots: new AddressSlots(start.maxConnectionsPerAddress ?? 0, start.addresses, start.index),
       clients: new ClientSlots(start.maxClients, start.clients, start.index),
-      onShed: (what) => addOne(series.thread, shedCells[what]),
+      onShed: (what) => addToCell(series.thread, shedCells[what]),
       graceMs: start.graceMs,
       ...(start.deadline === undefined ? {} : { drainMs: start.deadline }),
-      onTunnelEnded: (reason) => addOne(series.thread, tunnelCells[reason]),
+      onTunnelEnded: (reason) => addToCell(series.thread, tunnelCells[reason]),
       limits: { ...(start.tunnelIdle === undefined ? {} : { tunnelTimeout: start.tunnelIdle }), ...start.limits },
       tls,
       log,

@@ -3,7 +3,7 @@
 // so a request that is not logged costs no formatting.
 
 import type { AccessLogContent, StatusRange } from '#proxy/common/contract/units/access-log.ts';
-import { addOne, type SeriesHandle, threadCell } from '#proxy/common/process/metrics/series.ts';
+import { addToCell, type SeriesHandle, threadCell } from '#proxy/common/process/metrics/series.ts';
 import { compileFields, type ExtraFields } from './access-log-extra-fields.ts';
 import { writeJson } from './access-log-json.ts';
 import { LogLine } from './access-log-line.ts';
@@ -47,7 +47,7 @@ export class AccessLog {
     if (record.isLogged === false || (path?.enabled ?? owner?.enabled) === false) return;
     let rate = path?.sampleRate ?? owner?.sampleRate ?? this.sampleRate;
     if (rate < 1 && this.isKept(record)) rate = 1;
-    if (rate < 1 && this.options.random() >= rate) addOne(this.options.cells, threadCell.logLinesSampledOut);
+    if (rate < 1 && this.options.random() >= rate) addToCell(this.options.cells, threadCell.logLinesSampledOut);
     else this.write(record, rate);
   }
 

@@ -1,7 +1,7 @@
 // Counts requests as Easegress's metrics need them: by HTTPServer and backend, with its buckets for durations and sizes.
 // Only runs with --easegress-metrics. proxy/runtime/main/metrics/easegress-metrics.ts gives out the slots and renders them.
 
-import { addOne, type SeriesHandle, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
+import { addToCell, type SeriesHandle, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
 import { answeringCall, type RequestObserver, type RequestRecord } from './record.ts';
 
 /** A histogram in a slot: a cell for each bound, one for larger values, and the sum. */
@@ -49,14 +49,14 @@ function observeSizes(handle: SeriesHandle, { bytesIn, bytesOut }: RequestRecord
 }
 
 function countStatus(handle: SeriesHandle, status: number): void {
-  addOne(handle, easegressCell.requests);
-  if (status === 0 || status >= 400) addOne(handle, easegressCell.errors);
+  addToCell(handle, easegressCell.requests);
+  if (status === 0 || status >= 400) addToCell(handle, easegressCell.errors);
 }
 
 function observe(handle: SeriesHandle, { first, bounds }: CellHistogram, value: number): void {
   let bucket = 0;
   while (bucket < bounds.length && value > (bounds[bucket] as number)) bucket++;
-  addOne(handle, first + bucket);
+  addToCell(handle, first + bucket);
   const sum = handle.base + first + bounds.length + 1;
   handle.cells[sum] = (handle.cells[sum] as number) + value;
 }

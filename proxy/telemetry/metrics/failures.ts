@@ -3,7 +3,7 @@
 // traffic.
 
 import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
-import { addOne, cell, type SeriesHandle } from '#proxy/common/process/metrics/series.ts';
+import { addToCell, cell, type SeriesHandle } from '#proxy/common/process/metrics/series.ts';
 
 export const errorCodes = Object.keys(proxyErrors) as readonly ProxyErrorCode[];
 
@@ -16,11 +16,11 @@ const reasonCells = new Map(upstreamReasons.map((code, index) => [code, cell.fai
 
 export function countError(errors: SeriesHandle, code: ProxyErrorCode): void {
   const index = errorCells.get(code);
-  if (index !== undefined) addOne(errors, index);
+  if (index !== undefined) addToCell(errors, index);
 }
 
 /** Counts a failed upstream call. A client disconnect is not an upstream failure. */
 export function countFailure(upstream: SeriesHandle, code: ProxyErrorCode): void {
   const index = reasonCells.get(code);
-  if (index !== undefined) addOne(upstream, index);
+  if (index !== undefined) addToCell(upstream, index);
 }

@@ -406,7 +406,7 @@ spec:
                   type: array
                   items:
                     type: object
-                    description: A group of servers.
+                    description: Depends on the filter kind.
                     x-kubernetes-preserve-unknown-fields: true
                     properties:
                       servers:
@@ -592,6 +592,10 @@ spec:
                         type: object
                         description: Compresses responses of this pool. It overrides `compression` of the filter.
                         x-kubernetes-preserve-unknown-fields: true
+                      name:
+                        type: string
+                        maxLength: 253
+                        description: What the module calls the upstream or cluster.
                       clientMaxMsgSize:
                         type: integer
                         description: Maximum size in bytes of a message from the client. -1 disables the limit.
@@ -1714,15 +1718,22 @@ spec:
                   description: SHA-256 of the module, as `sha256sum` prints it. Required for a URL.
                 parameters:
                   type: object
-                  description: Passed to `wasm_init`.
+                  description: Passed to `wasm_init`. For proxy-wasm, the configuration as a JSON object.
                   maxProperties: 256
                   additionalProperties:
                     type: string
                     maxLength: 65536
                     description: Value.
+                configuration:
+                  description: 'For proxy-wasm: the configuration of the plug-in, instead of `parameters`.'
+                  x-kubernetes-preserve-unknown-fields: true
+                rootId:
+                  type: string
+                  maxLength: 253
+                  description: 'For proxy-wasm: the root context, if the module has several.'
                 maxConcurrency:
                   type: integer
-                  description: Runs at the same time in one proxy. Others wait.
+                  description: Runs at the same time in one proxy. Others wait. Not for proxy-wasm.
                   format: int32
                 maxMemoryMiB:
                   type: integer

@@ -4,7 +4,7 @@ import { exemplarsPerBucket } from './exemplars.ts';
 import type { Format } from './exposition.ts';
 import { logTo } from '../log.ts';
 import { createMetrics } from './metrics.ts';
-import { SeriesPages, addOne, cell, count, pageBytes, slotsPerPage } from './series.ts';
+import { SeriesPages, addToCell, cell, count, pageBytes, slotsPerPage } from './series.ts';
 import { SeriesTable } from './series-table.ts';
 import type { SeriesFamily } from './series-text.ts';
 
@@ -79,7 +79,7 @@ describe('request counters', () => {
     add(world, 'a');
     add(world, 'b');
     expect([world.table.size, world.table.refused, world.table.filtersRefused]).toEqual([1, 1, 0]);
-    for (const pages of world.pages) addOne(pages.handle('g'), 1);
+    for (const pages of world.pages) addToCell(pages.handle('g'), 1);
     const lines = text(world.table).split('\n');
     expect(lines.filter((line) => line.startsWith('easegress_filter_events_total'))).toEqual([
       'easegress_filter_events_total{pipeline="a",filter="g",event="cached"} 2',
@@ -106,7 +106,7 @@ describe('request counters', () => {
     add(world, 'a', upstream);
     for (const pages of world.pages) {
       count(pages.handle('a'), { ...ok, status: 0 });
-      addOne(pages.handle('a'), cell.failure + 1);
+      addToCell(pages.handle('a'), cell.failure + 1);
     }
     const failures = (): string[] =>
       text(world.table)
@@ -276,7 +276,7 @@ describe('the metrics page', () => {
     const [pages] = world.pages as [SeriesPages];
     pages.assign('f', world.table.assign('f', { events: [] }, 'filter="f"') ?? 0);
     world.table.nameEvent('f', 0, 'a"} 1\nup 0');
-    addOne(pages.handle('f'), 0);
+    addToCell(pages.handle('f'), 0);
     expect(text(world.table)).toContain('{filter="f",event="a\\"} 1\\nup 0"} 1\n');
   });
 

@@ -195,6 +195,7 @@ export class SeriesTable {
     if (this.filters === 0) return;
     const slots = [...this.slots.values()];
     yield* eventsText('filter', slots, format);
+    yield* eventsText('gauge', slots, format);
     yield* eventsText('upstream', slots, format);
   }
 }

@@ -42,8 +42,12 @@ const eventMetrics = {
     name: 'easegress_filter_events_total',
     help: 'Events counted by filters. The manual page of each filter lists its events.',
   },
+  gauge: { name: 'easegress_filter_gauge', help: 'Gauges that WebAssembly modules define.' },
   upstream: { name: 'easegress_upstream_events_total', help: 'Events of upstream policies, such as retries.' },
 } as const;
+
+/** An event of a filter whose name starts like this is a gauge. */
+export const gaugeMark = 'gauge ';
 
 const codeClasses = ['none', '1xx', '2xx', '3xx', '4xx', '5xx'];
 const bounds = [...durationBuckets.map(String), '+Inf'];
@@ -110,15 +114,17 @@ export function* eventsText(
   format: Format,
 ): Generator<string> {
   const { name } = eventMetrics[of];
-  yield familyHead(eventMetrics[of], 'counter', format);
+  const isGauge = of === 'gauge';
+  yield familyHead(eventMetrics[of], isGauge ? 'gauge' : 'counter', format);
   for (const row of rows) {
     const { family } = row;
-    if (!('events' in family) || (family.of ?? 'filter') !== of) continue;
+    if (!('events' in family) || (family.of ?? 'filter') !== (isGauge ? 'filter' : of)) continue;
     let lines = '';
     for (const [index, event] of family.events.entries()) {
+      if (event === undefined || event.startsWith(gaugeMark) !== isGauge) continue;
       const value = row.value(index);
-      if (value > 0 && event !== undefined)
-        lines += `${name}{${row.labelValue},event="${escapeLabel(event)}"} ${numberText(value)}\n`;
+      const label = isGauge ? `name="${escapeLabel(event.slice(gaugeMark.length))}"` : `event="${escapeLabel(event)}"`;
+      if (value > 0 || isGauge) lines += `${name}{${row.labelValue},${label}} ${numberText(value)}\n`;
     }
     yield lines;
   }

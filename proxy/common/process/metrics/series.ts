@@ -101,8 +101,8 @@ export function count(handle: SeriesHandle, measured: Measured): void {
   cells[bucket] = (cells[bucket] as number) + 1;
 }
 
-export function addOne({ cells, base }: SeriesHandle, index: number): void {
-  cells[base + index] = (cells[base + index] as number) + 1;
+export function addToCell({ cells, base }: SeriesHandle, index: number, amount = 1): void {
+  cells[base + index] = (cells[base + index] as number) + amount;
 }
 
 /** For a filter with its own family. `add` takes an index into the family's failures and counters. */

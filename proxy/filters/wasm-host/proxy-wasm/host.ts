@@ -1,0 +1,54 @@
+// What the parts of the proxy-wasm host see of each other. A plug-in has instances, and an instance has a stream for each request.
+
+import type { FilterScope, PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
+import { DataTable } from '#proxy/toolkit/shared-data/table.ts';
+import type { Upstream } from '#proxy/upstream/upstream.ts';
+import { LostTime } from '../failures.ts';
+import type { LoadedModule } from '../load-module.ts';
+import { ModuleLog } from '../module-log.ts';
+import type { WasmHostSpec } from '../schema.ts';
+import type { Callbacks } from './abi.ts';
+import { HttpCalls } from './http-calls.ts';
+import { PluginMemory } from './memory.ts';
+import { Metrics } from './metrics.ts';
+import { Passage } from './passage.ts';
+
+export interface PluginHost {
+  readonly loaded: LoadedModule;
+  readonly spec: WasmHostSpec;
+  readonly scope: FilterScope;
+  readonly table: DataTable | null;
+  readonly configuration: Buffer;
+  readonly pools: ReadonlyMap<string, Upstream>;
+  readonly log: ModuleLog;
+  readonly metrics: Metrics;
+  readonly lost: LostTime;
+  readonly trouble: (error: unknown) => void;
+}
+
+export interface InstanceHost {
+  readonly plugin: PluginHost;
+  readonly exports: Callbacks;
+  readonly memory: PluginMemory;
+  readonly calls: HttpCalls;
+  readonly streams: Map<number, StreamHost>;
+  readonly rootProperties: Map<string, string>;
+  /** The request that host functions refer to; null for the root context. */
+  stream: StreamHost | null;
+  add(stream: StreamHost): number;
+  remove(stream: StreamHost): void;
+  call(stream: StreamHost | null, callbacks: () => void): void;
+  later(step: () => void): void;
+  tickEvery(ms: number): void;
+}
+
+export interface StreamHost {
+  readonly id: number;
+  readonly ctx: RequestContext;
+  readonly request: Passage<PipelineRequest>;
+  readonly response: Passage<PipelineResponse> | null;
+  properties: Map<string, string> | null;
+  headerBytes: number;
+  respond(response: PipelineResponse, details: string): void;
+  fail(error: Error, status?: number): void;
+}

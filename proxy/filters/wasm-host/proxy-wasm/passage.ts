@@ -1,0 +1,255 @@
+// A request or a response on its way through a proxy-wasm module: head, body and trailers. The module can pause at each. A paused
+// head stops everything until the module resumes it. A paused body is buffered, and the module is called again with more.
+//
+// The head waits for the first bytes that the module lets go, so a module that buffers a body can still answer instead, and
+// the length of a changed body is known. Streams, and responses of unknown length, do not wait.
+
+import { sizeText } from '#proxy/common/primitives/text/wording.ts';
+import { adjustValidators, dropLengthAndDigests } from '#proxy/pipeline/bodies/content-fields.ts';
+import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { type BodyAccount, HeldBytes, holdBytes } from '#proxy/protocols/exchange/memory-budget.ts';
+import { Pieces } from '#proxy/protocols/exchange/pieces.ts';
+import { isStream } from '../messages.ts';
+import type { WasmHostSpec } from '../schema.ts';
+import type { Callbacks } from './abi.ts';
+import { type HeaderMap, countOf } from './header-maps.ts';
+
+const empty = Buffer.alloc(0);
+
+/** The stream that a passage is part of. */
+interface Owner {
+  readonly id: number;
+  readonly isLive: boolean;
+  readonly instance: { readonly exports: Callbacks; readonly plugin: { readonly spec: WasmHostSpec } };
+  call(callbacks: () => void): void;
+  respond(response: PipelineResponse, details: string): void;
+  fail(error: Error, status?: number): void;
+}
+
+export class Passage<M extends PipelineRequest | PipelineResponse> implements Body, BodySink {
+  readonly message: M;
+  /** The head has gone on, and changes to it have no effect. */
+  hasLeft = false;
+  length = -1;
+  private readonly stream: Owner;
+  private readonly isRequest: boolean;
+  private readonly onLeave: () => void;
+  private step: 'head' | 'body' | 'ended' | 'passed' | 'dropped' = 'head';
+  private mayWait = false;
+  private source: Body | null = null;
+  private sink: BodySink | null = null;
+  private failure: ProxyError | null = null;
+  private trailerList: HeaderList | null = null;
+  /** What the module has not let go yet. */
+  private kept: Buffer[] = [];
+  private keptBytes = 0;
+  private pieces: Pieces | null = null;
+  private held: HeldBytes | null = null;
+  private receivedBytes = 0;
+  private isChanged = false;
+  /** What it has let go, until the reader takes it. */
+  private readonly ready: Buffer[] = [];
+  private isPaused = false;
+
+  constructor(stream: Owner, message: M, onLeave: () => void) {
+    this.stream = stream;
+    this.message = message;
+    this.isRequest = 'method' in message;
+    this.onLeave = onLeave;
+  }
+
+  // ── for the stream and the host functions ──
+
+  begin(mayWait: boolean): void {
+    const { message } = this;
+    const { exports } = this.stream.instance;
+    this.mayWait = mayWait;
+    const callback = this.isRequest ? exports.proxy_on_request_headers : exports.proxy_on_response_headers;
+    const isLast = message.body === null || !this.stream.instance.plugin.spec.readBody;
+    if (this.passes(callback, countOf(message), isLast) && this.step === 'head') this.proceed();
+  }
+
+  /** Lets go what is paused. */
+  proceed(): void {
+    if (!this.stream.isLive) return;
+    if (this.step === 'head') this.readBody();
+    else if (this.step === 'body' || this.step === 'ended') this.letGo();
+  }
+
+  /** Undefined outside of the body. */
+  get body(): Buffer | undefined {
+    if (this.step !== 'body' && this.step !== 'ended') return undefined;
+    if (this.kept.length > 1) this.kept = [Buffer.concat(this.kept)];
+    return this.kept[0] ?? empty;
+  }
+
+  replaceBody(data: Buffer): void {
+    if (data.length > maxWholeBody * 2) throw new Error(`it set a body of more than ${sizeText(maxWholeBody * 2)}`);
+    if (this.hasLeft && this.length !== -1 && data.length !== this.keptBytes) {
+      throw new Error(
+        'it changed the size of a body whose length was sent; remove `content-length` from the headers first',
+      );
+    }
+    this.kept = [data];
+    this.keptBytes = data.length;
+    this.isChanged = true;
+  }
+
+  /** A module can add trailers at the end of a body. */
+  get trailers(): HeaderMap | undefined {
+    return this.step === 'ended' ? { headers: (this.trailerList ??= new HeaderList()) } : undefined;
+  }
+
+  drop(cause: ProxyError): void {
+    this.cancel(cause);
+    this.failure = cause;
+    this.flush();
+  }
+
+  forget(): void {
+    this.kept = [];
+    this.keptBytes = 0;
+    this.held?.release();
+    this.held = null;
+  }
+
+  // ── from the source ──
+
+  chunk(data: Buffer): void {
+    if (this.step !== 'body') return;
+    if (!this.stream.isLive) return this.drop(new ProxyError('ClientAbort', 'the request has ended'));
+    this.receivedBytes += data.length;
+    if (this.kept.length === 0) this.kept.push(data);
+    else {
+      (this.pieces ??= new Pieces()).add(this.kept, data);
+      (this.held ??= holdBytes(this, this.account)).add(data.length);
+    }
+    this.keptBytes += data.length;
+    if (this.keptBytes > maxWholeBody || (this.held !== null && this.account?.over === true)) {
+      const error = new Error(`it buffers more of a body than ${sizeText(maxWholeBody)}, or than the client's share`);
+      return this.stream.fail(error, this.isRequest ? 413 : 500);
+    }
+    // The last bytes are shown together with the end, which follows.
+    if (this.receivedBytes !== this.source?.length && this.bodyPasses(false)) this.proceed();
+  }
+
+  end(trailers: HeaderList | null): void {
+    if (this.step !== 'body') return;
+    if (trailers !== null && this.receivedBytes === this.source?.length) this.bodyPasses(false);
+    if (this.step !== 'body') return;
+    this.step = 'ended';
+    this.trailerList = trailers;
+    const { exports } = this.stream.instance;
+    const callback = this.isRequest ? exports.proxy_on_request_trailers : exports.proxy_on_response_trailers;
+    if (trailers === null ? this.bodyPasses(true) : this.passes(callback, trailers.length, false)) this.proceed();
+  }
+
+  error(cause: ProxyError): void {
+    if (this.step === 'dropped') return;
+    if (this.hasLeft) this.drop(cause);
+    else
+      this.stream.respond({ status: cause.status, reason: '', headers: new HeaderList(), body: null }, cause.message);
+  }
+
+  // ── for the reader ──
+
+  get account(): BodyAccount | null {
+    return this.source?.account ?? null;
+  }
+
+  start(sink: BodySink): void {
+    this.sink = sink;
+    this.flush();
+  }
+
+  pause(): void {
+    this.isPaused = true;
+    this.source?.pause();
+  }
+
+  resume(): void {
+    this.isPaused = false;
+    this.flush();
+  }
+
+  cancel(cause: ProxyError | null): void {
+    if (this.step === 'body') this.source?.cancel(cause);
+    this.step = 'dropped';
+    this.ready.length = 0;
+    this.forget();
+  }
+
+  private passes(callback: Callbacks['proxy_on_request_body'], size: number, isLast: boolean): boolean {
+    const { stream } = this;
+    let action = 0;
+    if (callback !== undefined && stream.isLive) {
+      stream.call(() => (action = callback(stream.id, size, isLast ? 1 : 0)));
+    }
+    return action === 0;
+  }
+
+  private bodyPasses(isLast: boolean): boolean {
+    const { exports } = this.stream.instance;
+    return this.passes(
+      this.isRequest ? exports.proxy_on_request_body : exports.proxy_on_response_body,
+      this.keptBytes,
+      isLast,
+    );
+  }
+
+  private readBody(): void {
+    const { message } = this;
+    const { body } = message;
+    if (
+      body === null ||
+      !this.stream.instance.plugin.spec.readBody ||
+      ('status' in message && message.status === 101)
+    ) {
+      this.step = 'passed';
+      return this.leave();
+    }
+    this.step = 'body';
+    this.source = body;
+    message.body = this;
+    const waits = this.mayWait && !isStream(message) && (this.isRequest || body.length !== -1);
+    if (!waits) this.leave();
+    if (this.step === 'body') body.start(this);
+  }
+
+  private letGo(): void {
+    const data = this.body ?? empty;
+    this.forget();
+    if (this.step === 'ended') this.step = 'passed';
+    if (this.trailerList?.length === 0) this.trailerList = null;
+    if (data.length > 0) this.ready.push(data);
+    if (this.hasLeft) return this.flush();
+    if (this.step === 'passed') this.message.body = new BufferBody(data, this.trailerList);
+    else this.source?.pause();
+    this.leave();
+  }
+
+  private leave(): void {
+    const { headers, body } = this.message;
+    if (this.isChanged) dropLengthAndDigests(headers);
+    if (this.isChanged && !this.isRequest) adjustValidators(headers, 'weaken');
+    // A module that removes the header announces that it will change the size.
+    if (body === this && headers.has('content-length')) this.length = this.source?.length ?? -1;
+    this.hasLeft = true;
+    this.onLeave();
+  }
+
+  private flush(): void {
+    while (this.sink !== null && !this.isPaused && this.ready.length > 0) this.sink.chunk(this.ready.shift() as Buffer);
+    const { sink, step, failure } = this;
+    if (step === 'body') return sink === null || this.isPaused ? this.source?.pause() : this.source?.resume();
+    if (sink === null || this.ready.length > 0 || (step !== 'passed' && failure === null)) return;
+    this.sink = null;
+    if (failure === null) sink.end(this.trailerList);
+    else sink.error(failure);
+  }
+}

@@ -1,0 +1,81 @@
+// A proxy-wasm module in one data thread. All requests of the thread share its current instance. That is replaced after a
+// failure, and before a leak can fill its memory; requests in progress finish in the old one.
+
+import { threadCpuMs } from '#proxy/common/process/clock.ts';
+import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
+import type { ResultOrToken } from '#proxy/pipeline/later.ts';
+import { DataTable } from '#proxy/toolkit/shared-data/table.ts';
+import type { Upstream } from '#proxy/upstream/upstream.ts';
+import { LostTime } from '../failures.ts';
+import type { LoadedModule } from '../load-module.ts';
+import { ModuleLog } from '../module-log.ts';
+import { type WasmHostSpec, timeoutOf } from '../schema.ts';
+import type { PluginHost } from './host.ts';
+import { Instance } from './instance.ts';
+import { Metrics } from './metrics.ts';
+import { Stream } from './stream.ts';
+
+export interface PluginDeps {
+  readonly scope: FilterScope;
+  readonly table: DataTable | null;
+  /** Null = `parameters` as JSON. */
+  readonly configuration: Buffer | null;
+}
+
+export class Plugin implements PluginHost {
+  readonly loaded: LoadedModule;
+  readonly spec: WasmHostSpec;
+  readonly scope: FilterScope;
+  readonly table: DataTable | null;
+  readonly configuration: Buffer;
+  readonly pools: ReadonlyMap<string, Upstream>;
+  readonly log: ModuleLog;
+  readonly metrics: Metrics;
+  readonly lost: LostTime;
+  readonly trouble: (error: unknown) => void;
+  private instance: Instance | null;
+
+  /** Throws if the module fails to start. */
+  constructor(loaded: LoadedModule, spec: WasmHostSpec, { scope, table, configuration }: PluginDeps) {
+    const { parameters, pools = [] } = spec;
+    this.loaded = loaded;
+    this.spec = spec;
+    this.scope = scope;
+    this.table = table;
+    this.configuration =
+      configuration ?? Buffer.from(Object.keys(parameters).length === 0 ? '' : JSON.stringify(parameters));
+    this.pools = new Map(pools.map(({ name }, index) => [name, scope.upstream(`pools[${index}]`)]));
+    this.log = new ModuleLog(scope);
+    this.metrics = new Metrics(scope, this.log);
+    this.lost = new LostTime(() => scope.now(), timeoutOf(spec));
+    this.trouble = scope.trouble('module', 'a WebAssembly module failed');
+    this.instance = new Instance(this);
+  }
+
+  get pauseMs(): number {
+    return this.lost.pauseMs;
+  }
+
+  /** Starts an instance if there is none. Throws if that fails. */
+  prepare(): void {
+    if (this.instance?.isRetired === false) return;
+    const began = threadCpuMs();
+    try {
+      this.instance = new Instance(this);
+    } finally {
+      this.lost.add(threadCpuMs() - began);
+    }
+  }
+
+  /** Call prepare() first. */
+  handle(ctx: RequestContext): ResultOrToken {
+    if (ctx.request === null) throw new Error(`there is no request in namespace ${ctx.namespace}`);
+    this.scope.count('runs');
+    return new Stream(this.instance as Instance, ctx, ctx.request).start();
+  }
+
+  stop(): void {
+    this.instance?.retire();
+    this.instance = null;
+  }
+}
