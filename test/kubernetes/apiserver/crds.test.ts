@@ -60,6 +60,7 @@ describe('the CRDs', () => {
         name.startsWith('com.megaease') && !name.endsWith('List') && schema['properties'] !== undefined,
     );
     expect(kinds.map(([name]) => name.slice(name.lastIndexOf('.') + 1)).toSorted()).toEqual([
+      'AutoCertManager',
       'Filter',
       'FunctionSpec',
       'GlobalFilter',
