@@ -1,6 +1,6 @@
 // The rows of the limits page for functions.
 
-import { usualMaxWorkers } from '#proxy/common/contract/units/function-unit.ts';
+import { usualMaxWorkers, maxConnections } from '#proxy/common/contract/units/function-unit.ts';
 import { maxAsyncBytes } from '#proxy/filters/function/async/async-queue.ts';
 import { maxAsyncBodyBytes } from '#proxy/filters/function/async/async-run.ts';
 import { runnerSettingsSchema } from '#proxy/features/functions/settings.ts';
@@ -28,6 +28,12 @@ export function functionRows(size: (bytes: number) => string): (readonly [string
     ],
     ['characters of inline code', count(maxCodeLength), 'none', '`InvalidField`: the route answers 503'],
     ['memory of a worker', `${functionMemory} MiB`, '`resources.limits.memory`', '500, and the worker is replaced'],
+    [
+      'open connections of a worker, by `net` and `tls`',
+      String(maxConnections),
+      'none',
+      'the socket fails with `EMFILE`; `easegress_runner_connects_total{outcome="tooMany"}`',
+    ],
     ['unfinished asynchronous calls, per proxy', count(async.queue), '`async.queue`', '503'],
     [
       'asynchronous calls: one body; memory per data thread',

@@ -1,26 +1,21 @@
-// Sends the requests of one worker's `fetch`. The worker has no network of its own, so every connection of a function is
-// made here and passes the connect policy. Connections belong to the worker and close with it.
+// Sends the requests of one worker's `fetch`. The worker has no network of its own, so each request is
+// sent here and passes the connect policy. Connections belong to the worker and close with it.
 
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import { Outbound } from '#proxy/common/process/outbound.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
-import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import type { WorkerBodies } from './bodies.ts';
+import { type FunctionNetwork, describeFailure } from './network.ts';
 import type { FetchMessage, ToWorker } from './worker/messages.ts';
 
 const maxOpen = 4096;
-/** Shorter than the five seconds after which Node's servers and Apache close an idle connection. */
-const idleConnections = { keepAlive: true, maxFreeSockets: 32, timeout: 4000 };
 /** These headers describe the connection or the framing, which the function does not control. */
 const notForwarded =
   /^(connection|content-length|expect|host|keep-alive|proxy-connection|te|trailer|transfer-encoding|upgrade)$/;
 const withoutBody: ReadonlySet<number> = new Set([204, 205, 304]);
 
 export interface BrokerDeps {
-  readonly policy: ConnectPolicy;
-  /** Inside the cluster, only the Services of this namespace can be reached; null = no restriction. */
-  readonly confinedTo: string | null;
+  readonly network: FunctionNetwork;
   /** The timeout for one request, including reading its response. */
   readonly timeout: () => number;
   readonly bodies: WorkerBodies;
@@ -30,13 +25,9 @@ export interface BrokerDeps {
 export class FetchBroker implements Disposable {
   private readonly deps: BrokerDeps;
   private readonly open = new Map<number, ClientRequest>();
-  private readonly outbound: Outbound;
 
   constructor(deps: BrokerDeps) {
-    const { policy, confinedTo } = deps;
-    const inside = confinedTo === null ? null : { has: (host: string) => ownService(host, confinedTo) !== null };
     this.deps = deps;
-    this.outbound = new Outbound(policy, inside, idleConnections);
   }
 
   send(message: FetchMessage): void {
@@ -55,7 +46,7 @@ export class FetchBroker implements Disposable {
 
   [Symbol.dispose](): void {
     for (const id of this.open.keys()) this.abort(id);
-    this.outbound.close();
+    this.deps.network.outbound.close();
   }
 
   private requestOf({ method, url: text, headers: fields, body, length }: FetchMessage): ClientRequest {
@@ -70,11 +61,8 @@ export class FetchBroker implements Disposable {
     const bytes = body === true ? length : (body?.length ?? 0);
     if (bytes === -1) headers['transfer-encoding'] = 'chunked';
     else if (body !== null || (method !== 'GET' && method !== 'HEAD')) headers['content-length'] = String(bytes);
-    const { confinedTo } = this.deps;
-    // Short names are qualified here, because the resolver's search list would also find them in other domains.
-    const host = (confinedTo === null ? null : ownService(url.hostname, confinedTo)) ?? url.hostname;
-    const { outbound } = this;
-    return outbound.open(url, { method, headers, lookup: (_, options, done) => outbound.lookup(host, options, done) });
+    const { outbound, lookup } = this.deps.network;
+    return outbound.open(url, { method, headers, lookup });
   }
 
   private follow({ id, method }: FetchMessage, request: ClientRequest, source: Body | Uint8Array | null): void {
@@ -109,22 +97,9 @@ export class FetchBroker implements Disposable {
   }
 
   private fail(id: number, error: unknown): void {
-    // With several addresses, Node reports one error for each.
-    const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
-    const { message, code = '' } = first as NodeJS.ErrnoException;
     this.deps.bodies.close(id, 'the request has failed');
-    this.deps.post({ type: 'fetchFailed', id, message, code });
+    this.deps.post({ type: 'fetchFailed', id, ...describeFailure(error) });
   }
-}
-
-/** The name to resolve, if `name` stands for a Service of the namespace or one of its Pods. */
-export function ownService(name: string, namespace: string): string | null {
-  if (/^[a-z][a-z\d-]*$/.test(name) && name !== 'localhost') return `${name}.${namespace}.svc`;
-  const [, service, stated] =
-    /^((?:[a-z\d-]+\.)?[a-z\d-]+)\.([a-z\d-]+)\.svc(?:\.cluster\.local\.?)?$/.exec(name) ?? [];
-  if (service !== undefined) return stated === namespace ? name : null;
-  const [first = '', second, ...more] = name.split('.');
-  return second === namespace && more.length === 0 ? `${first}.${namespace}.svc` : null;
 }
 
 function upload(source: Body, request: ClientRequest): void {

@@ -12,7 +12,9 @@ import { WorkerBodies } from './bodies.ts';
 import type { Call, CallHolder } from './call.ts';
 import { FetchBroker } from './fetch-broker.ts';
 import type { FunctionLog } from './function-log.ts';
+import { functionNetwork } from './network.ts';
 import { workerUrl } from './program.ts';
+import { type ConnectOutcome, SocketBroker } from './socket-broker.ts';
 import { cell, type FromWorker, type Located, type ToWorker, type WorkerData } from './worker/messages.ts';
 
 const mebibyte = 1024 * 1024;
@@ -49,6 +51,8 @@ export interface WorkerOwner {
   readonly code: string;
   readonly log: FunctionLog;
   loaded(): void;
+  /** The function has tried to open a connection. */
+  connected(outcome: ConnectOutcome): void;
   /** The worker may have room for a call. */
   freed(): void;
   /** Calls that the worker has not started, oldest first. */
@@ -64,6 +68,7 @@ export class FunctionWorker implements CallHolder {
   running = true;
   /** When it last had a call, or was started. */
   usedAt = performance.now();
+  readonly sockets: SocketBroker;
   private readonly owner: WorkerOwner;
   private readonly thread: Worker;
   private readonly memory: number;
@@ -115,13 +120,10 @@ export class FunctionWorker implements CallHolder {
       this.thread.postMessage(message, transfer);
     this.bodies = new WorkerBodies(post);
     const timeout = (): number => owner.content.timeout;
-    this.broker = new FetchBroker({
-      policy,
-      confinedTo: confined ? namespace : null,
-      timeout,
-      bodies: this.bodies,
-      post,
-    });
+    const network = functionNetwork(policy, confined ? namespace : null);
+    this.broker = new FetchBroker({ network, timeout, bodies: this.bodies, post });
+    const destinations = (): readonly string[] | undefined => owner.content.destinations;
+    this.sockets = new SocketBroker({ network, destinations, count: (outcome) => owner.connected(outcome), post });
     this.thread.on('message', (message: FromWorker) => this.guarded(message));
     this.thread.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'ERR_WORKER_OUT_OF_MEMORY') this.outOfMemory();
@@ -166,6 +168,7 @@ export class FunctionWorker implements CallHolder {
 
   /** The watchdog. `now`: `performance.now()`. */
   look(now: number): void {
+    this.sockets.closeUnlisted();
     if (this.state === 'starting' || this.state === 'ended') return;
     if (this.calls.size > 0) this.usedAt = now;
     const claimed = Atomics.load(this.cells, cell.claimed);
@@ -215,6 +218,7 @@ export class FunctionWorker implements CallHolder {
       this.release(id, 'the worker has ended');
     }
     this.broker[Symbol.dispose]();
+    this.sockets[Symbol.dispose]();
   }
 
   private outOfMemory(): void {
@@ -261,6 +265,8 @@ export class FunctionWorker implements CallHolder {
         return this.broker.send(message);
       case 'abortFetch':
         return this.broker.abort(message.id);
+      case 'socket':
+        return this.sockets.receive(message);
       case 'log':
         return this.writeLog(message);
       case 'loading':

@@ -123,14 +123,18 @@ export class Functions implements UnitSink, Disposable {
       return () => Promise.resolve();
     }
     const former = this.entries.get(unit.name);
-    if (former?.revision != null && runsSameCode(former.revision.content, content)) {
+    // Code that could not load may have lacked a destination.
+    const mayLoadNow =
+      former?.rejection != null && String(former.revision?.content.destinations) !== String(content.destinations);
+    const current = this.serving.get(keyOf(content));
+    if (current !== undefined) current.content = { ...current.content, destinations: content.destinations };
+    if (former?.revision != null && runsSameCode(former.revision.content, content) && !mayLoadNow) {
       former.revision.content = content;
       this.entries.set(unit.name, { ...former, unit });
       return () => Promise.resolve();
     }
     const revision = new Revision(content, this.workers);
     const entry: Entry = { unit, revision, rejection: null, retry: null };
-    const current = this.serving.get(keyOf(content));
     if (former?.revision != null && former.revision !== current) former.revision.closing = true;
     this.entries.set(unit.name, entry);
     // If only a value from a Secret changed, the previous workers serve until the new worker has loaded. Different code

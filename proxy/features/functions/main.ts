@@ -1,7 +1,7 @@
 // The composition root of `easegress runner`, the process that runs inline functions.
 //
 //   operator ═ function units ═▶ functions ─▶ revision ─▶ workers, under `--permission`
-//   proxies  ═ HTTP ═══════════▶ listener ─┘                 └─ fetch ─▶ connect policy
+//   proxies  ═ HTTP ═══════════▶ listener ─┘                 └─ fetch, net, tls ─▶ connect policy
 
 import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -182,6 +182,14 @@ function registerRunnerMetrics(metrics: Metrics, { serving }: Functions): void {
   metrics.counter(
     { name: 'easegress_runner_workers_ended_total', help: 'Workers that have ended, by reason.' },
     by('reason', ({ endings }) => endings),
+  );
+  metrics.gauge(
+    { name: 'easegress_runner_connections', help: 'Open connections of `net` and `tls`.' },
+    each(({ workers }) => [...workers].reduce((sum, { sockets }) => sum + sockets.size, 0)),
+  );
+  metrics.counter(
+    { name: 'easegress_runner_connects_total', help: 'Attempts of `net` and `tls` to connect, by outcome.' },
+    by('outcome', ({ connects }) => connects),
   );
   metrics.counter(
     { name: 'easegress_runner_log_lines_dropped_total', help: 'Lines of a function that exceeded its rate.' },

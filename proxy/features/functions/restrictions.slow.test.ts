@@ -10,7 +10,7 @@ import { text as textOf } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startTestRunner, type TestRunner } from '#test/support/gateway/runner.ts';
-import { ownService } from './fetch-broker.ts';
+import { ownService } from './network.ts';
 
 /** Evaluates the expression in the request's body. */
 const code = `export default async (request) => {
@@ -71,7 +71,7 @@ describe('a function', () => {
     }
   });
 
-  it.each(['fs', 'child_process', 'net', 'http', 'worker_threads', 'module', 'vm', 'v8', 'os', 'sqlite', 'inspector'])(
+  it.each(['child_process', 'dgram', 'http', 'worker_threads', 'vm', 'v8', 'sqlite', 'inspector'])(
     'cannot get node:%s',
     async (name) => {
       for (const form of [name, `node:${name}`]) {
@@ -88,9 +88,24 @@ describe('a function', () => {
       expect(await evaluate(`require('${name}')`)).toBe('failed: MODULE_NOT_FOUND');
     }
     expect(await evaluate(`fetch('file://${token}')`)).toContain('file: is not supported');
-    expect(await runner.put('imports', '\nimport fs from "node:fs"; export default fs')).toMatch(
+    expect(await runner.put('imports', '\nimport vm from "node:vm"; export default vm')).toMatch(
       /^line 2: cannot import/,
     );
+  });
+
+  it('gets stand-ins for modules that packages load, which reach no file, resolver or module loader', async () => {
+    for (const get of ["(await load('node:NAME'))", "(await load('NAME')).default", "require('NAME')"]) {
+      const of = (name: string, rest: string) => evaluate(`${get.replace('NAME', name)}.${rest}`);
+      expect(await of('fs', `readFileSync('${token}')`)).toBe('failed: ERR_ACCESS_DENIED');
+      expect(await of('fs', `promises.readFile('${token}')`)).toBe('failed: ERR_ACCESS_DENIED');
+      expect(await of('fs', `existsSync('${token}')`)).toBe(false);
+      expect(await of('fs', 'readSync === require("fs").writeSync')).toBe(true);
+      expect(await of('dns', "promises.lookup('localhost')")).toEqual({ address: 'localhost', family: 0 });
+      expect(await of('net', 'createServer()')).toBe('failed: ERR_ACCESS_DENIED');
+      expect(await of('module', "createRequire('/')('net') === require('net')")).toBe(true);
+      expect(await of('module', 'registerHooks')).toBe(null);
+      expect(await of('os', 'networkInterfaces')).toBe(null);
+    }
   });
 
   it('has a `require` without the members that lead to the module loader of Node', async () => {

@@ -7,6 +7,7 @@ import { Call, type CallHolder, type CallOutcome } from './call.ts';
 import { FunctionLog } from './function-log.ts';
 import type { EndReason, FunctionWorker, WorkerOwner } from './function-worker.ts';
 import { javaScriptOf } from './program.ts';
+import type { ConnectOutcome } from './socket-broker.ts';
 import type { Located } from './worker/messages.ts';
 import type { Workers } from './workers.ts';
 
@@ -28,6 +29,7 @@ export class Revision implements WorkerOwner, CallHolder {
   closing = false;
   readonly outcomes = new Map<CallOutcome, number>();
   readonly endings = new Map<EndReason, number>();
+  readonly connects = new Map<ConnectOutcome, number>();
   starts = 0;
   readonly workers = new Set<FunctionWorker>();
   readonly queue = new Set<Call>();
@@ -105,6 +107,10 @@ export class Revision implements WorkerOwner, CallHolder {
     for (const call of this.queue) call.cold = true;
     this.settleLoad();
     this.freed();
+  }
+
+  connected(outcome: ConnectOutcome): void {
+    this.connects.set(outcome, (this.connects.get(outcome) ?? 0) + 1);
   }
 
   freed(): void {

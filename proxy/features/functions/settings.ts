@@ -34,7 +34,9 @@ export const runnerSettingsSchema = z.strictObject({
   allowProcesses: switchField
     .prefault('false')
     .describe('let all functions start processes, which can do whatever the runner can'),
-  restrictUpstreams: switchField.prefault('false').describe('refuse `fetch` to loopback and link-local addresses'),
+  restrictUpstreams: switchField
+    .prefault('false')
+    .describe('refuse connections of functions to loopback and link-local addresses'),
   allowUpstreams: shape.allowUpstreams,
   refuseUpstreams: shape.refuseUpstreams,
   clusterNetworks: shape.clusterNetworks,

@@ -1,10 +1,11 @@
 // A real PostgreSQL on loopback that trusts the user `test`.
 
 import { execFile, execFileSync } from 'node:child_process';
-import { mkdtempDisposable } from 'node:fs/promises';
+import { mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '../ports.ts';
 import { Program } from '../program.ts';
@@ -13,7 +14,8 @@ const execute = promisify(execFile);
 /** It refuses to run as root. */
 const asUser = ['--user', '--map-user=1000'];
 
-export async function startPostgres() {
+/** With `tls`, clients may ask for it, and all other users must: they log in by SCRAM. */
+export async function startPostgres(tls?: KeyedCertificate) {
   const script = join(import.meta.dirname, '../../../hack/install/test-servers/postgres.sh');
   const bin = execFileSync(script, { encoding: 'utf8' }).trim();
   await using run = new AsyncDisposableStack();
@@ -22,6 +24,12 @@ export async function startPostgres() {
   const port = await reservePort();
   await execute('unshare', [...asUser, join(bin, 'initdb'), '-D', data, '-U', 'test', '-A', 'trust', '--no-sync']);
   const flags = ['-D', data, '-p', String(port), '-h', '127.0.0.1', '-k', '', '-c', 'shared_memory_type=mmap'];
+  if (tls !== undefined) {
+    await writeFile(join(data, 'server.crt'), tls.certificate);
+    await writeFile(join(data, 'server.key'), tls.key, { mode: 0o600 });
+    await writeFile(join(data, 'pg_hba.conf'), 'host all test all trust\nhostssl all all all scram-sha-256\n');
+    flags.push('-c', 'ssl=on');
+  }
   const program = run.use(new Program('postgres', 'unshare', [...asUser, join(bin, 'postgres'), ...flags], dir));
   /** Asks the server, or whatever listens on `via`. */
   const psql = async (sql: string, via = port): Promise<string> =>

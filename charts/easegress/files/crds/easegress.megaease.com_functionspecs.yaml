@@ -513,6 +513,15 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                   description: Health checks of the container.
                   x-kubernetes-preserve-unknown-fields: true
+                destinations:
+                  maxItems: 64
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 260
+                    description: Host and port. The host may be a wildcard for one label, or a CIDR.
+                  description: Where inline code may connect with `node:net` and `node:tls`, as database clients do. `fetch` needs no entry.
+                  x-kubernetes-list-type: atomic
                 route:
                   type: object
                   properties:

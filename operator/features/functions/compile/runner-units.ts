@@ -101,6 +101,7 @@ function settingsOf(
     timeout: durationMs(spec.timeout),
     memory: Math.min(Math.ceil(parseQuantity(resources.limits?.['memory'] ?? 0) ?? 0), Number.MAX_SAFE_INTEGER),
     concurrency: spec.concurrency,
+    ...(spec.destinations.length > 0 ? { destinations: spec.destinations } : {}),
     scale: {
       min: isCalled ? min : 0,
       max,

@@ -111,6 +111,7 @@ function* runtimeRules(spec: FunctionFields, { stated }: Around): Generator<Find
   }
   if (image === undefined) yield invalid(['image'], `\`image\` is missing; \`runtime: ${runtime}\` needs one`);
   if (source !== undefined) yield ignored(['source'], why);
+  if (spec.destinations.length > 0) yield ignored(['destinations'], why, 'restrict its Pods with a NetworkPolicy');
   if (spec.invoke === 'cloudevent' && spec.triggers.length === 0) {
     yield ignored(['invoke'], `${why} and no cron trigger`, 'remove it; the container gets events as they were sent');
   }

@@ -2,6 +2,7 @@
 // all revisions at once. read-function.ts checks how they fit together.
 
 import { z } from 'zod';
+import { parseDestination } from '#proxy/common/primitives/net/destinations.ts';
 import { asyncSchema, coldStartSchema, functionRetrySchema, requestChangesSchema } from '#proxy/filters/schemas.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, map, methodList, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
@@ -19,6 +20,11 @@ const pathField = (description: string) =>
 const hostField = text('Host name, or a wildcard for one label, such as `*.example.com`.', 253).refine(
   (host) => /^(?:\*\.)?[\w-]+(?:\.[\w-]+)*$/.test(hostName(host)),
   { error: 'a host such as `hello.example.com` or `*.example.com`' },
+);
+
+const destinationField = text('Host and port. The host may be a wildcard for one label, or a CIDR.', 260).refine(
+  (destination) => parseDestination(destination) !== null,
+  { error: 'a host and a port, such as `db:5432`, `*.example.com:5432`, `10.0.0.0/8:6379` or `[fd00::1]:6379`' },
 );
 
 const { method, host, path, header } = requestChangesSchema.shape;
@@ -122,6 +128,11 @@ export const functionSpecSchema = z
   .strictObject({
     className: text('Class of the gateway that serves this object.', 253).default(defaultClassName),
     ...templateFields,
+    destinations: list(
+      destinationField,
+      64,
+      'Where inline code may connect with `node:net` and `node:tls`, as database clients do. `fetch` needs no entry.',
+    ).default([]),
     route: routeSchema.meta({ description: 'Requests that reach the function.', protects: true }).prefault({}),
     scale: scaleSchema.prefault({}),
     concurrency: integer(

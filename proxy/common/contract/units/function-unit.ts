@@ -45,8 +45,10 @@ export const functionContent = z.strictObject({
     target: z.number().positive(),
     idleTimeout: ms,
   }),
-  /** With `tenancy: strict`: inside the cluster, `fetch` only reaches the Services of the function's namespace. */
+  /** With `tenancy: strict`: inside the cluster, the function only reaches the Services of its namespace. */
   confined: z.boolean(),
+  /** Where `net` and `tls` may connect (primitives/net/destinations.ts). */
+  destinations: z.array(z.string()).optional().meta({ since: 19 }),
 });
 export type FunctionContent = z.infer<typeof functionContent>;
 
@@ -56,6 +58,9 @@ export const usualMaxWorkers = 8;
 export function functionUnitName(namespace: string, revision: string): string {
   return `function/${namespace}/${revision}`;
 }
+
+/** Open `net` and `tls` connections of one worker. */
+export const maxConnections = 64;
 
 const audiencePrefix = 'functions/';
 

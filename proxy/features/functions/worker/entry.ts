@@ -10,6 +10,7 @@ import { Fetches } from './fetches.ts';
 import { cell, type Post, type ToWorker, type WorkerData } from './messages.ts';
 import { faultOf, Output } from './output.ts';
 import { loadFunction, restrictGlobals } from './restrictions.ts';
+import { connectSockets } from './sockets.ts';
 import { installWebClasses } from './web-classes.ts';
 
 const data = workerData as WorkerData;
@@ -17,6 +18,7 @@ const post: Post = (message, transfer = []) => parentPort?.postMessage(message, 
 const output = new Output(post);
 const bodies = new Bodies(post);
 const fetches = new Fetches(post, bodies);
+const receiveSocket = connectSockets(post);
 let calls: Calls | null = null;
 
 parentPort?.on('message', (message: ToWorker) => {
@@ -30,6 +32,8 @@ parentPort?.on('message', (message: ToWorker) => {
     case 'fetched':
     case 'fetchFailed':
       return fetches.receive(message);
+    case 'socket':
+      return receiveSocket(message);
     case 'pull':
     case 'cancel':
     case 'chunk':

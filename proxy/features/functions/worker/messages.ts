@@ -5,6 +5,7 @@
 // A body is pulled: its receiver requests one chunk at a time. Chunks are always copies, because posting a view would
 // hand over its whole buffer, including the bytes of other requests.
 
+import type { ConnectionOptions, PeerCertificate } from 'node:tls';
 import type { FunctionContent, RunnerFailure } from '#proxy/common/contract/units/function-unit.ts';
 import type { LogLevel } from '#proxy/common/process/log.ts';
 
@@ -88,8 +89,58 @@ export interface LogMessage extends Located {
   readonly dropped: number;
 }
 
+/** The options of `tls.connect` that a function may set. Others would name files, engines or code. */
+export const tlsOptionNames = [
+  'ALPNProtocols',
+  'ca',
+  'cert',
+  'ciphers',
+  'crl',
+  'key',
+  'maxVersion',
+  'minVersion',
+  'passphrase',
+  'pfx',
+  'rejectUnauthorized',
+  'servername',
+] as const;
+
+export type TlsOptions = Pick<ConnectionOptions, (typeof tlsOptionNames)[number] | 'host'> & {
+  /** The function has its own `checkServerIdentity`, which the worker calls before it sends anything. */
+  readonly checksName: boolean;
+};
+
+/** Bytes that one write may have, and that the main thread reads ahead of the worker. */
+export const socketWindow = 128 * 1024;
+
+/** Sockets have ids of their own, assigned by the worker. `write` is answered with `written`, one at a time. */
+export type SocketCommand =
+  | { readonly op: 'connect'; readonly host: string; readonly port: number; readonly family: number }
+  | { readonly op: 'secure'; readonly options: TlsOptions }
+  | { readonly op: 'write'; readonly data: Uint8Array<ArrayBuffer> }
+  | { readonly op: 'read'; readonly bytes: number }
+  | { readonly op: 'end' | 'destroy' };
+
+export interface Handshake {
+  readonly authorized: boolean;
+  readonly authorizationError: unknown;
+  readonly alpnProtocol: string | false | null;
+  readonly protocol: string | null;
+  readonly certificate: PeerCertificate;
+}
+
+export type SocketEvent =
+  | { readonly op: 'connected'; readonly addresses: Readonly<Record<string, string | number | undefined>> }
+  | { readonly op: 'secured'; readonly handshake: Handshake }
+  | { readonly op: 'data'; readonly data: Uint8Array<ArrayBuffer> }
+  | { readonly op: 'written' | 'end' }
+  | { readonly op: 'failed'; readonly message: string; readonly code: string };
+
+export type SocketMessage<T> = { readonly type: 'socket'; readonly id: number } & T;
+
 export type ToWorker =
   | BodyMessage
+  | SocketMessage<SocketEvent>
   | CallMessage
   | { readonly type: 'abort'; readonly id: number; readonly timedOut: boolean }
   | { readonly type: 'ping'; readonly number: number }
@@ -99,6 +150,7 @@ export type ToWorker =
 export type FromWorker =
   | BodyMessage
   | FetchMessage
+  | SocketMessage<SocketCommand>
   | LogMessage
   | { readonly type: 'loading' }
   | { readonly type: 'loaded' }

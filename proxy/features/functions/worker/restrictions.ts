@@ -1,11 +1,20 @@
 // Closes the gaps that `--permission` leaves. The flag denies files, processes, threads, addons and the network, but a
 // worker could still signal processes, read the runner's environment from `process.report`, and talk to other workers.
-// Modules are on an allowlist, so that modules added by a later Node version stay blocked.
+// Modules are on an allowlist, so that modules added by a later Node version stay blocked. Some are
+// replaced (stand-ins.ts).
 
 import { isBuiltin, registerHooks } from 'node:module';
 import { runInThisContext } from 'node:vm';
 import type { WorkerData } from './messages.ts';
 import { LocatedError, sourceScheme } from './output.ts';
+import { standIns } from './stand-ins.ts';
+
+const standInScheme = 'stand-in:';
+const ownModules = standIns((specifier) => require(specifier));
+let require: (specifier: string) => unknown;
+/** By URL. */
+const isStandIn = Object.create(null) as Record<string, true | undefined>;
+for (const name of Object.keys(ownModules)) isStandIn[standInScheme + name] = true;
 
 const usualModules = [
   'assert',
@@ -13,6 +22,7 @@ const usualModules = [
   'async_hooks',
   'buffer',
   'crypto',
+  'diagnostics_channel',
   'events',
   'path',
   'path/posix',
@@ -53,13 +63,16 @@ const removedGlobals = ['BroadcastChannel', 'EventSource', 'WebSocket', 'localSt
 export function restrictGlobals(granted: readonly string[]): void {
   const builtin = process.getBuiltinModule.bind(process);
   const allows = allowList(granted);
+  const built = Object.create(null) as Record<string, object | undefined>;
   // `node:process` copies its named exports when it is first imported, which is after this.
   for (const name of removedFromProcess) Reflect.deleteProperty(process, name);
   for (const name of removedGlobals) Reflect.deleteProperty(globalThis, name);
   Reflect.deleteProperty(Object.getPrototypeOf(navigator) as object, 'locks');
   Reflect.set(process, 'getBuiltinModule', (name: unknown) => {
     const allowed = allows(String(name));
-    return allowed === null ? undefined : builtin(allowed);
+    if (allowed === null) return undefined;
+    if (isStandIn[allowed] !== true) return builtin(allowed);
+    return (built[allowed] ??= ownModules[allowed.slice(standInScheme.length)]?.());
   });
 }
 
@@ -67,19 +80,21 @@ export function restrictGlobals(granted: readonly string[]): void {
 export function loadFunction({ namespace, name, code, granted }: WorkerData): Promise<{ readonly default?: unknown }> {
   const url = `${sourceScheme}${namespace}/${name}`;
   const allows = allowList(granted);
-  declareRequire((specifier) => {
-    const allowed = allows(specifier);
-    if (allowed === null) throw Object.assign(refusal(specifier, code), { code: 'MODULE_NOT_FOUND' });
-    return process.getBuiltinModule(allowed);
-  });
+  require = (specifier) => {
+    if (allows(specifier) === null) throw Object.assign(refusal(specifier, code), { code: 'MODULE_NOT_FOUND' });
+    return process.getBuiltinModule(specifier);
+  };
+  declareRequire();
   registerHooks({
     resolve(specifier) {
       const allowed = specifier === url ? url : allows(specifier);
       if (allowed === null) throw refusal(specifier, code);
       return { url: allowed, shortCircuit: true };
     },
-    load: (loaded, context, next) =>
-      loaded === url ? { format: 'module', source: code, shortCircuit: true } : next(loaded, context),
+    load(loaded, context, next) {
+      if (loaded !== url && isStandIn[loaded] !== true) return next(loaded, context);
+      return { format: 'module', source: loaded === url ? code : standInSource(loaded), shortCircuit: true };
+    },
   });
   return import(url) as Promise<{ readonly default?: unknown }>;
 }
@@ -88,19 +103,27 @@ export function loadFunction({ namespace, name, code, granted }: WorkerData): Pr
  * Bundlers leave `require` calls for the built-in modules that CommonJS packages use. This is not Node's `require`,
  * which exposes the module loader. It is not a property of `globalThis`, where packages look for it to detect Node.js.
  */
-function declareRequire(require: (specifier: string) => unknown): void {
+function declareRequire(): void {
   const assign = runInThisContext('let require; (value) => { require = value; }') as (value: unknown) => void;
   assign(require);
+}
+
+function standInSource(url: string): string {
+  const name = url.slice(standInScheme.length);
+  const members = Object.keys(process.getBuiltinModule(name) ?? {}).join();
+  return `const own = process.getBuiltinModule('${name}'); export default own; export const { ${members} } = own;`;
 }
 
 /** The result maps a specifier to its module's URL, or to null. */
 function allowList(granted: readonly string[]): (specifier: string) => string | null {
   // A table without a prototype: the function can replace the methods of Set and Array.
   const table = Object.create(null) as Record<string, string | undefined>;
-  for (const name of [...usualModules, ...granted]) {
+  const add = (name: string, scheme: string): void => {
     // Packages use a trailing slash, as in `buffer/`, to request npm's copy of a module.
-    for (const form of [name, `node:${name}`, `${name}/`]) table[form] = `node:${name}`;
-  }
+    for (const form of [name, `node:${name}`, `${name}/`]) table[form] = scheme + name;
+  };
+  for (const name of Object.keys(ownModules)) add(name, standInScheme);
+  for (const name of [...usualModules, ...granted]) add(name, 'node:');
   return (specifier) => table[specifier] ?? null;
 }
 
@@ -111,7 +134,7 @@ function refusal(specifier: string, code: string): LocatedError {
 }
 
 function remedyFor(specifier: string): string {
-  if (/^(node:)?(https?|http2|net|tls|dns|dgram)$/.test(specifier)) return 'use `fetch`';
+  if (/^(node:)?(https?|http2)$/.test(specifier)) return 'use `fetch`';
   if (isBuiltin(specifier)) return 'inline functions may not use this module; use `runtime: container`';
   return 'a function is a single file; bundle the package into it';
 }

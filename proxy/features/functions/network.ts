@@ -1,0 +1,41 @@
+// How one worker's `fetch` and sockets reach the network: through the connect policy, and with `tenancy: strict` only to
+// the Services of the function's namespace.
+
+import type { LookupFunction } from 'node:net';
+import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
+import { Outbound } from '#proxy/common/process/outbound.ts';
+
+/** Shorter than the five seconds after which Node's servers and Apache close an idle connection. */
+const idleConnections = { keepAlive: true, maxFreeSockets: 32, timeout: 4000 };
+
+export interface FunctionNetwork {
+  readonly outbound: Outbound;
+  readonly lookup: LookupFunction;
+}
+
+/** `confinedTo`: inside the cluster, only the Services of this namespace can be reached; null = no restriction. */
+export function functionNetwork(policy: ConnectPolicy, confinedTo: string | null): FunctionNetwork {
+  const own = (host: string): string | null =>
+    confinedTo === null ? host : ownService(host.toLowerCase(), confinedTo);
+  const outbound = new Outbound(policy, { has: (host) => own(host) !== null }, idleConnections);
+  // Short names are qualified here, because the resolver's search list would also find them in other domains.
+  return { outbound, lookup: (host, options, done) => outbound.lookup(own(host) ?? host, options, done) };
+}
+
+/** The name to resolve, if `name` stands for a Service of the namespace or one of its Pods. */
+export function ownService(name: string, namespace: string): string | null {
+  if (/^[a-z][a-z\d-]*$/.test(name) && name !== 'localhost') return `${name}.${namespace}.svc`;
+  const [, service, stated] =
+    /^((?:[a-z\d-]+\.)?[a-z\d-]+)\.([a-z\d-]+)\.svc(?:\.cluster\.local\.?)?$/.exec(name) ?? [];
+  if (service !== undefined) return stated === namespace ? name : null;
+  const [first = '', second, ...more] = name.split('.');
+  return second === namespace && more.length === 0 ? `${first}.${namespace}.svc` : null;
+}
+
+/** What a worker is told about an error of the network. */
+export function describeFailure(error: unknown): { readonly message: string; readonly code: string } {
+  // With several addresses, Node reports one error for each.
+  const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
+  const { message, code = '' } = first as NodeJS.ErrnoException;
+  return { message, code };
+}
