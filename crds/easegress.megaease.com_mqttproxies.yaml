@@ -411,8 +411,11 @@ spec:
                         - address
                       description: A Redis or Valkey server.
                       x-kubernetes-preserve-unknown-fields: true
-                  required:
-                    - redis
+                    sqlite:
+                      type: object
+                      properties: {}
+                      description: 'A file in the state folder of the only proxy. Write `sqlite: {}`.'
+                      x-kubernetes-preserve-unknown-fields: true
                   description: 'Where sessions and retained messages are kept. Default: in the memory of each proxy.'
                   x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-preserve-unknown-fields: true

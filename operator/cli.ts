@@ -8,6 +8,7 @@ import { buffer } from 'node:stream/consumers';
 import { isMainThread, workerData } from 'node:worker_threads';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
+import type { SqliteThreadRole } from '#proxy/features/mqtt/sqlite/file.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
 import type { UnitSource } from '#proxy/runtime/sources/source.ts';
 import type { Explain } from '#operator/admin/explain/request.ts';
@@ -104,6 +105,9 @@ async function runDataThread(): Promise<void> {
   ]);
   const { role } = workerData as { role?: string };
   if (role === hashThreadRole) return runHashThread();
+  if (role === ('easegress-sqlite-thread' satisfies SqliteThreadRole)) {
+    return void (await import('#proxy/features/mqtt/sqlite/thread.ts'));
+  }
   if (role !== dataThreadRole) throw new Error(`the command runs in no thread of role ${String(role)}`);
   await import('#proxy/thread.ts');
 }

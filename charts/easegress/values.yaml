@@ -92,6 +92,16 @@ registries:
 mqtt:
   # Read MQTTProxies. A port for MQTT is an entry of proxy.ports with `mqttNamespace`.
   enabled: false
+  persistence:
+    # Give the proxy a persistent volume for MQTTProxies with `store.sqlite`. Requires proxy.replicaCount 1. An update then
+    # stops the proxy before it starts the new one, which interrupts all traffic (docs/operations/mqtt-one-machine.md).
+    enabled: false
+    # Size of the PersistentVolumeClaim <release>-mqtt, which stays when the release is uninstalled.
+    size: 2Gi
+    # Its StorageClass. Empty: the default of the cluster.
+    storageClass: ''
+    # A claim of your own to use instead.
+    existingClaim: ''
 customFilters:
   # Run Custom filters from ConfigMaps in the namespace of the release. Whoever can write ConfigMaps there can then run
   # code in the proxies. Needs references.configMaps.

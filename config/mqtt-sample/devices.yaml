@@ -1,16 +1,19 @@
 # Devices send readings to Kafka, and a service sends them commands over HTTP. Kafka is expected on port 9092. Start with
-#   easegress run -f config/mqtt-sample --api-addr 127.0.0.1:2381
+#   easegress run -f config/mqtt-sample --api-addr 127.0.0.1:2381 --state-dir ~/.local/state/easegress/mqtt-sample
 # This ends when the message is in the Kafka topic `readings`, with the headers `device` and `sensor`:
 #   mosquitto_pub -u test -P test -i car-1 -q 1 -t devices/car-1/speed -m 88
 # A device waits for a command, and a service sends it:
 #   mosquitto_sub -u test -P test -q 1 -t commands/car-1 -C 1
 #   curl -H 'Content-Type: application/json' -d '{"topic": "commands/car-1", "qos": 1, "payload": "stop"}' http://127.0.0.1:2381/apis/v2/mqttproxy/devices/topics/publish
+# A device that subscribes with `-c -i car-1` also gets the commands that it missed, even after a restart of the gateway.
 apiVersion: easegress.megaease.com/v1alpha1
 kind: MQTTProxy
 metadata:
   name: devices
 spec:
   port: 1883
+  store:
+    sqlite: {}
   rules:
     - when:
         packetType: Connect

@@ -105,6 +105,7 @@ const rules: Readonly<Record<string, Json>> = {
   'mesh.sidecar.logLevel': logLevel,
   'mesh.sidecar.extraArgs': texts(),
   'console.port': port,
+  'mqtt.persistence.size': text('^[0-9]+(Mi|Gi|Ti)$'),
   'mqttApi.port': port,
   'operator.replicaCount': count,
   'operator.pushPort': port,

@@ -54,6 +54,7 @@ const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Fig
   streams: async (own) => (await import('./streams.ts')).measureStreams(own),
   http3: () => program('http3.ts'),
   mqtt: () => program('mqtt.ts'),
+  'mqtt-sqlite': () => program('mqtt-sqlite.ts'),
   filters: async (own) => (await import('./in-process/filters.ts')).measureFilters(await plainCost(own)),
   observer: async (own) => (await import('./in-process/observer.ts')).measureObserver(own.dir, await plainCost(own)),
   tracing: async (own) => (await import('./in-process/tracing.ts')).measureTracing(await plainCost(own)),

@@ -15,7 +15,7 @@ export interface Traffic {
   readonly perSecond: number;
 }
 
-const packetType = { publish: 3, suback: 9 };
+const packetType = { publish: 3, puback: 4, suback: 9 };
 const readBuffer = Buffer.allocUnsafe(65_536);
 let clientCount = 0;
 
@@ -23,10 +23,14 @@ export class Clients implements Disposable {
   /** The total number of messages that the clients have received. */
   received = 0;
   closed = 0;
+  /** Called with the number of PUBACKs in each read. */
+  onAcknowledged: ((socket: Socket, count: number) => void) | undefined;
   private readonly sockets: Socket[] = [];
   private readonly port: number;
+  private readonly isPersistent: boolean;
 
-  constructor(port: number) {
+  constructor(port: number, isPersistent = false) {
+    this.isPersistent = isPersistent;
     this.port = port;
   }
 
@@ -54,7 +58,7 @@ export class Clients implements Disposable {
       const data =
         rest.length === 0 ? readBuffer.subarray(0, size) : Buffer.concat([rest, readBuffer.subarray(0, size)]);
       const acknowledgements: number[] = [];
-      let at = 0;
+      let [at, acknowledged] = [0, 0];
       for (
         ;
         at + 2 <= data.length && at + 2 + data.readUInt8(at + 1) <= data.length;
@@ -62,6 +66,7 @@ export class Clients implements Disposable {
       ) {
         const type = data.readUInt8(at) >> 4;
         if (type === packetType.suback) resolve(socket);
+        if (type === packetType.puback) acknowledged++;
         if (type !== packetType.publish) continue;
         this.received++;
         const idAt = at + 4 + data.readUInt16BE(at + 2);
@@ -69,6 +74,7 @@ export class Clients implements Disposable {
       }
       rest = Buffer.from(data.subarray(at));
       if (acknowledgements.length > 0) socket.write(Buffer.from(acknowledgements));
+      if (acknowledged > 0) this.onAcknowledged?.(socket, acknowledged);
       return true;
     };
     // Several source addresses keep the clients below the limit for each address.
@@ -79,7 +85,7 @@ export class Clients implements Disposable {
       this.closed++;
       reject(new Error('the broker closed a connection'));
     });
-    const hello = generate({ cmd: 'connect', clientId: `device-${id}`, keepalive: 300 });
+    const hello = generate({ cmd: 'connect', clientId: `device-${id}`, keepalive: 300, clean: !this.isPersistent });
     socket.write(Buffer.concat([hello, generate({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic, qos }] })]));
     return promise;
   }

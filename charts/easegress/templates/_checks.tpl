@@ -118,6 +118,13 @@
 {{- if and $proxy.autoscaling.enabled (eq $proxy.kind "DaemonSet") -}}
 {{- include "easegress.refuse" "a DaemonSet runs one proxy per node and cannot be scaled; set proxy.kind=Deployment or proxy.autoscaling.enabled=false" -}}
 {{- end -}}
+{{- if ((.Values.mqtt).persistence).enabled -}}
+{{- if not .Values.mqtt.enabled -}}
+{{- include "easegress.refuse" "mqtt.persistence.enabled is set, but MQTTProxies are not read; set mqtt.enabled=true" -}}
+{{- else if or (gt (int $proxy.replicaCount) 1) $proxy.autoscaling.enabled (ne (include "easegress.proxyKind" .) "Deployment") -}}
+{{- include "easegress.refuse" "mqtt.persistence is for one proxy; set proxy.replicaCount=1, proxy.kind=Deployment and proxy.autoscaling.enabled=false, or give the MQTTProxies store.redis instead" -}}
+{{- end -}}
+{{- end -}}
 {{- if $proxy.autoscaling.enabled -}}
 {{- $scaling := $proxy.autoscaling -}}
 {{- if gt (int $scaling.minReplicas) (int $scaling.maxReplicas) -}}

@@ -40,6 +40,12 @@ export function mqttSessionRows(count: Format, size: Format): (readonly [string,
       '`retained.maxCount`, `retained.maxBytes`',
       'retained messages for new topics are refused; `easegress_mqtt_retained_messages`',
     ],
+    [
+      'file of `store.sqlite`',
+      'follows the two sizes above',
+      '`sessions.maxBytes`, `retained.maxBytes`',
+      '[on a full disk, clients are refused](../operations/mqtt-one-machine.md#what-is-lost-when); `easegress_mqtt_store_file_bytes`',
+    ],
     ['levels of a topic or filter', count(MAX_TOPIC_LEVELS), 'none', 'the topic or filter is invalid'],
   ];
 }

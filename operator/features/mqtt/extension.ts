@@ -14,7 +14,7 @@ import { pathBackends } from '#operator/compile/hooks.ts';
 import { precedenceText, precedenceOf } from '#operator/compile/routes/hosts.ts';
 import { offFlag } from '#proxy/common/process/flags.ts';
 import { optionalAddress } from '#proxy/common/process/optional-address.ts';
-import { mqttBackend, mqttProxyCell } from './compile/mqtt-proxy.ts';
+import { mqttBackend, mqttProxyCell, mqttVolumeInput } from './compile/mqtt-proxy.ts';
 import type { Extension, FlagFault, Settings } from '#operator/extension.ts';
 import { readerOf, statusWriterOf } from '#operator/kubernetes/access.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
@@ -25,6 +25,9 @@ import { configMapsIn, certificateReferences } from '#operator/resources/referen
 
 const mqttFields = {
   mqtt: offFlag.describe("read the cluster's MQTTProxies; those in files are always read"),
+  mqttVolume: offFlag.describe(
+    'the cluster has one proxy with a persistent volume, so MQTTProxies may use `store.sqlite`',
+  ),
 };
 
 const mqttApiFields = {
@@ -49,6 +52,7 @@ declare module '#operator/resources/kind.ts' {
   interface ReadOptions {
     /** Whether a cluster's MQTTProxies are watched. */
     readonly mqtt?: boolean;
+    readonly mqttVolume?: boolean;
   }
 }
 
@@ -73,9 +77,10 @@ export const mqtt: Extension = {
   rbac: [readerOf(kind), statusWriterOf(kind, 'MQTTProxies get no conditions')],
   flags: { commands: mqttFields, operator: mqttApiFields },
   checkFlags: mqttApiFault,
-  options: (settings) => ({ mqtt: settings.mqtt }),
+  options: (settings) => ({ mqtt: settings.mqtt, mqttVolume: settings.mqttVolume }),
   compile: {
     outputs: { MQTTProxy: mqttProxyCell },
+    start: (graph, { mqttVolume = false }) => graph.set(mqttVolumeInput, '', mqttVolume),
     claims(object, { add, source }) {
       if (object.kind !== 'MQTTProxy' || object.spec.port === undefined) return;
       const member = precedenceText(precedenceOf(source, object.createdAt));
@@ -105,11 +110,11 @@ const message =
   'several proxies run this broker without a common store, so clients of one proxy get no messages from the others; set `store.redis`, or run one proxy';
 
 // The status of an MQTTProxy beyond its findings and acks: whether its broker serves clients, and whether it runs on
-// several proxies without a store. Only status knows the number of proxies.
+// several proxies without a common store. Only status knows the number of proxies.
 class BrokerIndex implements KindStatus {
   readonly kinds = ['MQTTProxy'];
   /** By unit. */
-  private readonly states = new Map<string, 'suspended' | 'memory' | 'shared'>();
+  private readonly states = new Map<string, 'suspended' | 'local' | 'shared'>();
 
   take({ delta }: StatusChange): Iterable<string> {
     const { upserts = [], removes = [] } = delta ?? {};
@@ -117,7 +122,7 @@ class BrokerIndex implements KindStatus {
     for (const { unit } of upserts) {
       if (unit.kind !== 'broker') continue;
       const { service } = unit.content;
-      this.states.set(unit.name, service === null ? 'suspended' : service.redis === undefined ? 'memory' : 'shared');
+      this.states.set(unit.name, service === null ? 'suspended' : service.redis === undefined ? 'local' : 'shared');
     }
     return [];
   }
@@ -131,7 +136,7 @@ class BrokerIndex implements KindStatus {
 
   findings(object: Origin, { sessions }: AckState): readonly Diagnostic[] {
     const unit = brokerUnitName(object.namespace, object.name);
-    if (this.states.get(unit) !== 'memory') return none;
+    if (this.states.get(unit) !== 'local') return none;
     // A proxy that switches to another operator briefly has two sessions.
     const proxies = new Set(sessions.filter(({ holds }) => holds(unit)).map(({ pod, id }) => pod?.uid ?? id));
     return proxies.size > 1 ? [diagnostic('MQTTStoreMissing', object, 'spec.store', message)] : none;

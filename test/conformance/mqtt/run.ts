@@ -55,12 +55,9 @@ export const mqttReference: Suite = {
     using folder = temporaryFolder();
     await using broker = await startMosquitto(programs, folder.path);
     using other = temporaryFolder();
-    await using guarded = await startMosquitto(
-      programs,
-      other.path,
-      undefined,
-      'topic readwrite allowed/#\ntopic read #',
-    );
+    await using guarded = await startMosquitto(programs, other.path, undefined, {
+      acl: 'topic readwrite allowed/#\ntopic read #',
+    });
     return await judge({ open: [broker.port], guarded: [guarded.port] }, only, (name) =>
       mosquittoDifferences.some((part) => name.includes(part)),
     );

@@ -1,7 +1,7 @@
 // Two gateways share one Valkey. The first is killed while clients of both are publishing and receiving.
 
-import { connect, type IClientOptions, type MqttClient } from 'mqtt';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
+import { device, publishAll } from '#test/support/clients/mqtt-persistent.ts';
 import { GatewayProcess } from '#test/support/gateway/gateway-process.ts';
 import { isFullRun } from '#test/support/full-run.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -9,7 +9,6 @@ import { startValkey, valkeyIsMissing } from '#test/support/servers/valkey-serve
 
 /** Per publisher. */
 const messages = isFullRun ? 3000 : 500;
-const atOnce = 20;
 
 function startGateway(port: number, store: string): Promise<GatewayProcess> {
   const spec = { port, anonymous: true, brokerMode: true, store: { redis: { address: store } } };
@@ -20,40 +19,6 @@ function startGateway(port: number, store: string): Promise<GatewayProcess> {
     spec,
   };
   return GatewayProcess.start({ 'mqtt.yaml': JSON.stringify(object) });
-}
-
-/** A client with a persistent session. It tries the ports in turn, as if a load balancer chose among them. */
-async function device(clientId: string, ports: readonly number[], options: IClientOptions = {}) {
-  const client = connect({
-    protocol: 'mqtt',
-    servers: ports.map((port) => ({ host: '127.0.0.1', port })),
-    clientId,
-    clean: false,
-    properties: { sessionExpiryInterval: 600 },
-    reconnectPeriod: 50,
-    resubscribe: false,
-    ...options,
-  });
-  onTestFinished(() => client.endAsync(true));
-  const got: string[] = [];
-  const resumed: boolean[] = [];
-  client.on('error', () => {});
-  client.on('message', (_topic, payload) => void got.push(payload.toString()));
-  client.on('connect', ({ sessionPresent }) => void resumed.push(sessionPresent));
-  await expect.poll(() => client.connected, { interval: 5 }).toBe(true);
-  return { client, got, resumed };
-}
-
-async function publishAll(client: MqttClient, qos: 1 | 2, acknowledged: string[]): Promise<void> {
-  let next = 0;
-  const lane = async (): Promise<void> => {
-    while (next < messages) {
-      const text = `${qos} ${client.options.clientId} ${next++}`;
-      await client.publishAsync(`load/${qos}`, text, { qos });
-      acknowledged.push(text);
-    }
-  };
-  await Promise.all(Array.from({ length: atOnce }, lane));
 }
 
 const missing = valkeyIsMissing();
@@ -83,7 +48,7 @@ it.skipIf(missing !== '')(`a proxy that is killed under load loses no acknowledg
   ] as const;
 
   const acknowledged: string[] = [];
-  const load = Promise.all(publishers.map(({ client, qos }) => publishAll(client, qos, acknowledged)));
+  const load = Promise.all(publishers.map(({ client, qos }) => publishAll(client, qos, messages, acknowledged)));
   await expect.poll(() => acknowledged.length, { interval: 1 }).toBeGreaterThan(messages / 2);
   await doomed[Symbol.asyncDispose]();
   await load;

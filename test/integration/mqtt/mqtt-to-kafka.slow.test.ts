@@ -4,6 +4,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { connectAsync } from 'mqtt';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { temporaryFolder } from '#test/conformance/tool.ts';
 import { GatewayProcess } from '#test/support/gateway/gateway-process.ts';
 import { isFullRun } from '#test/support/full-run.ts';
 import { installKafka, type KafkaServer, startKafka } from '#test/support/servers/kafka-server.ts';
@@ -34,7 +35,8 @@ describe.runIf(isFullRun)('config/mqtt-sample (only with EASEGRESS_JUDGE=figures
       .replaceAll(/mosquitto_[ps]ub/g, `$& -h 127.0.0.1 -p ${port}`)
       .replaceAll('127.0.0.1:2381', api)
       .replace('127.0.0.1:9092', kafka.address);
-    rest.use(await GatewayProcess.start({ 'devices.yaml': sample }, ['--api-addr', api]));
+    const state = rest.use(temporaryFolder());
+    rest.use(await GatewayProcess.start({ 'devices.yaml': sample }, ['--api-addr', api, '--state-dir', state.path]));
     await vi.waitFor(async () => (await device(5)).endAsync(), { timeout: 60_000, interval: 200 });
   }, 240_000);
   afterAll(() => rest.disposeAsync());

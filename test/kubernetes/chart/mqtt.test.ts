@@ -35,3 +35,36 @@ describe('MQTT', () => {
     await expect(render({ mqtt: { enabled }, proxy: { ports: [...http, port] } })).rejects.toThrow(remedy);
   });
 });
+
+describe('the volume for MQTT', () => {
+  const values = (persistence: object = {}, proxy: object = {}) => ({
+    mqtt: { enabled: true, persistence: { enabled: true, ...persistence } },
+    proxy: { replicaCount: 1, ...proxy },
+  });
+  const count = (text: string, part: string): number => text.split(part).length - 1;
+
+  it('goes to the one proxy, which is never run twice, and not to the fleets of Gateways', async () => {
+    const text = await renderText({ ...values(), gatewayAPI: { enabled: true, fleets: [{ name: 'inner' }] } });
+    const parts = [
+      'kind: PersistentVolumeClaim',
+      'claimName:',
+      '/var/lib/easegress/mqtt',
+      'type: Recreate',
+      '--mqtt-volume=true',
+    ];
+    expect(parts.filter((part) => count(text, part) !== 1)).toEqual([]);
+    expect(text).toContain('helm.sh/resource-policy: keep');
+  });
+
+  it('may be an existing claim', async () => {
+    const text = await renderText(values({ existingClaim: 'own' }));
+    expect([count(text, 'kind: PersistentVolumeClaim'), count(text, 'claimName: "own"')]).toEqual([0, 1]);
+  });
+
+  it.each([{ replicaCount: 2 }, { autoscaling: { enabled: true } }, { hostPort: { enabled: true } }])(
+    'is refused with %j',
+    async (proxy) => {
+      await expect(render(values({}, proxy))).rejects.toThrow('mqtt.persistence is for one proxy');
+    },
+  );
+});

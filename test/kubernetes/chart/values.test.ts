@@ -61,6 +61,7 @@ const flipped: Readonly<Record<string, unknown>> = {
   'proxy.tracing.sampleRate': 0.5,
   'proxy.tracing.keepSlowerThan': '1s',
   'proxy.stateSizeLimit': '64Mi',
+  'mqtt.persistence.size': '5Gi',
   'metrics.prometheusRule.disabled': ['EasegressRouteSlow'],
   'metrics.serviceMonitor.interval': '1m',
   'metrics.serviceMonitor.scrapeTimeout': '5s',
@@ -98,6 +99,7 @@ const needs: Readonly<Record<string, Json>> = {
   'proxy.hostNetwork.unprivilegedPorts': { proxy: { hostNetwork: { enabled: true } } },
   'privateGateway.onNodes': { proxy: { ports: highPorts, hostNetwork: { enabled: true } } },
   mqttApi: { mqtt: { enabled: true } },
+  'mqtt.persistence': { proxy: { replicaCount: 1 } },
   'metrics.serviceMonitor': { metrics: { enabled: true } },
 };
 

@@ -11,16 +11,19 @@ export async function startMosquitto(
   programs: string,
   dir: string,
   cores = `0-${availableParallelism() - 1}`,
-  acl?: string,
+  { acl, persists = false }: { readonly acl?: string | undefined; readonly persists?: boolean } = {},
 ): Promise<Running & { readonly port: number }> {
   const port = await reservePort();
   const file = path.join(dir, 'mosquitto.conf');
   const settings = ['allow_anonymous true', 'max_packet_size 1048576', 'set_tcp_nodelay true', 'log_type error'];
   if (acl !== undefined) {
     writeFileSync(`${file}.acl`, `${acl}\n`);
-    // As root, it would change to another user, who cannot read the file.
-    settings.push(`acl_file ${file}.acl`, `user ${userInfo().username}`);
+    settings.push(`acl_file ${file}.acl`);
   }
+  // It then saves its memory every second, the shortest interval. It acknowledges messages before that.
+  if (persists) settings.push('persistence true', `persistence_location ${dir}/`, 'autosave_interval 1');
+  // As root, it would change to another user, who cannot use these files.
+  settings.push(`user ${userInfo().username}`);
   // With its defaults, mosquitto drops messages when a subscriber falls behind by 1,000.
   const queues = ['max_queued_messages 100000', 'max_inflight_messages 1000'];
   writeFileSync(file, [`listener ${port} 127.0.0.1`, ...settings, ...queues, ''].join('\n'));

@@ -148,6 +148,9 @@ spec:
             {{- if (.Values.mqtt).enabled }}
             - --mqtt=true
             {{- end }}
+            {{- if ((.Values.mqtt).persistence).enabled }}
+            - --mqtt-volume=true
+            {{- end }}
             {{- if (.Values.registries).enabled }}
             - --registries=true
             {{- end }}

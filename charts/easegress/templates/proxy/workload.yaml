@@ -5,6 +5,7 @@
 {{- $onNode := include "easegress.onNode" . -}}
 {{- $rolling := ternary (dict "maxSurge" 0 "maxUnavailable" 1) (dict "maxSurge" 1 "maxUnavailable" 0) (not (empty $onNode)) -}}
 {{- $kind := include "easegress.proxyKind" . -}}
+{{- $persistent := and ((.Values.mqtt).persistence).enabled (not .fleet) -}}
 apiVersion: apps/v1
 kind: {{ $kind }}
 {{ include "easegress.metadata" (merge (dict "name" $name "annotations" $proxy.annotations) $of) }}
@@ -20,8 +21,13 @@ spec:
   revisionHistoryLimit: {{ $proxy.revisionHistoryLimit }}
   minReadySeconds: {{ $proxy.minReadySeconds }}
   {{ ternary "strategy" "updateStrategy" (eq $kind "Deployment") }}:
+    {{- if $persistent }}
+    # Only one Pod can use the MQTT store.
+    type: Recreate
+    {{- else }}
     type: RollingUpdate
     rollingUpdate: {{ toJson $rolling }}
+    {{- end }}
   selector:
     matchLabels:
       {{- include "easegress.selector" $of | nindent 6 }}
@@ -153,6 +159,9 @@ spec:
             - { name: token, mountPath: /var/run/easegress, readOnly: true }
             - { name: ca, mountPath: /etc/easegress/ca, readOnly: true }
             - { name: state, mountPath: /var/lib/easegress }
+            {{- if $persistent }}
+            - { name: mqtt-store, mountPath: /var/lib/easegress/mqtt }
+            {{- end }}
             {{- with $proxy.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -170,6 +179,12 @@ spec:
         # Survives a restart of the container, but not of the Pod. Kept in memory, not on disk.
         - name: state
           emptyDir: { medium: Memory, sizeLimit: {{ $proxy.stateSizeLimit }} }
+        {{- if $persistent }}
+        # The rest of the state folder has private keys, and stays in memory.
+        - name: mqtt-store
+          persistentVolumeClaim:
+            claimName: {{ .Values.mqtt.persistence.existingClaim | default (printf "%s-mqtt" (include "easegress.fullname" .)) | quote }}
+        {{- end }}
         {{- with $proxy.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

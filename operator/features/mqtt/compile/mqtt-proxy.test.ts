@@ -115,6 +115,8 @@ describe('an MQTTProxy', () => {
     [{ useTLS: true }, 'InvalidField spec.useTLS'],
     [{ rule: [connect] }, 'spec.rule'],
     [{ usernameClaim: 'sub' }, 'InvalidField spec.usernameClaim'],
+    [{ store: {} }, 'InvalidField spec.store'],
+    [{ store: { sqlite: {}, redis: { address: 'redis:6379' } } }, 'InvalidField spec.store'],
     [{ store: { redis: { address: 'redis' } } }, 'InvalidField spec.store.redis.address'],
     [{ store: { redis: { address: 'redis:6379', password } } }, 'ValueNotFound spec.store.redis.password.valueFrom'],
   ])('serves no client with %j', (spec, finding) => {
@@ -126,6 +128,18 @@ describe('an MQTTProxy', () => {
   it('gets a warning if no client can connect, and if messages go nowhere', () => {
     const { findings } = compiled([raw('MQTTProxy', 'iot/a', { port: 1883 })]);
     expect(findings.toSorted()).toEqual(['a MQTTAdmitsNobody spec', 'a MQTTMessagesUnused spec']);
+  });
+
+  it.each([
+    ['in a folder', undefined, true],
+    ['in a cluster with a volume', { ...cluster(), mqttVolume: true }, true],
+    ['not in a cluster without one', cluster(), false],
+  ])('may use SQLite %s', (_where, options, may) => {
+    const { units, findings } = compiled([broker('iot/a', { store: { sqlite: {} } })], options);
+    expect(units.find(({ kind }) => kind === 'broker')?.content).toMatchObject({
+      service: may ? { sqlite: true } : null,
+    });
+    expect(findings).toEqual(may ? [] : ['a MQTTVolumeMissing spec.store.sqlite']);
   });
 
   it('is ignored if it has another class', () => {

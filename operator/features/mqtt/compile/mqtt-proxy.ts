@@ -9,7 +9,7 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { type MqttProxySpec, storeAddress } from '../resources/mqtt-proxy.ts';
 import { emit, type Output, sameOutput } from '#operator/compile/engine/emit.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
-import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import { type CellKind, type Reader, levels, type InputKind } from '#operator/compile/engine/graph.ts';
 import type { PathBackend } from '#operator/compile/hooks.ts';
 import { find, objects, type Parsed, type Place } from '#operator/compile/engine/inputs.ts';
 import { compileMqttPort } from './mqtt-port.ts';
@@ -18,6 +18,9 @@ import { hasErrors } from '#operator/compile/tenancy/references.ts';
 import { shortNameWarning } from '#operator/compile/upstreams/short-names.ts';
 import { reachOf } from '#operator/compile/tenancy/servers.ts';
 import { optionalText } from '#operator/compile/pipelines/values.ts';
+
+/** Whether the cluster has one proxy, with a persistent volume for SQLite stores. Key: ``. */
+export const mqttVolumeInput: InputKind<boolean> = { name: 'mqtt-volume', level: 0, absent: false };
 
 /** Key: the object key. */
 export const mqttProxyCell: CellKind<Output> = {
@@ -109,16 +112,26 @@ function serviceOf(read: Reader, spec: MqttProxySpec, origin: Origin, found: Dia
     const message = `Pipeline ${key} ${fault}`;
     found.push(diagnostic(code, origin, `spec.rules[${index}].pipeline`, message));
   }
-  if (spec.store === undefined) return service;
+  if (spec.store?.sqlite !== undefined) return hasVolume(read, origin, found) ? { ...service, sqlite: true } : null;
+  if (spec.store?.redis === undefined) return service;
   const redis = redisOf(read, spec.store.redis, origin, found);
   return redis === null ? null : { ...service, redis };
+}
+
+/** With a folder of manifests, only the proxy knows whether it has a state folder. */
+function hasVolume(read: Reader, origin: Origin, found: Diagnostic[]): boolean {
+  if (read.get(fleetInput, '') === null || read.get(mqttVolumeInput, '')) return true;
+  const message =
+    '`sqlite` needs exactly one proxy with a persistent volume; set `mqtt.persistence.enabled: true` and `proxy.replicaCount: 1` in the values of the chart, or use `store.redis`';
+  found.push(diagnostic('MQTTVolumeMissing', origin, 'spec.store.sqlite', message));
+  return false;
 }
 
 type Redis = NonNullable<BrokerService['redis']>;
 
 function redisOf(
   read: Reader,
-  fields: NonNullable<MqttProxySpec['store']>['redis'],
+  fields: NonNullable<NonNullable<MqttProxySpec['store']>['redis']>,
   origin: Origin,
   found: Diagnostic[],
 ): Redis | null {

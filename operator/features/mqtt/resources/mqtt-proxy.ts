@@ -165,7 +165,13 @@ export const mqttProxySchema = z.strictObject({
   sessions: sessionsSchema.prefault({}),
   retained: retainedSchema.prefault({}),
   store: z
-    .strictObject({ redis: redisSchema })
+    .strictObject({
+      redis: redisSchema.optional(),
+      sqlite: z
+        .strictObject({})
+        .meta({ description: 'A file in the state folder of the only proxy. Write `sqlite: {}`.', ...protects })
+        .optional(),
+    })
     .meta({
       description: 'Where sessions and retained messages are kept. Default: in the memory of each proxy.',
       ...protects,

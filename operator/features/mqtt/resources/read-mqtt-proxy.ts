@@ -62,7 +62,10 @@ function ruleFaults({ rules }: MqttProxyFields): Finding[] {
 }
 
 function storeFaults({ store }: MqttProxyFields): Finding[] {
-  if (store?.redis.ca === undefined || store.redis.tls) return [];
+  if (store !== undefined && (store.redis === undefined) === (store.sqlite === undefined)) {
+    return [wrong(['store'], 'a store has exactly one kind; set `sqlite: {}` for one proxy, or `redis` for several')];
+  }
+  if (store?.redis?.ca === undefined || store.redis.tls) return [];
   return [wrong(['store', 'redis', 'ca'], '`ca` requires TLS; set `tls: true`')];
 }
 

@@ -29,7 +29,13 @@ export const mqttDiagnostics = {
     severity: 'warning',
     title: 'Proxies do not share an MQTT broker',
     cause:
-      'An MQTTProxy without a store runs on several proxies. Each has its own sessions, subscribers and retained messages.',
+      'An MQTTProxy without `store.redis` runs on several proxies. Each has its own sessions, subscribers and retained messages.',
     remedy: 'Set `store.redis`, or run one proxy.',
+  },
+  MQTTVolumeMissing: {
+    severity: 'error',
+    title: 'No volume for the MQTT store',
+    cause: 'An MQTTProxy has `store.sqlite`, but the cluster does not run exactly one proxy with a persistent volume.',
+    remedy: 'Set `mqtt.persistence.enabled: true` and `proxy.replicaCount: 1` in the chart, or use `store.redis`.',
   },
 } as const;

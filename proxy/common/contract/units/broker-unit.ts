@@ -58,8 +58,10 @@ const brokerService = z.strictObject({
   limits: storeLimits,
   /** Packets of a type are refused while its pipeline is missing. */
   pipelines: z.partialRecord(z.enum(packetTypes), unitName),
-  /** If absent, each proxy uses its own memory. */
+  /** Without this and `sqlite`, each proxy uses its own memory. */
   redis: redisStore.optional(),
+  /** The proxy keeps a file in its state folder. An older one must not acknowledge messages that it does not store. */
+  sqlite: z.literal(true).optional().meta({ since: 19, protects: true }),
 });
 export type BrokerService = z.infer<typeof brokerService>;
 

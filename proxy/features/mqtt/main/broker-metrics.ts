@@ -37,6 +37,7 @@ const families: readonly Family[] = [
   ['easegress_mqtt_queued_bytes', 'Size of the messages that are waiting or unacknowledged.', (one) => one.queuedBytes],
   ['easegress_mqtt_retained_messages', 'Retained messages in the store.', (one) => one.retainedMessages],
   ['easegress_mqtt_retained_bytes', 'Size of the retained messages.', (one) => one.retainedBytes],
+  ['easegress_mqtt_store_file_bytes', 'Size of the file of an SQLite store.', (one) => one.fileBytes],
   [
     'easegress_mqtt_store_up',
     '1 if this proxy can use the store of sessions.',

@@ -1,4 +1,4 @@
-// Keeps a new proxy unready until its MQTT brokers have reached their shared stores, so that a rollout does not move
+// Keeps a new proxy unready until its MQTT brokers have reached or read their stores, so that a rollout does not move
 // clients to a proxy that cannot admit them yet. The wait is limited, because a store that is down must not stop HTTP.
 
 import { brokerContent } from '#proxy/common/contract/units/broker-unit.ts';
@@ -63,6 +63,7 @@ class StoreWait {
 function brokersWithStore(units: UnitTable['accepted']): string[] {
   return [...units.names()].flatMap((name) => {
     if (!name.startsWith('broker/')) return [];
-    return brokerContent.safeParse(units.get(name)?.content).data?.service?.redis ? name.slice('broker/'.length) : [];
+    const service = brokerContent.safeParse(units.get(name)?.content).data?.service;
+    return service?.redis || service?.sqlite ? name.slice('broker/'.length) : [];
   });
 }

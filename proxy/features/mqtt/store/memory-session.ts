@@ -1,6 +1,6 @@
 // A session of the memory store, and a connection's handle to it.
 
-import type { Account } from './kept.ts';
+import type { Account, Kept } from './kept.ts';
 import type { Outbox } from './outbox.ts';
 import type { Message, OpenRequest, PublishResult, Receiver, Session, Subscription, Will } from './store.ts';
 import type { Subscriber } from './subscriptions.ts';
@@ -15,14 +15,25 @@ export interface SessionState {
   unreleased: Set<number> | undefined;
   will: Will | undefined;
   expirySeconds: number;
-  expiresAt: number | undefined;
+  /** When the latest connection ended. Undefined while the client is connected. */
+  leftAt: number | undefined;
   cancelTimer: (() => void) | undefined;
   ended: boolean;
+}
+
+/** Follows the changes of a memory store, in order to save them. Queues report theirs to `Outbox.onChange`. */
+export interface StoreObserver {
+  /** A session has begun or ended, or its client, connection or will has changed. */
+  session(state: SessionState, isNew: boolean): void;
+  subscription(state: SessionState, filter: string): void;
+  unreleased(state: SessionState, packetId: number): void;
+  retained(kept: Kept, isRetained: boolean): void;
 }
 
 /** What a connection needs from the store. */
 export interface SessionHost {
   readonly account: Account;
+  readonly observer: StoreObserver | undefined;
   subscribe(state: SessionState, subscription: Subscription): boolean;
   unsubscribe(state: SessionState, filter: string): boolean;
   publish(message: Message, publisher: SessionState): PublishResult;
@@ -66,11 +77,15 @@ export class MemorySession implements Session {
   }
 
   subscribe(subscription: Subscription): boolean {
-    return this.#current && this.#host.subscribe(this.#state, subscription);
+    if (!this.#current || !this.#host.subscribe(this.#state, subscription)) return false;
+    this.#host.observer?.subscription(this.#state, subscription.filter);
+    return true;
   }
 
   unsubscribe(filter: string): boolean {
-    return this.#current && this.#host.unsubscribe(this.#state, filter);
+    if (!this.#current || !this.#host.unsubscribe(this.#state, filter)) return false;
+    this.#host.observer?.subscription(this.#state, filter);
+    return true;
   }
 
   publish(message: Message, packetId?: number): PublishResult {
@@ -94,12 +109,14 @@ export class MemorySession implements Session {
     if (!account.admits('live', PACKET_ID_BYTES)) return false;
     account.stateBytes += PACKET_ID_BYTES;
     (this.#state.unreleased ??= new Set()).add(packetId);
+    this.#host.observer?.unreleased(this.#state, packetId);
     return true;
   }
 
   release(packetId: number): boolean {
     if (!this.#current || !this.#state.unreleased?.delete(packetId)) return false;
     this.#host.account.stateBytes -= PACKET_ID_BYTES;
+    this.#host.observer?.unreleased(this.#state, packetId);
     return true;
   }
 

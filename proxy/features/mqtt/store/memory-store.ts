@@ -1,8 +1,15 @@
 // The store of a single proxy. Everything is in the memory of one thread and is lost when it ends. Every call is
 // synchronous. This file handles the session lifecycle: client id, will and expiry. Messages are in routing.ts.
+// The SQLite store (../sqlite) observes a memory store to save it, and fills a new one through the `restore` methods.
 
-import { Account, bytesOf, copyOf } from './kept.ts';
-import { MemorySession, PACKET_ID_BYTES, type SessionHost, type SessionState } from './memory-session.ts';
+import { Account, bytesOf, copyOf, type Kept } from './kept.ts';
+import {
+  MemorySession,
+  PACKET_ID_BYTES,
+  type SessionHost,
+  type SessionState,
+  type StoreObserver,
+} from './memory-session.ts';
 import { Outbox, type OutboxScope } from './outbox.ts';
 import { Routing } from './routing.ts';
 import type {
@@ -18,10 +25,13 @@ import type {
   StoreStats,
   StoreLimits,
   StoreOptions,
+  Subscription,
   Will,
 } from './store.ts';
 
-interface Clock {
+export type SavedSession = Pick<SessionState, 'client' | 'will' | 'expirySeconds' | 'leftAt'>;
+
+export interface Clock {
   /** Milliseconds since 1970. */
   readonly now: () => number;
   /** The returned function cancels the timer. */
@@ -52,14 +62,20 @@ export class MemoryStore implements Store {
   readonly #host: SessionHost;
   #cancelSweep: (() => void) | undefined;
 
-  constructor({ limits, onWill, onDrop, onFullQueue }: StoreOptions, clock: Clock = wallClock) {
+  constructor(
+    { limits, onWill, onDrop, onFullQueue }: StoreOptions,
+    clock: Clock = wallClock,
+    observer?: StoreObserver,
+  ) {
     this.#onWill = onWill;
     this.#clock = clock;
     this.#account = new Account(limits);
     this.#scope = { account: this.#account, now: clock.now, onDrop, onFullQueue };
     this.#routing = new Routing(this.#scope, (state) => this.#discard(state, 'quotaExceeded'));
+    if (observer) this.#routing.retained.onChange = (kept, isRetained) => observer.retained(kept, isRetained);
     this.#host = {
       account: this.#account,
+      observer,
       subscribe: (state, subscription) => this.#routing.subscribe(state, subscription),
       unsubscribe: (state, filter) => this.#routing.unsubscribe(state, filter),
       publish: (message, publisher) => this.publish(message, publisher),
@@ -95,9 +111,10 @@ export class MemoryStore implements Store {
     state.client = client;
     state.will = will && { ...will, message: copyOf(will.message) };
     state.expirySeconds = this.#capped(request.expirySeconds);
-    state.expiresAt = undefined;
+    state.leftAt = undefined;
     state.connection = new MemorySession(this.#host, state, { present, receiver, receiveMaximum });
     this.#routing.subscriptions.setConnected(state, true);
+    this.#host.observer?.session(state, !present);
     return state.connection;
   }
 
@@ -134,16 +151,50 @@ export class MemoryStore implements Store {
     this.#account.limits = limits;
   }
 
-  /** Publishes no wills, because no subscriber is left. The broker closes its connections itself. */
-  [Symbol.asyncDispose](): Promise<void> {
+  restoreSession(saved: SavedSession): SessionState {
+    this.#account.stateBytes += clientBytes(saved.client) + willBytes(saved.will);
+    return Object.assign(this.#create(saved.client), saved);
+  }
+
+  /** Limits do not apply, because lower limits discard nothing. */
+  restoreSubscription(state: SessionState, subscription: Subscription): void {
+    const { limits } = this.#account;
+    this.#account.limits = { ...limits, maxSubscriptions: Infinity, maxSessionBytes: Infinity };
+    this.#routing.subscriptions.add(state, subscription);
+    this.#account.limits = limits;
+  }
+
+  restoreUnreleased(state: SessionState, packetId: number): void {
+    this.#account.stateBytes += PACKET_ID_BYTES;
+    (state.unreleased ??= new Set()).add(packetId);
+  }
+
+  restoreRetained(kept: Kept): void {
+    this.#routing.retained.set(kept);
+  }
+
+  /** Starts the timers of the restored sessions. A client that was connected counts as having left just now. */
+  finishRestoring(lastSequence: number): void {
+    this.#routing.sequence = lastSequence;
+    for (const state of this.#sessions.values()) this.#routing.subscriptions.setConnected(state, false);
+    this.#sweep();
+    for (const state of this.#sessions.values()) this.#disconnect(state, undefined);
+  }
+
+  /** Forgets everything without a word to the observer, and publishes no wills. A reason also ends the connections. */
+  abandon(reason?: EndReason): void {
     this.#cancelSweep?.();
     for (const state of this.#sessions.values()) {
       state.cancelTimer?.();
-      state.connection = undefined;
       state.ended = true;
-      state.outbox.detach();
+      detach(state, reason);
     }
     this.#sessions.clear();
+  }
+
+  /** No subscriber is left for wills. The broker closes its connections itself. */
+  [Symbol.asyncDispose](): Promise<void> {
+    this.abandon();
     return Promise.resolve();
   }
 
@@ -156,7 +207,7 @@ export class MemoryStore implements Store {
       unreleased: undefined,
       will: undefined,
       expirySeconds: 0,
-      expiresAt: undefined,
+      leftAt: undefined,
       cancelTimer: undefined,
       ended: false,
     };
@@ -168,16 +219,16 @@ export class MemoryStore implements Store {
   #disconnect(state: SessionState, reason: EndReason | undefined): void {
     if (state.expirySeconds === 0) return this.#discard(state, reason);
     detach(state, reason);
-    const now = this.#clock.now();
-    state.expiresAt = now + state.expirySeconds * 1000;
+    if (state.leftAt === undefined) this.#host.observer?.session(state, false);
+    const leftAt = (state.leftAt ??= this.#clock.now());
     this.#routing.suspend(state);
-    this.#await(state, now + (state.will?.delaySeconds ?? 0) * 1000);
+    this.#await(state, leftAt + (state.will?.delaySeconds ?? 0) * 1000);
   }
 
   /** Handles whatever is due for a disconnected session, and sets the timer for the rest. */
   #await(state: SessionState, willAt: number): void {
     const now = this.#clock.now();
-    const expiresAt = state.expiresAt ?? Infinity;
+    const expiresAt = expiryOf(state);
     if (expiresAt <= now) return this.#discard(state, undefined);
     const next = Math.min(expiresAt, state.will && willAt > now ? willAt : Infinity, now + MAX_TIMER_MS);
     state.cancelTimer = this.#clock.timer(next - now, () => this.#await(state, willAt));
@@ -189,6 +240,7 @@ export class MemoryStore implements Store {
     state.ended = true;
     state.cancelTimer?.();
     this.#sessions.delete(state.client.clientId);
+    this.#host.observer?.session(state, false);
     this.#account.stateBytes -= clientBytes(state.client) + (state.unreleased?.size ?? 0) * PACKET_ID_BYTES;
     detach(state, reason);
     this.#routing.remove(state);
@@ -199,6 +251,7 @@ export class MemoryStore implements Store {
   #publishWill(state: SessionState): void {
     const will = this.#takeWill(state);
     if (!will) return;
+    this.#host.observer?.session(state, false);
     const { message, expirySeconds, commonName } = will;
     const expiresAt = expirySeconds === undefined ? undefined : this.#clock.now() + expirySeconds * 1000;
     // A will can end further sessions. Their wills join this loop, because a long chain would overflow the stack.
@@ -256,7 +309,13 @@ function willBytes(will: Will | undefined): number {
   return will ? bytesOf(will.message) : 0;
 }
 
-function summaryOf({ client, connection, subscriptions, outbox, expiresAt }: SessionState): SessionSummary {
+function expiryOf({ leftAt = Infinity, expirySeconds }: SessionState): number {
+  return leftAt + expirySeconds * 1000;
+}
+
+function summaryOf(state: SessionState): SessionSummary {
+  const { client, connection, subscriptions, outbox } = state;
+  const expiresAt = expiryOf(state);
   return {
     clientId: client.clientId,
     username: client.username,

@@ -24,6 +24,8 @@ export interface Entry {
   readonly terms: Terms;
   /** `resend` and `resendRelease` were sent on an earlier connection. `released` awaits PUBCOMP. */
   state: 'waiting' | 'sent' | 'released' | 'resend' | 'resendRelease';
+  /** 0 while the message is waiting. */
+  packetId: number;
 }
 
 export interface OutboxScope {
@@ -64,6 +66,8 @@ export class Outbox {
   nextExpiry = Infinity;
   /** The outbox has missed a message under `skipsAbsent`, and has not been empty since. */
   hasMissed = false;
+  /** Called when an entry is added, sent for the first time, received by the client, or no longer held. */
+  onChange: ((entry: Entry, isHeld: boolean) => void) | undefined;
 
   constructor(scope: OutboxScope) {
     this.#scope = scope;
@@ -108,9 +112,21 @@ export class Outbox {
 
   add(kept: Kept, terms: Terms): void {
     const entry = this.#hold(kept, terms);
-    if (this.idle && this.hasQuota) return this.#start(entry);
-    this.#waiting.push(entry);
-    this.nextExpiry = Math.min(this.nextExpiry, kept.message.expiresAt ?? Infinity);
+    if (this.idle && this.hasQuota) this.#start(entry);
+    else this.#wait(entry);
+  }
+
+  /** Adds a message that was saved before a restart. The outbox must not be attached. */
+  restore(kept: Kept, terms: Terms, packetId: number, isReleased: boolean): Entry {
+    const entry = this.#hold(kept, terms);
+    if (packetId === 0) {
+      this.#wait(entry);
+      return entry;
+    }
+    entry.state = isReleased ? 'resendRelease' : 'resend';
+    entry.packetId = this.#lastId = packetId;
+    this.#inFlight.set(packetId, entry);
+    return entry;
   }
 
   /** Replaces an unfinished replay for the same filter. */
@@ -165,6 +181,7 @@ export class Outbox {
     if (!entry || qosOf(entry) !== 2) return false;
     if (!usesQuota(entry)) this.#quota--;
     entry.state = 'released';
+    this.onChange?.(entry, true);
     return true;
   }
 
@@ -251,6 +268,11 @@ export class Outbox {
     return true;
   }
 
+  #wait(entry: Entry): void {
+    this.#waiting.push(entry);
+    this.nextExpiry = Math.min(this.nextExpiry, entry.kept.message.expiresAt ?? Infinity);
+  }
+
   #start(entry: Entry): void {
     if (qosOf(entry) === 0) {
       this.#release(entry);
@@ -259,6 +281,8 @@ export class Outbox {
     do this.#lastId = (this.#lastId % MAX_PACKET_ID) + 1;
     while (this.#inFlight.has(this.#lastId));
     this.#inFlight.set(this.#lastId, entry);
+    entry.packetId = this.#lastId;
+    this.onChange?.(entry, true);
     this.#transmit(entry, this.#lastId);
   }
 
@@ -301,10 +325,14 @@ export class Outbox {
   #hold(kept: Kept, terms: Terms): Entry {
     this.#bytes += kept.bytes;
     this.#scope.account.hold(kept);
-    return { kept, terms, state: 'waiting' };
+    const entry: Entry = { kept, terms, state: 'waiting', packetId: 0 };
+    this.onChange?.(entry, true);
+    return entry;
   }
 
-  #release({ kept }: Entry): void {
+  #release(entry: Entry): void {
+    const { kept } = entry;
+    this.onChange?.(entry, false);
     this.#bytes -= kept.bytes;
     if (this.#bytes === 0) this.hasMissed = false;
     this.#scope.account.release(kept);

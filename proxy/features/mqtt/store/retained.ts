@@ -16,6 +16,7 @@ export class RetainedMessages {
   bytes = 0;
   /** No message expires before this time. */
   nextExpiry = Infinity;
+  onChange: ((kept: Kept, isRetained: boolean) => void) | undefined;
 
   /** A message that deletes, or that replaces a message of at least its size, always fits. */
   fits({ message, bytes }: Kept, limits: StoreLimits): boolean {
@@ -36,6 +37,7 @@ export class RetainedMessages {
     const levels = message.topic.split('/');
     const old = this.#find(levels)?.value;
     this.#forget(old);
+    this.onChange?.(kept, true);
     this.count++;
     this.bytes += kept.bytes + insert(this.#root, levels, kept) * NODE_BYTES;
     const node = !old && this.#find(levels);
@@ -79,6 +81,7 @@ export class RetainedMessages {
 
   #forget(kept: Kept | undefined): void {
     if (!kept) return;
+    this.onChange?.(kept, false);
     this.count--;
     this.bytes -= kept.bytes;
     this.#expiring.delete(kept);

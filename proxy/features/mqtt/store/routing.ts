@@ -16,7 +16,8 @@ export class Routing {
   readonly retained = new RetainedMessages();
   readonly #scope: OutboxScope;
   readonly #evict: (session: SessionState) => void;
-  #sequence = 0;
+  /** That of the latest message. */
+  sequence = 0;
 
   /** `evict` ends a session that is not persistent and has a full queue. */
   constructor(scope: OutboxScope, evict: (session: SessionState) => void) {
@@ -33,7 +34,7 @@ export class Routing {
     // A shared subscription gets no retained messages (4.8.2).
     if (subscriber.share === undefined && (retainHandling === 0 || (retainHandling === 1 && isNew))) {
       const terms = { ...subscriber, retainAsPublished: true };
-      session.outbox.replay(filter, { search: this.retained.search(filter), terms, sequence: this.#sequence });
+      session.outbox.replay(filter, { search: this.retained.search(filter), terms, sequence: this.sequence });
     }
     return true;
   }
@@ -47,7 +48,7 @@ export class Routing {
 
   publish(message: Message, publisher: SessionState | undefined): PublishResult {
     const { account, onDrop } = this.#scope;
-    const sequence = ++this.#sequence;
+    const sequence = ++this.sequence;
     const bytes = bytesOf(message);
     let kept = message.retain ? keep(message, sequence) : undefined;
     if (kept && !this.retained.fits(kept, account.limits)) return 'quotaExceeded';

@@ -179,10 +179,12 @@ export interface Store extends AsyncDisposable {
   list(query: SessionQuery): Answer<{ readonly total: number; readonly sessions: readonly SessionSummary[] }>;
   /** Ends the connection and discards the session. False if there is none. */
   end(clientId: string): Answer<boolean>;
-  /** Why a shared store cannot be reached at present. */
+  /** Why the store's server or file cannot be used at present. */
   readonly fault?: string | undefined;
-  /** True until a shared store has responded for the first time. */
+  /** True until a shared store has responded for the first time, or a file has been read. */
   readonly isStarting?: boolean;
+  /** The size of the store's file, if it has one. */
+  readonly fileBytes?: number;
   /** A shared store returns its last known stats. */
   figures(): StoreStats;
   /** Lower limits discard nothing that is already stored. */

@@ -9,7 +9,7 @@ type Counts = Readonly<Record<string, number>>;
 
 export interface CountedBroker {
   readonly broker: Pick<Broker, 'counters'>;
-  readonly store: Pick<Store, 'figures' | 'fault' | 'isStarting'>;
+  readonly store: Pick<Store, 'figures' | 'fault' | 'isStarting' | 'fileBytes'>;
   readonly storeDrops: Counts;
 }
 
@@ -19,6 +19,7 @@ export interface BrokerStats extends Omit<BrokerCounters, 'dropped'>, StoreStats
   readonly dropped: Counts;
   readonly storeFault: string | undefined;
   readonly awaitsStore: boolean;
+  readonly fileBytes: number;
 }
 
 /** How long a drop or a refusal keeps a broker among the degraded states. */
@@ -76,6 +77,7 @@ function statsOf(object: string, { broker, store, storeDrops }: CountedBroker): 
     dropped,
     storeFault: store.fault,
     awaitsStore: store.isStarting === true,
+    fileBytes: store.fileBytes ?? 0,
   };
 }
 

@@ -18,6 +18,8 @@ import { BrokerLog } from './broker-log.ts';
 export interface RunningDeps {
   readonly log: Log;
   readonly outbound: Outbound;
+  /** Empty if the proxy has none. */
+  readonly stateDir: string;
   readonly slot: (pipeline: string) => PipelineSlot<PipelineInstance>;
 }
 
@@ -28,6 +30,18 @@ const quietMs = 10_000;
 
 /** Loads what the service needs. The returned function takes the object's `namespace/name` and starts the broker. */
 export async function starter(service: BrokerService): Promise<(object: string, deps: RunningDeps) => RunningBroker> {
+  if (service.sqlite) {
+    const { SqliteStore } = await import('../sqlite/sqlite-store.ts');
+    return (object, deps) => {
+      const { stateDir, log } = deps;
+      return new RunningBroker(
+        object,
+        service,
+        deps,
+        (options) => new SqliteStore({ ...options, stateDir, object, log }),
+      );
+    };
+  }
   if (service.redis === undefined) {
     return (object, deps) => new RunningBroker(object, service, deps, (options) => new MemoryStore(options));
   }
@@ -50,12 +64,14 @@ export class RunningBroker {
   private readonly object: string;
   private readonly deps: RunningDeps;
   private readonly redis: BrokerService['redis'];
+  private readonly sqlite: BrokerService['sqlite'];
   private loggedAt = Number.NEGATIVE_INFINITY;
 
   constructor(object: string, service: BrokerService, deps: RunningDeps, openStore: OpenStore) {
     this.object = `MQTTProxy ${object}`;
     this.deps = deps;
     this.redis = service.redis;
+    this.sqlite = service.sqlite;
     this.shared = service.redis !== undefined;
     const log = new BrokerLog(deps.log, this.object, () => performance.now());
     this.store = openStore({
@@ -75,7 +91,7 @@ export class RunningBroker {
 
   /** Applies an edit without closing a connection. Returns false if it needs another store, and so a new broker. */
   update(service: BrokerService): boolean {
-    if (!sameValue(service.redis, this.redis)) return false;
+    if (!sameValue(service.redis, this.redis) || service.sqlite !== this.sqlite) return false;
     this.store.setLimits(service.limits);
     this.broker.configure(settingsOf(service), this.hooksOf(service));
     return true;

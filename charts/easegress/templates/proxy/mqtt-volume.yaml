@@ -1,0 +1,16 @@
+{{- with (.Values.mqtt).persistence }}
+{{- if and .enabled (not .existingClaim) }}
+{{- $name := printf "%s-mqtt" (include "easegress.fullname" $) }}
+apiVersion: v1
+kind: PersistentVolumeClaim
+{{ include "easegress.metadata" (dict "root" $ "component" "proxy" "name" $name "annotations" (dict "helm.sh/resource-policy" "keep")) }}
+spec:
+  accessModes: [ReadWriteOnce]
+  {{- with .storageClass }}
+  storageClassName: {{ . | quote }}
+  {{- end }}
+  resources:
+    requests:
+      storage: {{ .size | default "2Gi" | quote }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,45 @@
+// Real MQTT clients that reconnect, for the tests that kill a broker.
+
+import { connect, type IClientOptions, type MqttClient } from 'mqtt';
+import { expect, onTestFinished } from 'vitest';
+
+const atOnce = 20;
+
+/** A client with a persistent session. It tries the ports in turn, as if a load balancer chose among them. */
+export async function device(clientId: string, ports: readonly number[], options: IClientOptions = {}) {
+  const client = connect({
+    protocol: 'mqtt',
+    servers: ports.map((port) => ({ host: '127.0.0.1', port })),
+    clientId,
+    clean: false,
+    properties: { sessionExpiryInterval: 600 },
+    reconnectPeriod: 50,
+    resubscribe: false,
+    ...options,
+  });
+  onTestFinished(() => client.endAsync(true));
+  const got: string[] = [];
+  const resumed: boolean[] = [];
+  client.on('error', () => {});
+  client.on('message', (_topic, payload) => void got.push(payload.toString()));
+  client.on('connect', ({ sessionPresent }) => void resumed.push(sessionPresent));
+  await expect.poll(() => client.connected, { interval: 5 }).toBe(true);
+  return { client, got, resumed };
+}
+
+export async function publishAll(
+  client: MqttClient,
+  qos: 1 | 2,
+  messages: number,
+  acknowledged: string[],
+): Promise<void> {
+  let next = 0;
+  const lane = async (): Promise<void> => {
+    while (next < messages) {
+      const text = `${qos} ${client.options.clientId} ${next++}`;
+      await client.publishAsync(`load/${qos}`, text, { qos });
+      acknowledged.push(text);
+    }
+  };
+  await Promise.all(Array.from({ length: atOnce }, lane));
+}
