@@ -36,6 +36,7 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   convert: async (argv) => (await import('./commands/convert/convert.ts')).convertCommand(argv, terminal),
   compare: async (argv) => (await import('./commands/compare/compare.ts')).compareCommand(argv, terminal),
   new: async (argv) => (await import('#operator/commands/new/new.ts')).newCommand(argv, terminal),
+  bundle: async (argv) => (await import('./commands/bundle/bundle.ts')).bundleCommand(argv, terminal),
   wasm: async (argv) => (await import('./commands/wasm-data.ts')).wasmCommand(argv, terminal),
   docs: async (argv) => (await import('./commands/docs.ts')).docsCommand(argv, terminal),
   schema: async (argv) => (await import('./commands/schema.ts')).schemaCommand(argv, terminal),

@@ -14,7 +14,7 @@ import { build, type BuildOptions, type Metafile } from 'esbuild';
 import { buildPage } from '#operator/admin/console/page-build.ts';
 import { manifestSchemaText } from '#operator/commands/schema.ts';
 import { filterModuleText } from '#proxy/filters/custom/load-module.ts';
-import { usedBuiltins, usedZod } from './bundle-imports.ts';
+import { bundlerPlace, copiedBundler, usedBuiltins, usedZod } from './bundle-imports.ts';
 
 const root = path.join(import.meta.dirname, '../..');
 const quicFolder = path.join(root, 'proxy/features/http3/quic');
@@ -46,7 +46,7 @@ const options = {
   banner: {
     js: `import { createRequire as requireAt } from 'node:module';\nconst require = requireAt(import.meta.url);`,
   },
-  plugins: [usedBuiltins, usedZod],
+  plugins: [usedBuiltins, usedZod, copiedBundler],
   logLevel: 'warning',
   metafile: true,
 } satisfies BuildOptions;
@@ -115,7 +115,7 @@ function placesOf(metafiles: readonly Metafile[]): string[] {
     const place = file.slice(Math.max(0, file.indexOf('node_modules/')));
     return /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(place)?.[0];
   });
-  return [...new Set(places.filter((place) => place !== undefined))].toSorted();
+  return [bundlerPlace, ...new Set(places.filter((place) => place !== undefined))].toSorted();
 }
 
 function licenseOf(place: string): string {

@@ -28,6 +28,7 @@ fi
   hack/cluster/go-program.sh test/support/clients/quic
   case "$ring $*" in 'cluster ' | cluster*knative*) hack/cluster/knative-suite.sh ;; esac
   case "$ring $*" in 'cluster ' | cluster*gateway-api*) hack/cluster/gateway-suite.sh ;; esac
+  case "$ring $*" in 'cluster ' | cluster*own-code*) hack/install/test-servers/postgres.sh ;; esac
   case $ring in
     nodes) hack/cluster/neighbour.sh network-policies && hack/install/test-servers/valkey.sh ;;
     neighbours)

@@ -64,7 +64,7 @@ function hasKind(value: unknown): boolean {
 }
 
 /** The items of a `List`, or of a typed list, whose entries may omit their kind. Null for other documents. */
-function itemsOf(kind: string, { apiVersion, items }: Mapping): readonly unknown[] | null {
+export function itemsOf(kind: string, { apiVersion, items }: Mapping): readonly unknown[] | null {
   if (!kind.endsWith('List') || !(Array.isArray(items) || items === null)) return null;
   const entryKind = kind.slice(0, -'List'.length);
   // Go programs write an empty list as null.

@@ -31,7 +31,8 @@ const ownKinds: readonly ResourceKind[] = [
       ...certificateReferences(object),
       ...configMapsIn(object.spec['tracing'], object.namespace),
     ],
-    sources: (spec) => sourcesIn(tracingSchema, spec['tracing']),
+    sources: (spec) =>
+      sourcesIn(tracingSchema, spec['tracing']).map((use) => ({ ...use, path: ['tracing', ...use.path] })),
     namedObjects: namedByServer,
     explain: {
       hosts: (spec) =>

@@ -56,41 +56,60 @@ export function configMapsIn(value: unknown, namespace: string): string[] {
   return [...found];
 }
 
-/** Files that an object refers to, as written, without duplicates. */
-export function fileReferences({ kind, spec }: RawObject, kinds: Kinds): readonly string[] {
-  return [...new Set((kinds.get(kind)?.sources?.(spec) ?? []).flatMap(({ source }) => source.file ?? []))];
+export interface FileReference {
+  /** As written. */
+  readonly file: string;
+  readonly code: SourceUse['code'];
 }
 
-/** References of an object's filters to Secrets, ConfigMaps and files. */
+/** Files that an object refers to, without duplicates. */
+export function fileReferences({ kind, spec }: RawObject, kinds: Kinds): readonly FileReference[] {
+  const uses = kinds.get(kind)?.sources?.(spec) ?? [];
+  const codes = new Map(uses.map(({ source, code }) => [source.file, code]));
+  return [...codes].flatMap(([file, code]) => (file === undefined ? [] : [{ file, code }]));
+}
+
+/** References of an object's filters to Secrets, ConfigMaps and files. Paths start below `spec`. */
 export function filterSources(kind: string, spec: RawObject['spec']): readonly SourceUse[] {
   return filtersIn(kind, spec).flatMap(sourcesOf);
 }
 
 /** Fields of the filters of an object that may contain Rego source or refer to it. */
 export function regoFields({ kind, spec }: RawObject): readonly SourcedText[] {
-  return filtersIn(kind, spec).flatMap((filter) => {
+  return filtersIn(kind, spec).flatMap(({ filter }) => {
     const field = filterSchemas.get(String(filter['kind']))?.regoField;
     const value = field === undefined ? null : filter[field];
     return typeof value === 'string' || isElsewhere(value) ? [value] : [];
   });
 }
 
-function filtersIn(kind: string, spec: RawObject['spec']): readonly RawObject['spec'][] {
+interface PlacedFilter {
+  readonly filter: RawObject['spec'];
+  readonly at: SourceUse['path'];
+}
+
+function filtersIn(kind: string, spec: RawObject['spec'], at: SourceUse['path'] = []): readonly PlacedFilter[] {
+  const { filters } = spec;
   switch (kind) {
     case 'Filter':
-      return [spec];
+      return [{ filter: spec, at }];
     case 'Pipeline':
-      return entries(spec['filters']);
+      if (!Array.isArray(filters)) return [];
+      return filters.slice(0, max).map((each, index) => ({ filter: mappingOf(each), at: [...at, 'filters', index] }));
     case 'GlobalFilter':
-      return entries([spec['beforePipeline'], spec['afterPipeline']]).flatMap((side) => filtersIn('Pipeline', side));
+      return ['beforePipeline', 'afterPipeline'].flatMap((side) =>
+        filtersIn('Pipeline', mappingOf(spec[side]), [side]),
+      );
     default:
       return [];
   }
 }
 
-function sourcesOf(filter: Readonly<Record<string, unknown>>): readonly SourceUse[] {
+function sourcesOf({ filter, at }: PlacedFilter): readonly SourceUse[] {
   const schema = filterSchemas.get(String(filter['kind']));
-  return schema === undefined ? [] : sourcesIn(schema.spec, filter);
+  if (schema === undefined) return [];
+  const code = schema.runsModule === true ? ({ code: 'filter' } as const) : {};
+  return sourcesIn(schema.spec, filter).map((use) => ({ ...use, ...code, path: [...at, ...use.path] }));
 }
 
 /** The mappings in an unvalidated list. */

@@ -67,6 +67,7 @@ export const packages: Readonly<Record<string, readonly string[]>> = {
   croner: ['operator/features/functions/resources/cron-schedule.ts'],
   easegress: ['config/samples', 'operator/commands/new'],
   esbuild: ['operator/admin/console/page-build.ts'],
+  'esbuild-wasm': ['operator/control/sources/code/bundler.ts'],
   fastify: ['operator/admin/api', 'operator/control/admission'],
   ioredis: ['proxy/features/mqtt/redis'],
   jose: ['operator/fleet/identity', 'operator/features/acme'],

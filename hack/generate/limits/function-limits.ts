@@ -1,5 +1,6 @@
 // The rows of the limits page for functions.
 
+import { maxBundleBytes, maxUnpackedBytes } from '#proxy/common/contract/bundled-code.ts';
 import { usualMaxWorkers, maxConnections } from '#proxy/common/contract/units/function-unit.ts';
 import { maxAsyncBytes } from '#proxy/filters/function/async/async-queue.ts';
 import { maxAsyncBodyBytes } from '#proxy/filters/function/async/async-run.ts';
@@ -25,6 +26,12 @@ export function functionRows(size: (bytes: number) => string): (readonly [string
       `${count(defaultMaxReplicas)}; ${usualMaxWorkers}`,
       '`scale.max`',
       'the instances share the load, up to their `concurrency`',
+    ],
+    [
+      'a bundled function or filter, compressed; unpacked',
+      `${size(maxBundleBytes)}; ${size(maxUnpackedBytes)}`,
+      'none',
+      'an error; the previous code keeps serving',
     ],
     ['characters of inline code', count(maxCodeLength), 'none', '`InvalidField`: the route answers 503'],
     ['memory of a worker', `${functionMemory} MiB`, '`resources.limits.memory`', '500, and the worker is replaced'],

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { type FlagLine, flagLines } from '#proxy/common/process/flags.ts';
+import { bundleSettings } from '../bundle/bundle.ts';
 import { compareFields } from '../compare/compare.ts';
 import { consoleSettings } from '../console.ts';
 import { convertFields } from '../convert/convert.ts';
@@ -87,6 +88,14 @@ is misspelt. ${reads}`,
 are errors. ${reads}`,
     examples: ['compile manifests -o json'],
     flags: [places, ...of(commandFields)],
+  },
+  bundle: {
+    usage: ['bundle PATH [flags]'],
+    about: `Prints the manifests of a folder for a cluster. Functions and filters are bundled with their imports into ConfigMaps.
+Other named files become ConfigMaps too, or Secrets if their field takes one. Exit code 1, and no output, if a file
+cannot be read or bundled.`,
+    examples: ['bundle . -n shop | kubectl apply --server-side -f -'],
+    flags: flagLines(bundleSettings),
   },
   status: {
     usage: ['status [PATH …] [flags]'],

@@ -13,6 +13,7 @@ export const usage = `easegress: a service gateway
   easegress sidecar --service NAME  run beside a program, and connect it to the mesh
   easegress validate -f PATH        list all problems with objects
   easegress compile -f PATH         print the units that proxies would receive
+  easegress bundle PATH             print a folder for a cluster, with its code in ConfigMaps
   easegress status                  show which objects are served, and which proxies are behind
   easegress top                     show what fails and what is slow, since when, and why
   easegress explain HOST/PATH       show which rule would serve a request, and why

@@ -22,6 +22,7 @@ import type { Terminal } from '../terminal.ts';
 export async function readPlaces(
   places: readonly string[],
   { stdin }: Pick<Terminal, 'stdin'>,
+  { portable = false } = {},
 ): Promise<readonly ObjectEvent[]> {
   const table = new FileTable(kinds);
   const events: ObjectEvent[] = [];
@@ -29,7 +30,7 @@ export async function readPlaces(
   for (const place of new Set(places.map((typed) => path.normalize(typed)))) {
     const read = place === '-' ? table.update('-', textOf(await stdin())) : await readPlace(table, place);
     addAll(events, read.length > 0 || states(table, place) ? read : nothingIn(place));
-    addAll(events, await readNamedFiles(read, place === '-' ? '.' : place, kinds));
+    addAll(events, await readNamedFiles(read, place === '-' ? '.' : place, { kinds, portable }));
   }
   return events;
 }

@@ -56,7 +56,7 @@ export async function readInput(asked: CommandArguments, terminal: Terminal): Pr
     objects,
     keys: objects.map(keyOf),
     checked: new Set(checked),
-    places: [...store.placeDiagnostics()].flatMap(([place, found]) => found.map((one) => placed(place, one))),
+    places: placeFindings(store),
     observed: known?.observed ?? new Map<string, Observed>(),
     compiler,
     className: settings.className,
@@ -115,6 +115,10 @@ export async function openClientOrSay(
     const message = 'no -f and no cluster; set manifests with -f PATH, or a kubeconfig with --kubeconfig';
     throw new SettingsError(message, { cause: error });
   }
+}
+
+export function placeFindings(store: Store): PlacedFinding[] {
+  return [...store.placeDiagnostics()].flatMap(([place, found]) => found.map((one) => placed(place, one)));
 }
 
 /** Moves the location, which starts the message for the operator's log, into a field, as objects have it. */

@@ -29,6 +29,8 @@ interface FoundValue {
   readonly cell: string;
   /** For a file, its absolute path. */
   readonly file?: string;
+  /** Why code could not be bundled. */
+  readonly error?: string;
 }
 
 /** By `sourceId`. */
@@ -104,6 +106,7 @@ function takeReferences(read: Reader, filter: ValueFilter): TakenValues {
       continue;
     }
     values[sourceId(source)] = found;
+    if (found.error !== undefined) findings.push(diagnostic('ValueInvalid', object, field, found.error));
     for (const [message, code] of filter.schema.checkValue?.(filter.spec, formatPath(path), found.base64) ?? []) {
       findings.push(diagnostic(code ?? 'ValueInvalid', object, field, `${titleOf(source, user.origin)} ${message}`));
     }
@@ -203,9 +206,14 @@ export const missingRemedies = {
 /** Files only exist for folders of manifests. In a cluster, a path is an error. */
 function fileNamed(read: Reader, file: string, user: ValueUser, { object, path }: Place): FoundValue | Diagnostic {
   const cell = keyOf(namedFileKey(keyOf(user.origin), file));
-  const { data, path: absolute, fault, remedy } = read.get(namedFiles, cell) ?? {};
+  const { data, path: absolute, error, fault, remedy } = read.get(namedFiles, cell) ?? {};
   if (typeof data === 'string')
-    return { base64: data, cell, ...(typeof absolute === 'string' ? { file: absolute } : {}) };
+    return {
+      base64: data,
+      cell,
+      ...(typeof absolute === 'string' ? { file: absolute } : {}),
+      ...(typeof error === 'string' ? { error } : {}),
+    };
   const message =
     typeof fault === 'string' ? `${JSON.stringify(file)} ${fault}${closes}; ${String(remedy)}` : user.withoutFiles;
   return diagnostic('ValueNotFound', object, `${path}.file`, message);
@@ -213,4 +221,4 @@ function fileNamed(read: Reader, file: string, user: ValueUser, { object, path }
 
 const closes = ', so the pipeline answers 503';
 const withoutFiles = `files can only be named in a folder of manifests${closes}; use a Secret or a ConfigMap`;
-const withoutModules = `files can only be named in a folder of manifests${closes}; use \`valueFrom\` with a ConfigMap in the operator's namespace`;
+const withoutModules = `files can only be named in a folder of manifests${closes}; apply the output of \`easegress bundle\` instead`;

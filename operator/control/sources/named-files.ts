@@ -1,4 +1,4 @@
-// Reads the files that filters refer to (`valueFrom: {file: …}`). Each becomes a `File` object owned by the referring
+// Reads the files that objects refer to (`valueFrom: {file: …}`). Each becomes a `File` object owned by the referring
 // object, emitted with it and again when the file changes. This works only with a folder of manifests, not in a
 // cluster. A relative path stays inside the folder. An absolute one may be any file that the process can read, as in
 // Easegress (`/etc/apache2/.htpasswd`).
@@ -10,10 +10,11 @@ import { watch, type FSWatcher } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Kinds } from '#operator/resources/kind.ts';
-import { namedFileKey } from '#operator/resources/named-file.ts';
+import { type FileValue, namedFileKey } from '#operator/resources/named-file.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
-import { fileReferences } from '#operator/resources/references.ts';
-import { isInside, readInside, signatureOf } from './manifest-folder.ts';
+import { type FileReference, fileReferences } from '#operator/resources/references.ts';
+import { type NamedReading, readNamed } from './code/read-named.ts';
+import { isInside, signatureOf } from './manifest-folder.ts';
 import type { ObjectEvent, ObjectSource } from './object-event.ts';
 
 type Listener = (events: readonly ObjectEvent[]) => void;
@@ -32,14 +33,17 @@ export function withNamedFiles(inner: ObjectSource, place: string, kinds: Kinds)
 export async function readNamedFiles(
   events: readonly ObjectEvent[],
   place: string,
-  kinds: Kinds,
+  { kinds, portable }: { readonly kinds: Kinds; readonly portable: boolean },
 ): Promise<ObjectEvent[]> {
   const { root, isFolder } = await rootOf(place);
   const typed = isFolder ? place : path.dirname(place);
-  const tell = async (owner: RawObject, file: string): Promise<ObjectEvent[]> => {
+  const tell = async (owner: RawObject, { file, code }: FileReference): Promise<ObjectEvent[]> => {
     const absolute = path.resolve(root, path.relative(typed, folderOf(owner)), file);
-    const { value } = leaves(root, file, absolute) ? outside : await readNamed(root, absolute);
-    return [noManifest(path.join(typed, path.relative(root, absolute))), told(keyOf(owner), file, value)];
+    const { inputs, value } = leaves(root, file, absolute)
+      ? outside
+      : await readNamed(root, { absolute, code }, portable);
+    const places = ownFiles(inputs).map((input) => path.join(typed, path.relative(root, input)));
+    return [...places.map(noManifest), told(keyOf(owner), file, value)];
   };
   const read = events.flatMap((event) =>
     event.type === 'upsert' ? fileReferences(event.object, kinds).map((file) => tell(event.object, file)) : [],
@@ -62,25 +66,27 @@ function folderOf({ location }: RawObject): string {
   return path.dirname(location.replace(/:\d+$/, ''));
 }
 
-interface NamedFile {
+interface Target {
   readonly absolute: string;
+  readonly code: FileReference['code'];
+}
+
+interface NamedFile extends Target {
   /** The objects that refer to the file, and the path that each uses. */
   readonly names: Map<string, { readonly owner: string; readonly file: string }>;
-  signature: string;
+  reading: NamedReading;
+  /** Of all inputs. */
   size: number;
-  value: FileValue;
   /** A new version, and when it is accepted if it stays unchanged. */
   next: { readonly signature: string; readonly at: number } | null;
 }
 
-/** The `spec` of an emitted File object (resources/named-file.ts). */
-type FileValue = { readonly data: string; readonly path: string } | { readonly fault: string; readonly remedy: string };
-
 class NamingSource implements ObjectSource {
   private readonly inner: ObjectSource;
   private readonly place: string;
+  /** By `idOf`. */
   private readonly files = new Map<string, NamedFile>();
-  private readonly byOwner = new Map<string, ReadonlyMap<string, string>>();
+  private readonly byOwner = new Map<string, ReadonlyMap<string, Target>>();
   private readonly watchers = new Map<string, FSWatcher>();
   private readonly ended = new AbortController();
   private listener: Listener = () => {};
@@ -130,7 +136,8 @@ class NamingSource implements ObjectSource {
   }
 
   private isNamed(place: string): boolean {
-    return this.files.has(path.resolve(this.root, place));
+    const absolute = path.resolve(this.root, place);
+    return [...this.files.values()].some(({ reading }) => reading.inputs.has(absolute));
   }
 
   private inTurn(work: () => Promise<void>): void {
@@ -152,51 +159,62 @@ class NamingSource implements ObjectSource {
       if (event.type !== 'upsert' && event.type !== 'delete') continue;
       const owner = keyOf(event.type === 'upsert' ? event.object : event.key);
       const before = this.byOwner.get(owner) ?? noNames;
-      const after = new Map<string, string>();
+      const after = new Map<string, Target>();
       if (event.type === 'upsert') {
         const folder = path.resolve(this.root, folderOf(event.object));
-        for (const file of fileReferences(event.object, this.kinds)) after.set(file, path.resolve(folder, file));
+        for (const { file, code } of fileReferences(event.object, this.kinds))
+          after.set(file, { absolute: path.resolve(folder, file), code });
       }
       if (after.size === 0) this.byOwner.delete(owner);
       else this.byOwner.set(owner, after);
-      for (const [file, absolute] of before) {
-        if (after.get(file) === absolute) continue;
-        this.release(absolute, `${owner} ${file}`);
+      for (const [file, target] of before) {
+        if (idOf(after.get(file)) === idOf(target)) continue;
+        this.release(target, `${owner} ${file}`);
         if (!after.has(file)) files.push({ type: 'delete', key: namedFileKey(owner, file) });
       }
-      for (const [file, absolute] of after) {
-        if (before.get(file) === absolute) continue;
-        if (leaves(this.root, file, absolute)) {
+      for (const [file, target] of after) {
+        if (idOf(before.get(file)) === idOf(target)) continue;
+        if (leaves(this.root, file, target.absolute)) {
           files.push(told(owner, file, outside.value));
           continue;
         }
-        if (!this.files.has(absolute)) files.push(noManifest(path.relative(this.root, absolute)));
-        const named = this.files.get(absolute) ?? (await this.open(absolute));
+        const named = this.files.get(idOf(target)) ?? (await this.open(target, files));
         named.names.set(`${owner} ${file}`, { owner, file });
-        files.push(told(owner, file, named.value));
+        files.push(told(owner, file, named.reading.value));
       }
     }
     return files;
   }
 
-  private async open(absolute: string): Promise<NamedFile> {
-    // Watch before reading, so that no change is missed in between.
-    this.watch(path.dirname(absolute));
-    const named = { absolute, names: new Map(), next: null, ...(await readNamed(this.root, absolute)) };
-    this.files.set(absolute, named);
-    this.lookIn(pollMs);
+  private async open(target: Target, events: ObjectEvent[]): Promise<NamedFile> {
+    const named = { ...target, names: new Map(), next: null, ...(await this.read(target, events)) };
+    this.files.set(idOf(target), named);
     return named;
   }
 
-  private release(absolute: string, name: string): void {
-    const named = this.files.get(absolute);
+  private async read(target: Target, events: ObjectEvent[]): Promise<Pick<NamedFile, 'reading' | 'size'>> {
+    const reading = await readNamed(this.root, target);
+    for (const input of ownFiles(reading.inputs)) events.push(noManifest(path.relative(this.root, input)));
+    // The next look starts the watches, and finds what has changed until then.
+    this.lookIn(quietMs);
+    return { reading, size: await sizeOf(reading) };
+  }
+
+  private release(target: Target, name: string): void {
+    const named = this.files.get(idOf(target));
     named?.names.delete(name);
-    if (named === undefined || named.names.size > 0) return;
-    this.files.delete(absolute);
-    const folder = path.dirname(absolute);
-    if ([...this.files.keys()].some((other) => path.dirname(other) === folder)) return;
-    this.watchers.get(folder)?.close();
-    this.watchers.delete(folder);
+    if (named?.names.size === 0) this.files.delete(idOf(target));
+  }
+
+  private watchInputs(): void {
+    const inputs = [...this.files.values()].flatMap(({ reading }) => ownFiles(reading.inputs));
+    const folders = new Set(inputs.map((input) => path.dirname(input)));
+    for (const [folder, watcher] of this.watchers) {
+      if (folders.has(folder)) continue;
+      watcher.close();
+      this.watchers.delete(folder);
+    }
+    for (const folder of folders) this.watch(folder);
   }
 
   private watch(folder: string): void {
@@ -227,11 +245,11 @@ class NamingSource implements ObjectSource {
 
   private async look(): Promise<void> {
     const events: ObjectEvent[] = [];
+    this.watchInputs();
     for (const named of this.files.values()) {
-      this.watch(path.dirname(named.absolute));
       if (!(await this.isSettled(named))) continue;
-      Object.assign(named, await readNamed(this.root, named.absolute));
-      for (const { owner, file } of named.names.values()) events.push(told(owner, file, named.value));
+      Object.assign(named, await this.read(named, events));
+      for (const { owner, file } of named.names.values()) events.push(told(owner, file, named.reading.value));
     }
     this.tell(events);
     if (this.files.size > 0) this.lookIn(pollMs);
@@ -239,13 +257,13 @@ class NamingSource implements ObjectSource {
 
   /** Whether the file has a new version that is no longer being written. */
   private async isSettled(named: NamedFile): Promise<boolean> {
-    const signature = await signatureOf(named.absolute);
+    const { inputs } = named.reading;
+    const signature = (await Promise.all(Array.from(inputs.keys(), signatureOf))).join();
     const now = performance.now();
-    if (signature === named.signature) {
+    if (signature === [...inputs.values()].join()) {
       named.next = null;
     } else if (named.next?.signature !== signature) {
-      const { size } = await stat(named.absolute).catch(() => ({ size: 0 }));
-      const wait = size < named.size ? settledMs : quietMs;
+      const wait = (await sizeOf(named.reading)) < named.size ? settledMs : quietMs;
       named.next = { signature, at: now + wait };
       this.lookIn(wait);
     } else if (now >= named.next.at) {
@@ -257,9 +275,10 @@ class NamingSource implements ObjectSource {
   }
 }
 
-const noNames: ReadonlyMap<string, string> = new Map();
+const noNames: ReadonlyMap<string, Target> = new Map();
 
-const outside = {
+const outside: NamedReading = {
+  inputs: new Map(),
   value: { fault: 'is not in the folder of manifests', remedy: 'move it there, or use its absolute path' },
 };
 
@@ -268,17 +287,18 @@ function leaves(root: string, file: string, absolute: string): boolean {
   return !path.isAbsolute(file) && !isInside(root, absolute);
 }
 
-async function readNamed(root: string, absolute: string): Promise<Pick<NamedFile, 'signature' | 'size' | 'value'>> {
-  const unread = (signature: string, fault: string, remedy: string) => ({
-    signature,
-    size: 0,
-    value: { fault, remedy },
-  });
-  const from = isInside(root, absolute) ? root : path.parse(absolute).root;
-  const { signature, contents } = await readInside(from, path.relative(from, absolute));
-  if (contents === null) return unread(signature, 'does not exist', 'create it or correct the path');
-  if (!Buffer.isBuffer(contents)) return unread(signature, 'cannot be read', contents.message);
-  return { signature, size: contents.length, value: { data: contents.toString('base64'), path: absolute } };
+function idOf(target: Target | undefined): string {
+  return `${target?.code} ${target?.absolute}`;
+}
+
+/** Packages are only polled, because they have many folders. */
+function ownFiles(inputs: NamedReading['inputs']): string[] {
+  return [...inputs.keys()].filter((input) => inputs.size === 1 || !input.includes('/node_modules/'));
+}
+
+async function sizeOf({ inputs }: NamedReading): Promise<number> {
+  const all = await Promise.all(Array.from(inputs.keys(), (input) => stat(input).catch(() => ({ size: 0 }))));
+  return all.reduce((sum, { size }) => sum + size, 0);
 }
 
 /** Clears the findings that the file got as a manifest. */

@@ -1,7 +1,7 @@
 // Functions: inline JavaScript, containers and Knative Services behind a route. Their permissions are in rbac.ts, because
 // the chart grants them per namespace and runtime.
 
-import { memberOf } from '#proxy/common/primitives/mapping.ts';
+import { memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { functionCell } from './compile/functions.ts';
 import { functionMember } from './compile/member.ts';
 import { type FunctionOptions, allowedFunction, functionOptions } from './compile/options.ts';
@@ -43,6 +43,10 @@ declare module '#operator/resources/typed-object.ts' {
 const kind: ResourceKind = {
   ...functionKind,
   read: ({ spec, name }) => readBounded(spec, () => readFunction(spec, name)),
+  sources({ runtime, source }) {
+    const file = runtime === 'inline' ? textOf(memberOf(source, 'file')) : '';
+    return file === '' ? [] : [{ path: ['source'], source: { file }, code: 'function', holder: 'ConfigMap' }];
+  },
   references,
   namedObjects: (spec) =>
     objectNamed(memberOf(spec['route'], 'pipelineRef'), 'name', {

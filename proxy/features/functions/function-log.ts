@@ -1,6 +1,7 @@
 // Writes log lines about one revision. Environment values that come from Secrets are redacted, including in errors that
 // are reported in status.
 
+import type { Bundle, SourcePlace } from '#proxy/common/contract/bundled-code.ts';
 import type { FunctionContent } from '#proxy/common/contract/units/function-unit.ts';
 import { redactedText } from '#proxy/common/primitives/schema/redact.ts';
 import type { Log, LogFields, LogLevel } from '#proxy/common/process/log.ts';
@@ -15,8 +16,14 @@ export class FunctionLog {
   private readonly log: Log;
   private readonly about: LogFields;
   private readonly secrets: readonly string[];
+  private readonly inBundle: Bundle['placeOf'];
 
-  constructor(log: Log, { namespace, name, revision, env, secretEnv = [] }: FunctionContent) {
+  constructor(
+    log: Log,
+    { namespace, name, revision, env, secretEnv = [] }: FunctionContent,
+    inBundle?: Bundle['placeOf'],
+  ) {
+    this.inBundle = inBundle;
     this.log = log;
     this.about = { function: `${namespace}/${name}`, revision };
     const values = secretEnv.map((key) => env[key]?.trim() ?? '').filter(({ length }) => length >= shortestSecret);
@@ -29,15 +36,23 @@ export class FunctionLog {
     this.log[level]({ ...this.about, ...fields }, message);
   }
 
-  located(level: LogLevel, { text, line }: Located, message: string, requestId = ''): void {
-    const fields = { ...(line > 0 ? { line } : {}), ...(requestId === '' ? {} : { requestId }) };
-    this.write(level, { ...fields, text: this.hide(text) }, message);
+  located(level: LogLevel, located: Located, message: string, requestId = ''): void {
+    const fields = { ...this.placeOf(located), ...(requestId === '' ? {} : { requestId }) };
+    this.write(level, { ...fields, text: this.hide(located.text) }, message);
   }
 
   /** Formats a single line for a status condition. */
-  describe({ text, line, column }: Located): string {
+  describe(located: Located): string {
+    const { text, column } = located;
+    const { file, line = 0 } = this.placeOf(located);
+    if (file !== undefined) return `${file}:${line}: ${this.hide(text)}`;
     const place = line === 0 ? '' : `line ${line}${column === 0 ? '' : `, column ${column}`}: `;
     return `${place}${this.hide(text)}`;
+  }
+
+  private placeOf({ line, column, callers = [] }: Located): Partial<SourcePlace> {
+    if (line === 0) return {};
+    return this.inBundle === undefined ? { line } : (this.inBundle([[line, column], ...callers]) ?? {});
   }
 
   private hide(text: string): string {

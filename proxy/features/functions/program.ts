@@ -2,6 +2,8 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
+import { type Bundle, unpack } from '#proxy/common/contract/bundled-code.ts';
+import type { FunctionContent } from '#proxy/common/contract/units/function-unit.ts';
 import type { Located } from './worker/messages.ts';
 
 /** The folder `worker` as one module. Only the bundle defines it (hack/build/bundle.ts). */
@@ -28,9 +30,9 @@ export function workerModules(): Readonly<Record<string, string>> {
 }
 
 /** Replaces types with spaces, so that errors report the lines and columns of the source. */
-export function javaScriptOf(source: string): string | Located {
+export function javaScriptOf({ code, bundled }: FunctionContent): Bundle | Located {
   try {
-    return withoutTypes(source.replace(/^\uFEFF/, ''));
+    return bundled === true ? unpack(Buffer.from(code, 'base64')) : { code: withoutTypes(code.replace(/^\uFEFF/, '')) };
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     // The stack starts with `<file>:<line>`.

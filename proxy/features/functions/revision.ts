@@ -43,11 +43,11 @@ export class Revision implements WorkerOwner, CallHolder {
   constructor(content: FunctionContent, pool: Workers) {
     this.content = content;
     this.pool = pool;
-    this.log = new FunctionLog(pool.log, content);
-    const code = javaScriptOf(content.code);
-    this.code = typeof code === 'string' ? code : '';
-    if (typeof code === 'string') return;
-    this.fault = this.log.describe(code);
+    const module = javaScriptOf(content);
+    this.log = new FunctionLog(pool.log, content, 'code' in module ? module.placeOf : undefined);
+    this.code = 'code' in module ? module.code : '';
+    if ('code' in module) return;
+    this.fault = this.log.describe(module);
     this.startsAt = Infinity;
   }
 

@@ -2,12 +2,13 @@
 // their file and line.
 
 import path from 'node:path';
+import { type Bundle, isBundle, unpack } from '#proxy/common/contract/bundled-code.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { type FilterInstance, type FilterScope, defineFilter } from '#proxy/pipeline/filter.ts';
-import { fileText } from '#proxy/toolkit/fields/file-text.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { readDefinition, readFilter, readSpec } from './definition.ts';
-import { importedPlaceOf, isOfModule, lineOf, loadModule } from './load-module.ts';
+import { framesOf, importedPlaceOf, isOfModule, loadModule } from './load-module.ts';
 import { OwnContext } from './own-context.ts';
 import type { Filter } from './public-types.ts';
 import { type CustomSpec, customSchema, moduleName, moduleSource } from './schema.ts';
@@ -16,10 +17,12 @@ export const custom = defineFilter({
   schema: customSchema,
   async create(spec, scope) {
     const source = { valueFrom: moduleSource(spec.module) };
-    const text = fileText(scope.bytes(source));
+    const bytes = scope.bytes(source);
+    const { code: text, placeOf }: Bundle = isBundle(bytes) ? unpack(bytes) : { code: fileText(bytes) };
     const name = moduleName(spec.module);
     // A module from a ConfigMap has no file, and finds packages from the working directory.
     const file = scope.fileOf(source) || path.resolve(name.replaceAll('/', '_'));
+    const placed = (error: unknown): Error => withPlace(error, { name, file, placeOf });
     try {
       const definition = readDefinition(await loadModule({ file, text }));
       const { results = [], metrics = [], spec: fields = {} } = definition;
@@ -30,9 +33,9 @@ export const custom = defineFilter({
         add?.();
       };
       const own = readFilter(await definition.create(readSpec(fields, spec.spec), { name: scope.name, count }));
-      return new CustomInstance(own, { spec, scope, file, results, readsBodies: bodyCall.test(text) });
+      return new CustomInstance(own, { spec, scope, file, placed, results, readsBodies: bodyCall.test(text) });
     } catch (error) {
-      throw placed(error, name, file);
+      throw placed(error);
     }
   },
 });
@@ -48,6 +51,7 @@ interface CustomFilterContext {
   readonly spec: CustomSpec;
   readonly scope: FilterScope;
   readonly file: string;
+  readonly placed: (error: unknown) => Error;
   readonly results: readonly string[];
   readonly readsBodies: boolean;
 }
@@ -57,18 +61,18 @@ class CustomInstance implements FilterInstance {
   private readonly own: Filter;
   private readonly scope: FilterScope;
   private readonly module: string;
-  private readonly file: string;
+  private readonly placed: (error: unknown) => Error;
   private readonly timeoutMs: number;
   private readonly readsBodies: boolean;
   private readonly endReports: () => void;
   private readonly warn: (error: unknown) => void;
 
-  constructor(own: Filter, { spec, scope, file, results, readsBodies }: CustomFilterContext) {
+  constructor(own: Filter, { spec, scope, file, placed, results, readsBodies }: CustomFilterContext) {
     this.readsBodies = readsBodies;
     this.own = own;
     this.scope = scope;
     this.module = moduleName(spec.module);
-    this.file = file;
+    this.placed = placed;
     this.timeoutMs = durationMs(spec.timeout);
     const trouble = scope.trouble(this.module, 'a promise of a filter was rejected, and nothing handled it');
     this.endReports = reportRejections({ file, report: (error) => trouble(this.placed(error)) });
@@ -90,10 +94,6 @@ class CustomInstance implements FilterInstance {
     } catch (error) {
       throw this.placed(error);
     }
-  }
-
-  private placed(error: unknown): Error {
-    return placed(error, this.module, this.file);
   }
 
   /** Response hooks run after the filter has returned, so the pipeline does not add its name to their errors. */
@@ -135,11 +135,18 @@ class CustomInstance implements FilterInstance {
   }
 }
 
-/** Returns the error annotated with the module line where it was thrown. */
-function placed(error: unknown, module: string, file: string): Error {
-  const line = lineOf(error, file);
-  const message = messageOf(error).replaceAll(file, module);
-  const parts = [line === '' ? module : `${module}:${line}`, importedPlaceOf(error, file), message];
+interface LoadedModule {
+  readonly name: string;
+  readonly file: string;
+  readonly placeOf: Bundle['placeOf'];
+}
+
+/** Returns the error annotated with the file and line where it was thrown. */
+function withPlace(error: unknown, { name, file, placeOf }: LoadedModule): Error {
+  const frames = framesOf(error, file);
+  const place = placeOf === undefined ? frames[0] && { file: name, line: frames[0][0] } : placeOf(frames);
+  const message = messageOf(error).replaceAll(file, name);
+  const parts = [place == null ? name : `${place.file}:${place.line}`, importedPlaceOf(error, file), message];
   return new Error(parts.filter((part) => part !== '').join(': '), { cause: error });
 }
 
@@ -162,7 +169,7 @@ function reportRejections(module: ModuleInUse): () => void {
 }
 
 function take(reason: unknown): void {
-  const known = [...inUse].filter(({ file }) => lineOf(reason, file) !== '');
+  const known = [...inUse].filter(({ file }) => framesOf(reason, file).length > 0);
   // Errors from Node's own functions often lack the caller's stack frame. The caller was one of the modules.
   const blamed = known.length === 0 && hasNoFile(reason) ? [...inUse] : known;
   if (blamed.length === 0 && !isOfModule(reason)) throw reason;

@@ -5,6 +5,7 @@
 import { registerHooks } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import type { Position } from '#proxy/common/contract/bundled-code.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 
 /** The runtime code of `easegress/filter`; the rest of it is only types. */
@@ -81,15 +82,16 @@ function addHooks(): void {
 }
 
 function formatOf(url: string): 'module' | 'module-typescript' {
-  return /\.m?js(\?|$)/.test(url) ? 'module' : 'module-typescript';
+  return /\.m?js(\.gz)?(\?|$)/.test(url) ? 'module' : 'module-typescript';
 }
 
-/** The module line where an error was thrown, or `` if it was thrown elsewhere. */
-export function lineOf(error: unknown, file: string): string {
-  const stack = error instanceof Error ? (error.stack ?? '') : '';
-  const url = pathToFileURL(file).href;
-  const at = stack.indexOf(`${url}${version}`);
-  return at === -1 ? '' : (/^[\w-]*:(\d+)/.exec(stack.slice(at + url.length + version.length))?.[1] ?? '');
+/** The frames of an error's stack that are in the module, innermost first. */
+export function framesOf(error: unknown, file: string): Position[] {
+  const [, ...rests] = (error instanceof Error ? (error.stack ?? '') : '').split(pathToFileURL(file).href + version);
+  return rests.flatMap((rest) => {
+    const [, line, column = 0] = /^[\w-]*:(\d+)(?::(\d+))?/.exec(rest) ?? [];
+    return line === undefined ? [] : [[Number(line), Number(column)] as const];
+  });
 }
 
 /** `lib.ts:7` if the error was thrown in a file that the module imports, relative to the module; `` otherwise. */

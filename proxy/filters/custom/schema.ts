@@ -47,7 +47,7 @@ export const customSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   check: ({ module }) =>
-    /\.m?[jt]s$/.test(moduleName(module))
+    /\.(?:m?[jt]s|js\.gz)$/.test(moduleName(module))
       ? []
       : [
           [

@@ -4,7 +4,7 @@
 import { type FilterScope, defineFilter } from '#proxy/pipeline/filter.ts';
 import { beginEffort, compile } from '#proxy/common/primitives/text/regexp.ts';
 import { splitPrefix } from '#proxy/toolkit/shared-data/custom-data.ts';
-import { fileText } from '#proxy/toolkit/fields/file-text.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { matchPath } from '#proxy/toolkit/fields/path-match.ts';
 import { type HeaderLookupSpec, headerLookupSchema, sourceOfPrefix } from './schema.ts';
 import { readTable, type Table } from './table.ts';

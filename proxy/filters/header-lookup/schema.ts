@@ -5,7 +5,7 @@ import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { list, regexpField, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { namesSource, sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { customDataSource } from '#proxy/toolkit/shared-data/custom-data.ts';
-import { fileText } from '#proxy/toolkit/fields/file-text.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 import { readTable } from './table.ts';
 

@@ -5,7 +5,7 @@ import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { type JwtKeys, JwtKeyError, keysOfSet, publicKeys, secretKeys } from '#proxy/toolkit/credentials/jwt/keys.ts';
 import { isGzip } from '#proxy/common/primitives/content-codings.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
-import { fileText } from '#proxy/toolkit/fields/file-text.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import type { TokenSpec } from './jwt-schema.ts';
 import { pemOf } from './key-text.ts';
 

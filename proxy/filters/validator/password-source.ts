@@ -7,7 +7,7 @@ import { readUsers, UserFileError, type Users, usersFrom } from '#proxy/toolkit/
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 import { CustomDataError } from '#proxy/toolkit/shared-data/custom-data.ts';
-import { fileText } from '#proxy/toolkit/fields/file-text.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { type BasicAuthSpec, sourceOfFile, sourceOfPrefix } from './basic-auth-schema.ts';
 import { Directory } from './ldap/directory.ts';
 import { usersInData } from './user-lists.ts';

@@ -5,7 +5,7 @@ import { isDes } from '#proxy/toolkit/credentials/passwords/password-hash.ts';
 import { type UserEntry, UserFileError, userLines, usersFrom } from '#proxy/toolkit/credentials/passwords/user-file.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 import { CustomDataError, entryPlace, readEntries } from '#proxy/toolkit/shared-data/custom-data.ts';
-import { fileText } from '#proxy/toolkit/fields/file-text.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 
 /** Users as Easegress stores them in etcd: `{key, username, password}`, in which `username` may be missing. */
 export function* usersInData(text: string): Iterable<UserEntry> {

@@ -105,7 +105,7 @@ describe('a custom filter', () => {
       'filters[0].spec: hello.ts:2: Expression expected (1 of 1 proxy)',
       'filters[0].spec: hello.ts:3: nothing is not defined (1 of 1 proxy)',
       expect.stringContaining('hello.ts: the module has no filter as its default export'),
-      expect.stringMatching(/hello\.ts: Cannot find module '.*gone\.ts' imported from hello\.ts/),
+      expect.stringContaining('hello.ts:1: Could not resolve "./gone.ts"'),
     ]);
     await world.write('hello.ts', hello('Hi'));
     expect((await world.get(port, '/')).body).toBe('Hi world');

@@ -1,9 +1,8 @@
 // Inline functions with the packages `pg` and `ioredis`, against PostgreSQL and Valkey.
 
-import { mkdtempDisposable, writeFile } from 'node:fs/promises';
+import { mkdtempDisposable, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
@@ -19,22 +18,13 @@ let port: number;
 beforeAll(async () => {
   port = await reservePort();
   world = await startWorld({ manifests: {}, operatorFlags: { 'ingress-ports': `${port},${await reservePort()}` } });
+  await symlink(join(import.meta.dirname, '../../../node_modules'), join(world.manifests, 'node_modules'));
 });
 afterAll(() => world[Symbol.asyncDispose]());
 
 async function deploy(name: string, contents: string, more: object): Promise<void> {
-  const { outputFiles } = await build({
-    stdin: { contents, resolveDir: import.meta.dirname },
-    banner: {
-      js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire('/');",
-    },
-    platform: 'node',
-    format: 'esm',
-    bundle: true,
-    minify: true,
-    write: false,
-  });
-  const source = { inline: outputFiles[0]?.text };
+  world.put(`${name}.ts`, contents);
+  const source = { file: `${name}.ts` };
   const spec = { runtime: 'inline', source, env: [{ name: 'CA', value: authority.ca }], ...more };
   const object = { apiVersion: 'easegress.megaease.com/v1alpha1', kind: 'FunctionSpec', metadata: { name }, spec };
   await world.write(`${name}.yaml`, JSON.stringify(object));

@@ -14,8 +14,8 @@ const execute = promisify(execFile);
 /** It refuses to run as root. */
 const asUser = ['--user', '--map-user=1000'];
 
-/** With `tls`, clients may ask for it, and all other users must: they log in by SCRAM. */
-export async function startPostgres(tls?: KeyedCertificate) {
+/** With `tls`, clients may ask for it, and all other users must: they log in by SCRAM. `alsoAt`: a test cluster's node. */
+export async function startPostgres(tls?: KeyedCertificate, alsoAt?: string) {
   const script = join(import.meta.dirname, '../../../hack/install/test-servers/postgres.sh');
   const bin = execFileSync(script, { encoding: 'utf8' }).trim();
   await using run = new AsyncDisposableStack();
@@ -29,6 +29,10 @@ export async function startPostgres(tls?: KeyedCertificate) {
     await writeFile(join(data, 'server.key'), tls.key, { mode: 0o600 });
     await writeFile(join(data, 'pg_hba.conf'), 'host all test all trust\nhostssl all all all scram-sha-256\n');
     flags.push('-c', 'ssl=on');
+  }
+  if (alsoAt !== undefined) {
+    await writeFile(join(data, 'pg_hba.conf'), 'host all all all trust\n');
+    flags.push('-h', `127.0.0.1,${alsoAt}`);
   }
   const program = run.use(new Program('postgres', 'unshare', [...asUser, join(bin, 'postgres'), ...flags], dir));
   /** Asks the server, or whatever listens on `via`. */

@@ -80,6 +80,11 @@ spec:
                       type: string
                       maxLength: 524288
                       description: An ES module in JavaScript or TypeScript whose default export handles a request.
+                    file:
+                      type: string
+                      minLength: 1
+                      maxLength: 4096
+                      description: Path of the module, relative to the manifest. It may import other files and npm packages. For a cluster, use `easegress bundle`.
                     configMapRef:
                       type: object
                       properties:
@@ -96,7 +101,7 @@ spec:
                       required:
                         - name
                         - key
-                      description: Takes the module from a ConfigMap, instead of `inline`.
+                      description: Takes the module from a ConfigMap, as text or as JavaScript compressed with gzip.
                       x-kubernetes-preserve-unknown-fields: true
                   description: Code of an inline function.
                   x-kubernetes-preserve-unknown-fields: true

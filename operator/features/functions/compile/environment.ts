@@ -67,11 +67,11 @@ export function entryOf(
   read: Reader,
   kind: ValueKind,
   { namespace, name, key }: { readonly namespace: string; readonly name: string; readonly key: string },
-): { readonly text: string; readonly inputs: string } | { readonly fault: string } {
+): { readonly text: string; readonly base64: string; readonly inputs: string } | { readonly fault: string } {
   const found = find(read, kind, namespace, name);
   if (found === null || found.object === null) return { fault: absent(kind, namespace, name) };
-  const text = textIn(found.object, key);
-  if (text !== null) return { text, inputs: found.source.inputs };
+  const base64 = valueIn(found.object, key);
+  if (base64 !== null) return { text: Buffer.from(base64, 'base64').toString(), base64, inputs: found.source.inputs };
   return { fault: `${kind} ${namespace}/${name} has no key ${JSON.stringify(key)}; add it or correct the name` };
 }
 

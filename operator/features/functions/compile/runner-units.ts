@@ -4,12 +4,15 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import { type FunctionContent, functionUnitName } from '#proxy/common/contract/units/function-unit.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { codeFault } from '../resources/code.ts';
-import { type FunctionTemplate, maxCodeLength } from '../resources/template.ts';
+import { fileSource, storedSource } from '../resources/source.ts';
+import { namedFileKey } from '#operator/resources/named-file.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import type { FunctionTemplate } from '../resources/template.ts';
 import { parseQuantity } from '#operator/resources/builtin/quantity.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { digest, emit, type Output, type Source } from '#operator/compile/engine/emit.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
-import { find } from '#operator/compile/engine/inputs.ts';
+import { find, namedFiles } from '#operator/compile/engine/inputs.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { isStrict } from '#operator/compile/tenancy/hosts.ts';
 import { isTooLarge, sizeFinding } from '#operator/compile/engine/unit-size.ts';
@@ -61,7 +64,9 @@ export function runnerUnits(read: Reader, object: InlineFunction, { origin, inpu
     const source = { origin, inputs: digest([inputs, template, values, called.has(revision)]) };
     const made = emit('function', functionUnitName(namespace, revision), content, [source]);
     const stated = { what: 'the code with its environment', remedy: 'use fewer or shorter variables' };
-    if (isTooLarge(made)) diagnostics.push(sizeFinding(made, { object: origin, path: 'spec.env' }, stated));
+    // A bundle has a limit of its own, and is sent in pieces.
+    const counted = { ...made, bytes: made.bytes - (template.source?.gzip?.length ?? 0) };
+    if (isTooLarge(counted)) diagnostics.push(sizeFinding(counted, { object: origin, path: 'spec.env' }, stated));
     else units.push(made);
   }
   return { units, diagnostics };
@@ -93,7 +98,8 @@ function settingsOf(
   return {
     namespace,
     name,
-    code: source?.inline ?? '',
+    code: source?.gzip ?? source?.inline ?? '',
+    ...(source?.gzip === undefined ? {} : { bundled: true }),
     invoke,
     triggers: spec.triggers.flatMap(({ cloudEvents }) =>
       cloudEvents === undefined ? [] : [{ path: cloudEvents.path ?? '', filters: cloudEvents.filters }],
@@ -114,17 +120,17 @@ function settingsOf(
 
 /** Code in the object itself is checked when the object is read. */
 function sourceFindings(read: Reader, { kind, namespace, name, spec }: InlineFunction): Diagnostic[] {
-  const reference = spec.source?.configMapRef;
-  if (reference === undefined) return [];
+  const { file, configMapRef: reference } = spec.source ?? {};
   const origin = { kind, namespace, name };
+  if (file !== undefined) {
+    const source = fileSource(file, read.get(namedFiles, keyOf(namedFileKey(keyOf(origin), file))));
+    return typeof source === 'string' ? [diagnostic('InvalidSource', origin, 'spec.source.file', source)] : [];
+  }
+  if (reference === undefined) return [];
   const path = 'spec.source.configMapRef';
   const found = entryOf(read, 'ConfigMap', { ...reference, namespace });
   if ('fault' in found) return [diagnostic('ValueNotFound', origin, path, found.fault)];
-  const { length } = found.text;
-  const fault =
-    length > maxCodeLength
-      ? `the code has ${length} characters; expected at most ${maxCodeLength}`
-      : codeFault(found.text);
+  const source = storedSource(found.base64);
   const title = `key ${JSON.stringify(reference.key)} of ConfigMap ${namespace}/${reference.name}`;
-  return fault === '' ? [] : [diagnostic('InvalidSource', origin, path, `${title}: ${fault}`)];
+  return typeof source === 'string' ? [diagnostic('InvalidSource', origin, path, `${title}: ${source}`)] : [];
 }

@@ -8,6 +8,8 @@ import { configMapKind } from '#operator/resources/builtin/config-map.ts';
 import { podFaults } from '../resources/pod-policy.ts';
 import { templateOf } from '../resources/read-function.ts';
 import { functionLabel, functionRevisionKind, readyLabel } from '../resources/revision.ts';
+import { fileSource, inlineSource, storedSource } from '../resources/source.ts';
+import { fileKind, namedFileKey } from '#operator/resources/named-file.ts';
 import { functionKind, type FunctionSpec } from '../resources/spec.ts';
 import type { FunctionTemplate } from '../resources/template.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
@@ -53,7 +55,7 @@ export class FunctionTable {
   /** By function, then by the key of the revision. They can arrive before their function and outlast it. */
   private readonly revisions = new Map<string, Map<string, Revision>>();
   private readonly owners = new Map<string, string>();
-  /** Key of the ConfigMap with the code, by function. */
+  /** Key of the ConfigMap or file with the code, by function. */
   private readonly codeSources = new Map<string, string>();
 
   constructor(options: TableOptions) {
@@ -76,21 +78,21 @@ export class FunctionTable {
   /** Returns the keys of the functions that are affected. */
   take(changes: readonly ObjectChange[]): ReadonlySet<string> {
     const affected = new Set<string>();
-    const configMaps = new Set<string>();
+    const holders = new Set<string>();
     for (const change of changes) {
       const key = change.type === 'delete' ? change.key : keyOf(change.object);
       const raw = change.type === 'delete' ? null : change.object;
       const kind = key.slice(0, key.indexOf('/'));
       if (kind === functionRevisionKind.kind) this.takeRevision(key, raw, affected);
-      else if (kind === configMapKind.kind) configMaps.add(key);
+      else if (kind === configMapKind.kind || kind === fileKind) holders.add(key);
       else if (kind === functionKind.kind) {
         this.takeFunction(key, raw);
         affected.add(key);
       }
     }
-    for (const [key, source] of configMaps.size === 0 ? [] : this.codeSources) {
+    for (const [key, source] of holders.size === 0 ? [] : this.codeSources) {
       const entry = this.entries.get(key);
-      if (entry === undefined || !configMaps.has(source)) continue;
+      if (entry === undefined || !holders.has(source)) continue;
       this.entries.set(key, { ...entry, template: this.templateOf(key, entry.spec) });
       affected.add(key);
     }
@@ -106,17 +108,20 @@ export class FunctionTable {
     const spec = value?.kind === 'FunctionSpec' ? value.spec : null;
     const source = spec?.source?.configMapRef?.name;
     if (source !== undefined) this.codeSources.set(key, keyOf({ kind: configMapKind.kind, namespace, name: source }));
+    if (spec?.source?.file !== undefined) this.codeSources.set(key, keyOf(namedFileKey(key, spec.source.file)));
     this.entries.set(key, { key, namespace, name, spec, template: this.templateOf(key, spec) });
   }
 
   private templateOf(key: string, spec: FunctionSpec | null): FunctionTemplate | null {
     if (spec === null) return null;
     const raw = this.options.objectOf(this.codeSources.get(key) ?? '');
+    if (spec.source?.file !== undefined) return templateOf(spec, fileSource(spec.source.file, raw?.spec));
     const { data, binaryData } = configMapKind.schema.safeParse(raw?.spec).data ?? {};
     const name = spec.source?.configMapRef?.key ?? '';
     const text = new Map(Object.entries(data ?? {})).get(name);
     const base64 = new Map(Object.entries(binaryData ?? {})).get(name);
-    return templateOf(spec, text ?? (base64 === undefined ? undefined : Buffer.from(base64, 'base64').toString()));
+    if (text !== undefined) return templateOf(spec, inlineSource(text));
+    return templateOf(spec, base64 === undefined ? undefined : storedSource(base64));
   }
 
   private takeRevision(key: string, raw: RawObject | null, affected: Set<string>): void {

@@ -6,6 +6,7 @@ import { scheduleFault } from './cron-schedule.ts';
 import { withCounterpart } from './easegress-function.ts';
 import { isError, type FieldPath, type Finding, type Reading } from '#operator/resources/validation/finding.ts';
 import { codeFault } from './code.ts';
+import { inlineSource, type ReadSource } from './source.ts';
 import { functionSpecSchema, routeSchema, type FunctionFields, type FunctionSpec } from './spec.ts';
 import { containerFields, functionRuntimes, templateSchema, type FunctionTemplate } from './template.ts';
 import { readFields } from '#operator/resources/validation/read-fields.ts';
@@ -31,13 +32,12 @@ export function readFunction(raw: Stated, name: string): Reading<FunctionSpec> {
   return { value: { ...value, refused: all.some(isError) }, findings: [...all, ...broken] };
 }
 
-/** The desired revision, or null if it has an error. `referenced` is the text of `source.configMapRef`. */
-export function templateOf(spec: FunctionSpec, referenced?: string): FunctionTemplate | null {
+/** The desired revision, or null if it has an error. `referenced` is the code of its ConfigMap or file. */
+export function templateOf(spec: FunctionSpec, referenced: ReadSource = ''): FunctionTemplate | null {
   if (spec.refused) return null;
   if (spec.runtime !== 'inline') return templateSchema.parse(spec);
-  const inline = spec.source?.inline ?? referenced;
-  if (inline === undefined || codeFault(inline) !== '') return null;
-  return templateSchema.safeParse({ ...spec, source: { inline } }).data ?? null;
+  const source = spec.source?.inline === undefined ? referenced : inlineSource(spec.source.inline);
+  return typeof source === 'string' ? null : (templateSchema.safeParse({ ...spec, source }).data ?? null);
 }
 
 /** Keeps the valid hosts and the path. Null if it is unclear which requests the function was meant to get. */
@@ -96,10 +96,10 @@ function* runtimeRules(spec: FunctionFields, { stated }: Around): Generator<Find
   const why = `with \`runtime: ${runtime}\``;
   if (runtime !== 'knative' && stated['knative'] !== undefined) yield ignored(['knative'], why);
   if (runtime === 'inline') {
-    if ((source?.inline === undefined) === (source?.configMapRef === undefined)) {
+    if (Object.keys(source ?? {}).length !== 1) {
       yield invalid(
         ['source'],
-        'an inline function needs its code in either `source.inline` or `source.configMapRef`; set one of them',
+        'an inline function needs its code in `source.inline`, `source.file` or `source.configMapRef`; set one of them',
       );
     }
     for (const field of Object.keys(containerFields)) if (stated[field] !== undefined) yield ignored([field], why);

@@ -150,27 +150,30 @@ export const containerFields = {
     .default({}),
 };
 
+const sourceSchema = z.strictObject({
+  inline: text(
+    'An ES module in JavaScript or TypeScript whose default export handles a request.',
+    maxCodeLength,
+  ).optional(),
+  file: requiredText(
+    'Path of the module, relative to the manifest. It may import other files and npm packages. For a cluster, use `easegress bundle`.',
+    4096,
+  ).optional(),
+  configMapRef: z
+    .strictObject({
+      name: requiredText('Name of a ConfigMap in the same namespace.', 253),
+      key: requiredText('Key in the ConfigMap.', 253),
+    })
+    .meta({ description: 'Takes the module from a ConfigMap, as text or as JavaScript compressed with gzip.' })
+    .optional(),
+});
+
 export const templateFields = {
   runtime: z.enum(functionRuntimes).meta({
     description:
       'How the function runs: `inline` code in a runner, a `container` that the operator scales, or a `knative` Service. It cannot be changed.',
   }),
-  source: z
-    .strictObject({
-      inline: text(
-        'An ES module in JavaScript or TypeScript whose default export handles a request.',
-        maxCodeLength,
-      ).optional(),
-      configMapRef: z
-        .strictObject({
-          name: requiredText('Name of a ConfigMap in the same namespace.', 253),
-          key: requiredText('Key in the ConfigMap.', 253),
-        })
-        .meta({ description: 'Takes the module from a ConfigMap, instead of `inline`.' })
-        .optional(),
-    })
-    .meta({ description: 'Code of an inline function.' })
-    .optional(),
+  source: sourceSchema.meta({ description: 'Code of an inline function.' }).optional(),
   invoke: z
     .enum(['http', 'cloudevent'])
     .meta({ description: 'Whether the function handles HTTP requests or CloudEvents.' })
@@ -188,7 +191,10 @@ export const templateFields = {
 };
 
 /** Ignores unknown fields, so that revisions of a later release stay readable. */
-export const templateSchema = z.object(templateFields);
+export const templateSchema = z.object({
+  ...templateFields,
+  source: sourceSchema.extend({ gzip: z.string().optional() }).optional(),
+});
 
-/** In a revision, `source` always has the code itself. */
+/** In a revision, `source` always has the code itself: `inline`, or a bundle in base64 as `gzip`. */
 export type FunctionTemplate = z.infer<typeof templateSchema>;

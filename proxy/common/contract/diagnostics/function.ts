@@ -5,8 +5,9 @@ export const functionDiagnostics = {
     severity: 'error',
     title: 'Invalid code',
     cause:
-      'The code of an inline function has a syntax error, no default export, or an import that is not available. The previous revision keeps serving.',
-    remedy: 'Correct the code at the line and column that the message names. They count from the start of the code.',
+      'The code of an inline function has a syntax error, no default export, or an import that is not available, or its file cannot be read. The previous revision keeps serving.',
+    remedy:
+      'Correct the code at the line and column that the message names. They count from the start of the code. For `source.file` in a cluster, use `easegress bundle`.',
   },
   FunctionLoadFailed: {
     severity: 'error',

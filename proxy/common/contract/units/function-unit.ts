@@ -23,6 +23,8 @@ export const functionContent = z.strictObject({
   revision: z.string(),
   /** An ES module in JavaScript or TypeScript, as the user wrote it. */
   code: z.string(),
+  /** `code` is a bundle in base64 instead (../bundled-code.ts). */
+  bundled: z.literal(true).optional().meta({ since: 19 }),
   env: z.record(z.string(), z.string().meta({ secret: true })),
   /** The variables whose values come from Secrets. The runner hides them in its log and in errors. */
   secretEnv: z.array(z.string()).optional(),

@@ -84,6 +84,10 @@ export interface SourceUse {
   readonly source: ValueSource;
   /** The field names the source in its own syntax (`namesSource`). */
   readonly byText?: true;
+  /** What could hold a file's content instead. Absent if the field only takes a path. */
+  readonly holder?: 'Secret' | 'ConfigMap';
+  /** Set if the source is a module that may import others. */
+  readonly code?: 'function' | 'filter';
 }
 
 /** Finds all references to sources in `value`, which need not be valid. */
@@ -129,17 +133,22 @@ export function isSourced(schema: z.ZodType): boolean {
   return bare instanceof z.ZodUnion && (bare.options.includes(elsewhere) || bare.options.includes(openElsewhere));
 }
 
+function holderOf(schema: z.ZodType, { file }: ValueSource): Pick<SourceUse, 'holder'> {
+  if (file === undefined || !isSourced(schema)) return {};
+  return { holder: metaOf(schema).format === sourcedFormat ? 'Secret' : 'ConfigMap' };
+}
+
 function collect(schema: z.ZodType, value: unknown, path: SourceUse['path'], found: SourceUse[]): void {
   if (value === null || !hasSources(schema)) return;
   if (typeof value === 'string') {
     const source = naming.get(unwrap(schema))?.(value) ?? null;
-    if (source !== null) found.push({ path, source, byText: true });
+    if (source !== null) found.push({ path, source, byText: true, ...holderOf(schema, source) });
   }
   if (typeof value !== 'object') return;
   const shape = shapeOf(schema);
   switch (shape.type) {
     case 'leaf':
-      if (isElsewhere(value)) found.push({ path, source: value.valueFrom });
+      if (isElsewhere(value)) found.push({ path, source: value.valueFrom, ...holderOf(schema, value.valueFrom) });
       return;
     case 'list':
       if (Array.isArray(value)) value.forEach((item, index) => collect(shape.item, item, [...path, index], found));

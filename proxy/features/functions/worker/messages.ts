@@ -78,6 +78,8 @@ export interface Located {
   readonly text: string;
   readonly line: number;
   readonly column: number;
+  /** Lines and columns of the outer frames. */
+  readonly callers?: readonly (readonly [number, number])[];
 }
 
 export interface LogMessage extends Located {

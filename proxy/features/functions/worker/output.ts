@@ -10,7 +10,7 @@ import type { Located, LogMessage, Post } from './messages.ts';
 
 /** The function's module has a URL of this scheme, which stack traces show. */
 export const sourceScheme = 'function:';
-const frame = /^\s+at .*\bfunction:[^\s:]+:(\d+):(\d+)\)?$/m;
+const frame = /^\s+at .*\bfunction:[^\s:]+:(\d+):(\d+)\)?$/gm;
 
 const foreignGlobal = /^(?:Deno|Bun|Netlify) is not defined$/;
 const ownGlobals = '; use the standard web APIs, and `process.env` for variables';
@@ -118,6 +118,9 @@ export function faultOf(error: unknown): Located {
 }
 
 function placeOf(stack: string): Omit<Located, 'text'> {
-  const [, line = 0, column = 0] = frame.exec(stack) ?? [];
-  return { line: Number(line), column: Number(column) };
+  const [[line, column] = [0, 0], ...callers] = Array.from(
+    stack.matchAll(frame),
+    (at) => [Number(at[1]), Number(at[2])] as const,
+  );
+  return { line, column, callers };
 }

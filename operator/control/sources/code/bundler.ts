@@ -1,0 +1,162 @@
+// Bundles a function or a filter with what it imports, into the form of contract/bundled-code.ts. Every file passes through
+// `load`, which keeps imports inside the folder. esbuild runs in a child process, which ends when it is not needed.
+
+import { realpath } from 'node:fs/promises';
+import path from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { build, type BuildFailure, type BuildOptions, type OnLoadResult, stop } from 'esbuild-wasm';
+import { maxBundleBytes, maxUnpackedBytes, sourceMapMark } from '#proxy/common/contract/bundled-code.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { sizeText } from '#proxy/common/primitives/text/wording.ts';
+import { isInside, readInside, signatureOf } from '../manifest-folder.ts';
+
+const targets = {
+  // Builds for browsers use `fetch` instead of `node:http`, which functions lack.
+  function: { conditions: ['browser'] },
+  filter: { external: ['easegress/filter'] },
+  // Node loads the packages, so they can have native code and files of their own.
+  'local filter': { packages: 'external' },
+} satisfies Record<string, BuildOptions>;
+
+export type BundleTarget = keyof typeof targets;
+
+export interface Bundled {
+  /** Signatures by absolute path. The result holds until one of them changes. */
+  readonly inputs: ReadonlyMap<string, string>;
+  /** The bundle, or the first error with its file and line. */
+  readonly result: Buffer | string;
+  /** The code relies on where its files are, or imports from outside the folder. */
+  readonly needsItsPlace: boolean;
+}
+
+const idleMs = 120_000;
+const maxMs = 120_000;
+let turn: Promise<unknown> = Promise.resolve();
+let timer: NodeJS.Timeout | undefined;
+
+export function bundle(root: string, entry: string, target: BundleTarget): Promise<Bundled> {
+  const bundled = turn.then(() => new Build(root, entry, target).run());
+  turn = bundled;
+  return bundled;
+}
+
+/** Keeps a package's lines out of the source map, where they would add half to the size. esbuild ignores an empty map. */
+const withoutMappings = sourceMapMark + btoa('{"version":3,"sources":["package"],"mappings":"AAAA"}');
+
+class Build {
+  private readonly root: string;
+  private readonly entry: string;
+  private readonly folder: string;
+  private readonly target: BundleTarget;
+  private readonly inputs = new Map<string, string>();
+  /** Where a missing import could appear. */
+  private readonly searched = new Map<string, string>();
+  private needsItsPlace = false;
+
+  constructor(root: string, entry: string, target: BundleTarget) {
+    this.root = root;
+    this.entry = entry;
+    this.folder = path.dirname(entry);
+    this.target = target;
+  }
+
+  async run(): Promise<Bundled> {
+    const late = Promise.withResolvers<string>();
+    clearTimeout(timer);
+    timer = setTimeout(() => {
+      late.resolve(`bundling took over ${maxMs / 1000} s; import fewer packages`);
+      void stop();
+    }, maxMs);
+    const result = await Promise.race([this.build().catch((error: unknown) => this.explain(error)), late.promise]);
+    clearTimeout(timer);
+    timer = setTimeout(() => void stop(), idleMs).unref();
+    const inputs = typeof result === 'string' ? new Map([...this.searched, ...this.inputs]) : this.inputs;
+    return { inputs, result, needsItsPlace: this.needsItsPlace };
+  }
+
+  private async build(): Promise<Buffer | string> {
+    const packages = await realpath(path.join(this.root, 'node_modules')).catch(() => this.root);
+    const { outputFiles, metafile } = await build({
+      ...targets[this.target],
+      absWorkingDir: this.folder,
+      entryPoints: [this.entry],
+      bundle: true,
+      platform: 'node',
+      format: 'esm',
+      target: 'node24',
+      sourcemap: 'inline',
+      sourcesContent: false,
+      metafile: true,
+      write: false,
+      logLevel: 'silent',
+      plugins: [
+        { name: 'folder', setup: (on) => on.onLoad({ filter: /^\// }, (file) => this.load(file.path, packages)) },
+      ],
+    });
+    const name = path.basename(this.entry);
+    if (!Object.values(metafile.outputs).some(({ exports }) => exports.includes('default'))) {
+      return `${name} has no default export; add \`export default\` before the ${this.target === 'function' ? 'handler or the app' : 'filter'}`;
+    }
+    const code = outputFiles[0]?.contents ?? '';
+    const packed = gzipSync(code);
+    if (this.target === 'local filter' || (packed.length <= maxBundleBytes && code.length <= maxUnpackedBytes))
+      return packed;
+    const limits = `${sizeText(maxUnpackedBytes)} and ${sizeText(maxBundleBytes)}`;
+    return `${name} has ${code.length} bytes with its imports, and ${packed.length} compressed; expected at most ${limits}; import less`;
+  }
+
+  private async load(file: string, packages: string): Promise<OnLoadResult> {
+    const name = path.relative(this.folder, file);
+    const within = [this.root, packages].find((folder) => isInside(folder, file));
+    this.needsItsPlace ||= within === undefined || file.endsWith('.node');
+    if (within === undefined) {
+      return { errors: [{ text: `${name} is not in the folder of manifests; move it there, or install it there` }] };
+    }
+    const isOwn = !name.split(path.sep).includes('node_modules');
+    if (isOwn) await this.search(path.dirname(file));
+    const { signature, contents } = await readInside(within, path.relative(within, file));
+    this.inputs.set(file, signature);
+    if (!Buffer.isBuffer(contents)) return { errors: [{ text: `${name}: ${contents?.message ?? 'it is gone'}` }] };
+    if (!/\.(?:[cm]?[jt]sx?|json|txt)$/.test(file)) return { contents, loader: 'default' };
+    const text = fileText(contents);
+    if (this.target === 'local filter' && path.dirname(file) !== this.folder) {
+      this.needsItsPlace ||=
+        /\bimport(?:\.meta|\()|\brequire\b|__dirname|__filename/.test(text) ||
+        this.projectOf(path.dirname(file)) !== this.projectOf(this.folder);
+    }
+    return { contents: isOwn || /\.(?:json|txt)$/.test(file) ? text : text + withoutMappings, loader: 'default' };
+  }
+
+  /** The signature of a folder changes with its entries. npm writes its hidden lockfile last. */
+  private async search(from: string): Promise<void> {
+    for (let at = from; isInside(this.root, at) && !this.searched.has(`${at}/.`); at = path.dirname(at)) {
+      for (const name of ['.', 'package.json', 'tsconfig.json', 'node_modules', 'node_modules/.package-lock.json'])
+        this.searched.set(`${at}/${name}`, await signatureOf(`${at}/${name}`));
+    }
+  }
+
+  /** The nearest searched folder that has packages of its own. */
+  private projectOf(at: string): string {
+    const isProject = Boolean(this.searched.get(`${at}/package.json`) || this.searched.get(`${at}/node_modules`));
+    return isProject || at.length <= this.root.length ? at : this.projectOf(path.dirname(at));
+  }
+
+  private async explain(error: unknown): Promise<string> {
+    const [first] = (error as Partial<BuildFailure>).errors ?? [];
+    if (first === undefined) {
+      await stop();
+      this.needsItsPlace = true;
+      return `the bundler failed (${messageOf(error)}); check that \`node\` is in the PATH, and save the file again`;
+    }
+    const { text, location } = first;
+    if (location === null) return text;
+    const problem = `${location.file}:${location.line}: ${text.slice(0, 300)}`;
+    const missing = /^Could not resolve "(.*)"/.exec(text)?.[1];
+    if (missing === undefined) return problem;
+    if (!missing.startsWith('.')) return `${problem}; install it in the folder with \`npm install\``;
+    const wanted = path.resolve(this.folder, path.dirname(location.file), missing);
+    await this.search(wanted);
+    return `${problem}; create the file or correct the path`;
+  }
+}

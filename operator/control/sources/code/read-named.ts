@@ -1,0 +1,39 @@
+// Reads one file that an object names. The code of a function or a filter is bundled with its imports.
+
+import path from 'node:path';
+import type { FileValue } from '#operator/resources/named-file.ts';
+import type { FileReference } from '#operator/resources/references.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { isInside, readInside } from '../manifest-folder.ts';
+
+export interface NamedReading {
+  /** Signatures by absolute path, of the file and of what it imports. */
+  readonly inputs: ReadonlyMap<string, string>;
+  readonly value: FileValue;
+}
+
+/** `portable`: a filter is bundled with its packages, for proxies that do not have the folder. */
+export async function readNamed(
+  root: string,
+  { absolute, code }: { readonly absolute: string; readonly code: FileReference['code'] },
+  portable = false,
+): Promise<NamedReading> {
+  const from = isInside(root, absolute) ? root : path.parse(absolute).root;
+  const { signature, contents } = await readInside(from, path.relative(from, absolute));
+  const own = new Map([[absolute, signature]]);
+  const unread = (fault: string, remedy: string): NamedReading => ({ inputs: own, value: { fault, remedy } });
+  if (contents === null) return unread('does not exist', 'create it or correct the path');
+  if (!Buffer.isBuffer(contents)) return unread('cannot be read', contents.message);
+  const asItIs = { inputs: own, value: { data: contents.toString('base64'), path: absolute } };
+  const isLocalFilter = code === 'filter' && !portable;
+  // Starting the bundler takes seconds, and Node loads a single file by itself.
+  if (code === undefined || (isLocalFilter && !/['"]\.\.?\//.test(fileText(contents)))) return asItIs;
+  const { bundle } = await import('./bundler.ts');
+  const { result, needsItsPlace, ...read } = await bundle(root, absolute, isLocalFilter ? 'local filter' : code);
+  const inputs = new Map([...read.inputs, ...own]);
+  if (isLocalFilter && needsItsPlace) return { ...asItIs, inputs };
+  if (typeof result !== 'string') return { inputs, value: { data: result.toString('base64'), path: absolute } };
+  // Proxies reject this module, and so keep the previous version of the filter.
+  const data = Buffer.from(`throw ${JSON.stringify(result)};`).toString('base64');
+  return { inputs, value: { data, path: absolute, error: result } };
+}

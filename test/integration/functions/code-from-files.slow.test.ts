@@ -1,0 +1,174 @@
+// Functions and filters that import other files and packages: served from their folder, and after `easegress bundle`.
+
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { expect, it } from 'vitest';
+import { bundleCommand } from '#operator/commands/bundle/bundle.ts';
+import { validate } from '#operator/commands/validate.ts';
+import { readYaml } from '#operator/resources/yaml/yaml.ts';
+import { maxUnpackedBytes, unpack } from '#proxy/common/contract/bundled-code.ts';
+import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
+import { runCommand } from '#test/support/gateway/run-command.ts';
+import { startWorld } from '#test/support/gateway/world.ts';
+import { reservePort } from '#test/support/ports.ts';
+
+type Files = Record<string, string | Buffer>;
+
+function save(folder: string, files: Files): void {
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(path.dirname(path.join(folder, name)), { recursive: true });
+    writeFileSync(path.join(folder, name), text);
+  }
+}
+
+function folderOf(files: Files) {
+  const folder = mkdtempDisposableSync(path.join(tmpdir(), 'code-'));
+  save(folder.path, files);
+  return folder;
+}
+
+async function serve(manifests: Files = {}) {
+  const port = await reservePort();
+  const world = await startWorld({ manifests, operatorFlags: { 'ingress-ports': `${port},${await reservePort()}` } });
+  const body = async (target = ''): Promise<string> => (await world.get(port, `/fn/default/app${target}`)).body;
+  return Object.assign(world, { body });
+}
+
+const slowly = { timeout: 60_000 };
+const words = (greeting: string): string => `import { check } from 'checks';
+export enum Word { Greeting = '${greeting}' }
+export const checked = (url: string) =>
+  check(url);`;
+const library = {
+  'lib/words.ts': words('Hello'),
+  'node_modules/checks/index.js': "exports.check = (url) => { if (url.endsWith('bad')) throw new Error('bad URL'); };",
+};
+const app = {
+  ...library,
+  'people.json': '{"name": "Ada"}',
+  'app.ts': `import { Word, checked } from './lib/words';
+    import people from './people.json';
+    export default ({ url }: Request) => (checked(url), new Response(Word.Greeting + ' ' + people.name));`,
+  'app.yaml': 'kind: FunctionSpec\nmetadata: {name: app}\nspec: {runtime: inline, source: {file: app.ts}}',
+};
+const filter = (port: number, ...before: object[]) => ({
+  'own.ts': `import { defineFilter } from 'easegress/filter';
+    import { Word, checked } from './lib/words';
+    export default defineFilter({
+      create: () => ({ handle: (ctx) => (checked(ctx.request.target), ctx.respond({ body: Word.Greeting })) }),
+    });`,
+  'web.yaml': manifest(
+    server('web', port, [route('/', 'own')]),
+    pipeline('own', [...before, { name: 'own', kind: 'Custom', module: 'own.ts' }]),
+  ),
+});
+
+it('a function and a filter follow every file that they import, and name file and line of errors', async () => {
+  const port = await reservePort();
+  await using world = await serve();
+  const both = async () => [await world.body(), (await world.get(port, '/')).body];
+  const findings = () => JSON.stringify(['FunctionSpec app', 'Pipeline own'].map((of) => world.status(of).diagnostics));
+  save(world.manifests, { ...app, ...filter(port) });
+  await expect.poll(both, slowly).toEqual(['Hello Ada', 'Hello']);
+  expect(world.fileFindings('people.json')).toEqual([]);
+
+  await Promise.all([world.body('/bad'), world.get(port, '/bad')]);
+  expect(JSON.stringify(await world.logged('/bad'))).toContain('filter own: lib/words.ts:4: bad URL');
+  await expect
+    .poll(() => world.logs.find(({ message }) => message === 'function failed')?.fields)
+    .toMatchObject({ file: 'lib/words.ts', line: 4, text: 'Error: bad URL' });
+
+  save(world.manifests, { 'lib/words.ts': Buffer.from(`\ufeff${words('Hi')}`, 'utf16le') });
+  await expect.poll(both).toEqual(['Hi Ada', 'Hi']);
+
+  save(world.manifests, { 'lib/words.ts': "\nexport * from './later/words';" });
+  await expect.poll(findings).toMatch(/(lib\/words.ts:2: Could not resolve.*){2}/);
+  expect(await both()).toEqual(['Hi Ada', 'Hi']);
+  save(world.manifests, { 'lib/later/words.ts': words('Hey') });
+  await expect.poll(both).toEqual(['Hey Ada', 'Hey']);
+
+  save(world.manifests, { 'app.ts': "export { default } from 'missing';" });
+  await expect.poll(findings).toContain('install it in the folder');
+  save(world.manifests, { 'node_modules/missing/index.js': "export default () => new Response('installed');" });
+  await expect.poll(() => world.body()).toBe('installed');
+});
+
+it('a filter that relies on where its files are is left to Node', async () => {
+  const port = await reservePort();
+  await using world = await serve();
+  const own = (from: string): string =>
+    `import body from '${from}'; export default { create: () => ({ handle: (ctx) => ctx.respond({ body }) }) };`;
+  const body = async () => (await world.get(port, '/')).body;
+  save(world.manifests, {
+    '../outside.mjs': "export default 'outside';",
+    'lib/place.mjs': 'export default import.meta.dirname;',
+    ...filter(port),
+    'own.ts': own('../outside.mjs'),
+  });
+  await expect.poll(body, slowly).toBe('outside');
+  save(world.manifests, { 'own.ts': own('./lib/place.mjs') });
+  await expect.poll(body).toMatch(/manifests\/lib$/);
+});
+
+it.each([
+  ["export { default } from '../secret.json';", 'app.ts:1: ../secret.json is not in the folder'],
+  ["export { default } from './link.js';", 'app.ts:1: ../secret.json is not in the folder'],
+  ["export { default } from 'above';", 'node_modules/above/index.js is not in the folder'],
+  ['export const a = 1;', 'app.ts has no default export'],
+  ['\nconst a = ;', 'app.ts:2: Unexpected ";"'],
+  ["export { default } from './large.txt';", 'expected at most 16 MiB and 1 MiB'],
+])('validate and bundle refuse %j', async (code, message) => {
+  using folder = folderOf({
+    'secret.json': '"canary"',
+    'node_modules/above/index.js': 'export default 1;',
+    'in/large.txt': randomBytes(1_100_000).toString('base64'),
+    'in/app.yaml': app['app.yaml'],
+    'in/app.ts': code,
+  });
+  const place = path.join(folder.path, 'in');
+  if (code.includes('link')) symlinkSync('../secret.json', path.join(place, 'link.js'));
+  const told = expect.stringContaining(message) as string;
+  expect(await runCommand(validate, [place])).toMatchObject({ code: 1, out: told });
+  expect(await runCommand(bundleCommand, [place])).toEqual({ code: 1, out: '', err: told });
+});
+
+it('bundle prints manifests that need no files, with code as large as a ConfigMap holds', async () => {
+  const port = await reservePort();
+  const jwt = { algorithm: 'HS256', secret: { valueFrom: { file: 'key.txt' } } };
+  using folder = folderOf({
+    ...app,
+    ...filter(port),
+    'people.json': JSON.stringify({ name: randomBytes(1_000_000).toString('base64') }),
+    'key.txt': 'ab'.repeat(32),
+    'more.yaml': manifest(
+      { kind: 'Pipeline', name: 'login', filters: [{ name: 'jwt', kind: 'Validator', jwt }] },
+      {
+        apiVersion: 'v1',
+        kind: 'List',
+        items: [{ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'db' } }],
+      },
+    ),
+  });
+  const { code, out, err } = await runCommand(bundleCommand, [folder.path]);
+  expect({ code, err }).toEqual({ code: 0, err: '' });
+  expect((await runCommand(bundleCommand, [folder.path])).out === out).toBe(true);
+  expect(
+    readYaml(out)
+      .documents.map(({ value }) => (value as { kind: string }).kind)
+      .join(' '),
+  ).toBe('ConfigMap FunctionSpec Secret Pipeline Deployment HTTPServer ConfigMap ReferenceGrant Pipeline');
+
+  await using world = await serve({ 'all.yaml': out });
+  expect(world.condition('Pipeline login', 'ResolvedRefs').status).toBe('True');
+  await expect.poll(async () => (await world.body()).length).toBe(1_333_342);
+  expect((await world.get(port, '/')).body).toBe('Hello');
+  await world.get(port, '/bad');
+  expect(JSON.stringify(await world.logged('/bad'))).toContain('lib/words.ts:4: bad URL');
+});
+
+it('a bundle is not unpacked past its limit', () => {
+  expect(() => unpack(gzipSync(Buffer.alloc(maxUnpackedBytes + 1)))).toThrow('it has over 16 MiB');
+});
