@@ -24,6 +24,12 @@ function failing(metric: string, label: string): string {
   return `${rate('code_class="5xx"')} / (${rate('')} > 0.1) > 0.05`;
 }
 
+/** The counter exceeds this share of a function's calls, with at least one call in ten seconds. */
+function shareOfCalls(counter: string, share: number): string {
+  const rate = (series: string): string => `sum by (namespace, job, function) (rate(${series}[5m]))`;
+  return `${rate(counter)} / (${rate('easegress_function_requests_total{}')} > 0.1) > ${share}`;
+}
+
 const alerts: readonly Alert[] = [
   {
     alert: 'EasegressRouteFailing',
@@ -63,6 +69,41 @@ const alerts: readonly Alert[] = [
     severity: 'warning',
     summary: 'A circuit breaker does not close again.',
     description: '{{ $value }} proxies refuse requests for upstream {{ $labels.upstream }}. Check its servers.',
+  },
+  {
+    alert: 'EasegressFunctionFailing',
+    expr: shareOfCalls('easegress_function_failures_total{reason!="stopped"}', 0.05),
+    for: '5m',
+    severity: 'warning',
+    summary: 'More than 5 % of the calls of a function throw, time out or find no instance.',
+    description:
+      'Function {{ $labels.function }} fails {{ $value | humanizePercentage }} of its calls. The label reason of easegress_function_failures_total says why.',
+  },
+  {
+    alert: 'EasegressFunctionStartingCold',
+    expr: shareOfCalls('easegress_function_cold_starts_total{}', 0.2),
+    for: '15m',
+    severity: 'warning',
+    summary: 'More than 20 % of the calls of a function in steady use wait for an instance to start.',
+    description:
+      'Raise scale.min or scale.idleTimeout of {{ $labels.function }}. If it is inline, its runner may need more memory.',
+  },
+  {
+    alert: 'EasegressFunctionAsyncFailing',
+    expr: 'sum by (namespace, job, function, event) (rate(easegress_function_async_events_total{event=~"refused|failed|callback_failed"}[5m])) > 0',
+    for: '10m',
+    severity: 'warning',
+    summary: 'Asynchronous calls of a function keep being refused, failing, or losing their results.',
+    description: 'Calls of {{ $labels.function }} end as {{ $labels.event }}. The log of the proxies has the cause.',
+  },
+  {
+    alert: 'EasegressFunctionCronFailing',
+    expr: 'sum by (namespace, exported_namespace, function) (increase(easegress_operator_function_cron_calls_total{result="failed"}[15m])) > 0',
+    for: '1m',
+    severity: 'warning',
+    summary: 'A scheduled call of a function has failed.',
+    description:
+      'The log of the operator has the cause for {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.function }}.',
   },
   {
     alert: 'EasegressMqttStoreDown',

@@ -1,9 +1,73 @@
-// The collapsed sections of the dashboards: MQTT, the mesh and service registries.
+// The collapsed sections of the dashboards: functions, MQTT, the mesh and service registries.
 
-import { gauge, rate, series, top } from './dashboard-queries.ts';
+import { failingShare, gauge, quantile, rate, series, top } from './dashboard-queries.ts';
 import type { Panel } from './grafana.ts';
 
 type Lines = readonly (readonly Panel[])[];
+
+export const functionPanels: Lines = [
+  [
+    {
+      title: 'Busiest functions',
+      description: 'The ten functions with the most calls.',
+      unit: 'reqps',
+      queries: { '{{function}}': top(rate('easegress_function_requests_total', 'function')) },
+    },
+    {
+      title: 'Failing functions',
+      description: 'The ten functions with the highest share of 5xx responses.',
+      unit: 'percentunit',
+      queries: { '{{function}}': top(failingShare('easegress_function', 'function')) },
+    },
+    {
+      title: 'Slowest functions',
+      description: 'The ten functions with the highest P95, including queues and streams.',
+      unit: 's',
+      queries: { '{{function}}': top(quantile(0.95, 'easegress_function', 'function')) },
+    },
+  ],
+  [
+    {
+      title: 'Failed calls',
+      description: 'Exceptions, timeouts, full queues and other failures, by reason.',
+      unit: 'reqps',
+      queries: { '{{function}}: {{reason}}': top(rate('easegress_function_failures_total', 'function, reason')) },
+    },
+    {
+      title: 'Cold starts',
+      description: 'Calls that waited for a Pod or worker to start.',
+      unit: 'reqps',
+      queries: { '{{function}}': top(rate('easegress_function_cold_starts_total', 'function')) },
+    },
+    {
+      title: 'Asynchronous calls',
+      description: 'Calls that were accepted or refused, and how they ended.',
+      unit: 'ops',
+      queries: { '{{function}}: {{event}}': top(rate('easegress_function_async_events_total', 'function, event')) },
+    },
+  ],
+  [
+    {
+      title: 'Calls in progress',
+      description: 'The ten revisions with the most calls that run or wait, and the waiting calls of all.',
+      unit: 'short',
+      queries: {
+        '{{revision}}': `topk(10, ${gauge('sum', 'easegress_function_load', 'revision')})`,
+        waiting: gauge('sum', 'easegress_function_waiting_requests'),
+      },
+    },
+    {
+      title: 'Ready instances',
+      description: 'The ten revisions with the most Pods or workers, as the operator sees them.',
+      unit: 'short',
+      queries: {
+        '{{revision}}': top(
+          gauge('max', 'easegress_operator_function_ready_replicas', 'namespace, exported_namespace, revision'),
+        ),
+      },
+    },
+  ],
+];
 
 export const mqttPanels: Lines = [
   [

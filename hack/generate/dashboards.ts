@@ -2,7 +2,7 @@
 // of their queries in Prometheus.
 
 import { failingShare, gauge, ofGateway, quantile, rate, series, targets, top } from './dashboard-queries.ts';
-import { meshCallPanels, mqttPanels, registryPanels, sidecarPanels } from './dashboard-sections.ts';
+import { functionPanels, meshCallPanels, mqttPanels, registryPanels, sidecarPanels } from './dashboard-sections.ts';
 import { dashboardJson, type Dashboard } from './grafana.ts';
 
 const traffic: Dashboard = {
@@ -10,7 +10,7 @@ const traffic: Dashboard = {
   title: 'Easegress: traffic',
   // A list of 10,000 names would be useless, so these are text boxes.
   variables: [...targets, { name: 'route' }, { name: 'upstream' }],
-  collapsed: { MQTT: mqttPanels, Mesh: meshCallPanels },
+  collapsed: { Functions: functionPanels, MQTT: mqttPanels, Mesh: meshCallPanels },
   sections: {
     Overview: [
       [

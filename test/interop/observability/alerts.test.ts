@@ -23,7 +23,7 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
     'easegress_route_requests_total{route="quiet",code_class="5xx"}': '0+1',
   },
   EasegressRouteSlow: {
-    'easegress_route_request_duration_seconds_count{route="a"}': '0+100',
+    'easegress_route_request_duration_seconds_bucket{route="a",le="+Inf"}': '0+100',
     'easegress_route_request_duration_seconds_bucket{route="a",le="2.5"}': ['0+89', '0+91'],
   },
   EasegressUpstreamFailing: {
@@ -31,6 +31,25 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
     'easegress_upstream_failures_total{upstream="a",reason="UpstreamTimeout"}': ['0+6', '0+4'],
   },
   EasegressBreakerOpen: { 'easegress_upstream_breaker_state{upstream="a"}': flag },
+  EasegressFunctionFailing: {
+    'easegress_function_requests_total{function="a"}': '0+100',
+    'easegress_function_failures_total{function="a",reason="exception"}': ['0+6', '0+4'],
+    'easegress_function_failures_total{function="a",reason="stopped"}': '0+50',
+  },
+  EasegressFunctionStartingCold: {
+    'easegress_function_requests_total{function="a"}': '0+100',
+    'easegress_function_cold_starts_total{function="a"}': ['0+21', '0+19'],
+    'easegress_function_requests_total{function="rare"}': '0+1',
+    'easegress_function_cold_starts_total{function="rare"}': '0+1',
+  },
+  EasegressFunctionAsyncFailing: {
+    'easegress_function_async_events_total{function="a",event="failed"}': ['0+1', '9+0'],
+    'easegress_function_async_events_total{function="a",event="cancelled"}': '0+1',
+  },
+  EasegressFunctionCronFailing: {
+    'easegress_operator_function_cron_calls_total{function="a",result="failed"}': ['0+0x24 1+0x5', '1+0'],
+    'easegress_operator_function_cron_calls_total{function="a",result="succeeded"}': '0+1',
+  },
   EasegressMqttStoreDown: { 'easegress_mqtt_store_up{mqttproxy="a"}': ['0+0', '1+0'] },
   EasegressMqttRefusing: {
     'easegress_mqtt_messages_received_total{mqttproxy="a",qos="1"}': '0+100',

@@ -1,4 +1,4 @@
-// A real Prometheus scrapes a gateway with healthy and failing routes and an MQTT broker, an operator on a real API server,
+// A real Prometheus scrapes a gateway with healthy and failing routes, functions and an MQTT broker, an operator on a real API server,
 // and an operator with a sidecar and a registry that is down.
 // Every query of the dashboards must then return data, and every metric of the alerts must exist.
 
@@ -24,9 +24,14 @@ const stack = new AsyncDisposableStack();
 /** Objects and filters cannot have such a name, but a proxy can. */
 const hostile = 'a"} 1\n# EOF\\ <b>ü\u{1F600}';
 const traceId = '0af7651916cd43dd8448eb211c80319c';
-const targets = 4;
+const targets = 5;
 let prometheus: Prometheus;
 let world: World;
+
+const inlineFunction = (result: string) => ({
+  runtime: 'inline',
+  source: { inline: `export default () => ${result}` },
+});
 
 beforeAll(async () => {
   const [port, inner, secure, closed] = [
@@ -51,6 +56,13 @@ beforeAll(async () => {
       rules: ['Connect', 'Publish'].map((packetType) => ({ when: { packetType }, pipeline: 'bans' })),
     }),
     pipeline('bans', [{ name: 'bans', kind: 'ConnectControl', bannedClients: ['banned'], bannedTopics: ['banned'] }]),
+    object('FunctionSpec', 'exits', { ...inlineFunction('process.exit(1)'), async: { enabled: true, maxAttempts: 1 } }),
+    object('FunctionSpec', 'cold', { ...inlineFunction('new Response()'), scale: { idleTimeout: '1ms' } }),
+    object('FunctionSpec', 'yearly', {
+      ...inlineFunction('new Response()'),
+      scale: { min: 1 },
+      triggers: [{ cron: { schedule: '0 0 1 1 *' } }],
+    }),
     proxying('ok', inner),
     proxying('dead', closed),
     proxying('ejected', inner, { servers, outlierDetection: { consecutiveFailures: 1 } }),
@@ -72,7 +84,9 @@ beforeAll(async () => {
     ]),
   );
   const flags = { 'easegress-metrics': 'true', name: hostile };
-  world = stack.use(await startWorld({ manifests: { 'all.yaml': objects }, threads: 2, flags }));
+  const ingressPort = await reservePort();
+  const operatorFlags = { 'ingress-ports': `${ingressPort},${await reservePort()}` };
+  world = stack.use(await startWorld({ manifests: { 'all.yaml': objects }, threads: 2, flags, operatorFlags }));
   const findings = [...world.control.statuses.all.values()].flatMap(({ diagnostics }) => diagnostics);
   const fault = findings.find(({ severity }) => severity === 'error');
   if (fault !== undefined) throw new Error(fault.message);
@@ -86,7 +100,7 @@ beforeAll(async () => {
   prometheus = stack.use(
     await startPrometheus({
       proxy: [world.proxy().admin.port],
-      operator: [operator.adminPort, mesh.operator.adminPort],
+      operator: [world.operatorAdminPort, operator.adminPort, mesh.operator.adminPort],
       sidecar: [sidecar.sidecar.admin.port],
     }),
   );
@@ -100,6 +114,9 @@ beforeAll(async () => {
         `GET /ok HTTP/1.1\r\nHost: a\r\nConnection: close\r\ntraceparent: 00-${traceId}-b7ad6b7169203331-01\r\n\r\n`,
       );
       await fetch(`http://127.0.0.1:${secure}/`).catch(() => 'not TLS, so the handshake fails');
+      for (const prefer of ['respond-async', 'wait=10'])
+        await (await fetch(`http://127.0.0.1:${ingressPort}/fn/default/exits`, { headers: { prefer } })).text();
+      await world.get(ingressPort, '/fn/default/cold');
       await sidecar.call('stock');
       for (const clientId of ['banned', 'device']) await publishBanned(brokerPort, clientId);
       await sleep(200);
@@ -195,6 +212,8 @@ describe('Prometheus', () => {
       'EasegressRouteFailing',
       'EasegressUpstreamFailing',
       'EasegressBreakerOpen',
+      'EasegressFunctionFailing',
+      'EasegressFunctionAsyncFailing',
       'EasegressMqttRefusing',
       'EasegressRegistryStale',
       'EasegressMeshCallsFailing',

@@ -30,6 +30,34 @@ groups:
         annotations:
           summary: "A circuit breaker does not close again."
           description: "{{ $value }} proxies refuse requests for upstream {{ $labels.upstream }}. Check its servers."
+      - alert: EasegressFunctionFailing
+        expr: sum by (namespace, job, function) (rate(easegress_function_failures_total{namespace="NAMESPACE",reason!="stopped"}[5m])) / (sum by (namespace, job, function) (rate(easegress_function_requests_total{namespace="NAMESPACE"}[5m])) > 0.1) > 0.05
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "More than 5 % of the calls of a function throw, time out or find no instance."
+          description: "Function {{ $labels.function }} fails {{ $value | humanizePercentage }} of its calls. The label reason of easegress_function_failures_total says why."
+      - alert: EasegressFunctionStartingCold
+        expr: sum by (namespace, job, function) (rate(easegress_function_cold_starts_total{namespace="NAMESPACE"}[5m])) / (sum by (namespace, job, function) (rate(easegress_function_requests_total{namespace="NAMESPACE"}[5m])) > 0.1) > 0.2
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "More than 20 % of the calls of a function in steady use wait for an instance to start."
+          description: "Raise scale.min or scale.idleTimeout of {{ $labels.function }}. If it is inline, its runner may need more memory."
+      - alert: EasegressFunctionAsyncFailing
+        expr: sum by (namespace, job, function, event) (rate(easegress_function_async_events_total{namespace="NAMESPACE",event=~"refused|failed|callback_failed"}[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Asynchronous calls of a function keep being refused, failing, or losing their results."
+          description: "Calls of {{ $labels.function }} end as {{ $labels.event }}. The log of the proxies has the cause."
+      - alert: EasegressFunctionCronFailing
+        expr: sum by (namespace, exported_namespace, function) (increase(easegress_operator_function_cron_calls_total{namespace="NAMESPACE",result="failed"}[15m])) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A scheduled call of a function has failed."
+          description: "The log of the operator has the cause for {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.function }}."
       - alert: EasegressMqttStoreDown
         expr: count by (namespace, job, mqttproxy) (easegress_mqtt_store_up{namespace="NAMESPACE"} == 0)
         for: 2m
