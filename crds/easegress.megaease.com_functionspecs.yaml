@@ -764,6 +764,10 @@ spec:
                   type: string
                   maxLength: 64
                   description: Time limit for a call, at most 15 minutes. The client then gets 504.
+                streamIdleTimeout:
+                  type: string
+                  maxLength: 64
+                  description: Ends a response body after this long without data. `timeout` then only applies until the response starts.
                 coldStart:
                   type: object
                   properties:

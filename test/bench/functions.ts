@@ -2,30 +2,35 @@
 // the machine's cores; only the generator is pinned.
 
 import { execFile } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { reservePort } from '#test/support/ports.ts';
 import { parseWrk, type LoadResult } from './compare/load.ts';
-import { startPinned } from './processes.ts';
+import { familyOf, peakMb, startPinned } from './processes.ts';
 import { cli } from '#test/support/command.ts';
-import { atMost, exactly, type Figure, type Settings } from './figures.ts';
+import { atMost, exactly, median, shown, type Figure, type Settings } from './figures.ts';
 
 const hi = "export default () => { return new Response('hi'); }";
 const loop = 'export default () => { for (;;); }';
 
-export async function measureFunctions({ dir, rounds, seconds }: Settings): Promise<Figure[]> {
-  const folder = path.join(dir, 'functions');
-  mkdirSync(folder);
+/** The bound that a runner derives from the chart's limit of 1 GiB. */
+const runnerMiB = 819;
+
+export async function measureFunctions(settings: Settings): Promise<Figure[]> {
+  return [...(await besideLoop(settings)), ...(await inTurn(settings, 50)), ...(await inTurn(settings, 100))];
+}
+
+async function startGateway(dir: string, functions: Readonly<Record<string, string>>) {
+  const folder = mkdtempSync(path.join(dir, 'functions-'));
   const write = (name: string, inline: string): void => {
     const spec = { runtime: 'inline', source: { inline }, scale: { max: 1 }, timeout: '10m' };
     const object = { apiVersion: 'easegress.megaease.com/v1alpha1', kind: 'FunctionSpec', metadata: { name }, spec };
     writeFileSync(path.join(folder, `${name}.yaml`), JSON.stringify(object));
   };
-  write('hi', hi);
-  write('loop', loop);
+  for (const [name, code] of Object.entries(functions)) write(name, code);
   const [port, tlsPort] = [await reservePort(), await reservePort()];
   const flags = [
     `--ingress-ports=${port},${tlsPort}`,
@@ -36,15 +41,42 @@ export async function measureFunctions({ dir, rounds, seconds }: Settings): Prom
     '--deadline=1s',
   ];
   const logging = `--access-log=${path.join(dir, 'functions-access.log')}`;
-  const command = [process.execPath, cli, 'run', '-f', folder];
+  const command = ['env', `EASEGRESS_RUNNER_MEMORY=${runnerMiB}`, process.execPath, cli, 'run', '-f', folder];
   const cores = `0-${availableParallelism() - 1}`;
-  await using _gateway = await startPinned(
-    [...command, ...flags, logging],
-    cores,
-    port,
-    path.join(dir, 'functions.log'),
-  );
+  const gateway = await startPinned([...command, ...flags, logging], cores, port, path.join(dir, 'functions.log'));
   const url = (name: string): string => `http://127.0.0.1:${port}/fn/default/${name}`;
+  return { ...gateway, write, url };
+}
+
+async function inTurn({ dir, rounds }: Settings, count: number): Promise<Figure[]> {
+  const names = Array.from({ length: count }, (_, index) => `f${index}`);
+  await using gateway = await startGateway(dir, Object.fromEntries(names.map((name) => [name, hi])));
+  const turns = async (times: number): Promise<number[]> => {
+    const durations: number[] = [];
+    for (const name of Array.from({ length: times }, () => names).flat()) {
+      const began = performance.now();
+      if ((await (await fetch(gateway.url(name))).text()) !== 'hi') throw new Error(`${name} has failed`);
+      durations.push(performance.now() - began);
+    }
+    return durations;
+  };
+  for (const name of names) await untilAnswer(gateway.url(name));
+  const runner = familyOf(gateway.pid).find((pid) => pid !== gateway.pid) ?? Number.NaN;
+  await turns(4);
+  const durations = await turns(rounds * 2);
+  const mean = durations.reduce((sum, ms) => sum + ms) / durations.length;
+  return [
+    {
+      ...atMost(`mean call of ${count} functions in turn`, 5, mean, ' ms'),
+      detail: `median ${shown(median(durations), ' ms')}`,
+    },
+    atMost(`peak memory of the runner with ${count} functions`, 1024, peakMb(runner), ' MiB'),
+  ];
+}
+
+async function besideLoop({ dir, rounds, seconds }: Settings): Promise<Figure[]> {
+  await using gateway = await startGateway(dir, { hi, loop });
+  const { write, url } = gateway;
   await untilAnswer(url('hi'));
 
   const firsts: number[] = [];

@@ -84,7 +84,7 @@ export function cpuNanos(pid: number): number {
   }, 0);
 }
 
-function familyOf(pid: number): number[] {
+export function familyOf(pid: number): number[] {
   const family = [pid];
   for (const member of family) {
     for (const task of list(`/proc/${member}/task`)) {

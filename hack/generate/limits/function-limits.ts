@@ -15,6 +15,13 @@ export function functionRows(size: (bytes: number) => string): (readonly [string
   const count = (value: number): string => value.toLocaleString('en');
   return [
     ['duration of a call of a function', timeout, '`timeout`, up to 15m', '504'],
+    ['pause in the response of a function', 'within `timeout`', '`streamIdleTimeout`, up to 24h', 'it is aborted'],
+    [
+      'workers of a runner',
+      'as many as fit: about 60 in 1 GiB',
+      '`--memory`, `--max-workers`',
+      'cold starts; `easegress_runner_worker_capacity`',
+    ],
     [
       'requests that wait for an instance, per proxy; their wait',
       `${count(coldStart.queue)}; ${coldStart.timeout}`,

@@ -23,7 +23,8 @@ const healthyMs = 30_000;
 const stopMs = 3000;
 const ownPrefix = 'EASEGRESS_RUNNER_';
 /** The rest of the operator's environment may hold credentials. */
-const inherited = /^(PATH|TZ|LANG|LC_ALL|SystemRoot|NODE_EXTRA_CA_CERTS|NODE_USE_SYSTEM_CA|SSL_CERT_(FILE|DIR))$/;
+const inherited =
+  /^(PATH|TZ|LANG|LC_ALL|MALLOC_ARENA_MAX|SystemRoot|NODE_EXTRA_CA_CERTS|NODE_USE_SYSTEM_CA|SSL_CERT_(FILE|DIR))$/;
 
 export interface ChildRunnerOptions {
   /** The operator's environment. `EASEGRESS_RUNNER_MEMORY` becomes the runner's `--memory`, and so on. */

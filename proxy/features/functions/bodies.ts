@@ -41,7 +41,7 @@ export class WorkerBodies {
   }
 
   /** `length`: -1 = unknown. */
-  take(id: number, length: number): Body {
+  take(id: number, length: number): WorkerBody {
     if (!Number.isSafeInteger(length) || length < -1) throw new RangeError('the length of a body is invalid');
     const body = new WorkerBody({ id, length }, this.post, () => this.incoming.delete(id));
     this.incoming.set(id, body);
@@ -94,14 +94,16 @@ export class WorkerBodies {
 }
 
 /** Enforces the declared length, because a mismatch would corrupt the next message on the connection. */
-class WorkerBody implements Body {
+export class WorkerBody implements Body {
   readonly length: number;
+  /** Called when the worker is asked for a chunk, and when the body is over. */
+  onProgress: ((isOver: boolean) => void) | null = null;
+  paused = false;
   private received = 0;
   private readonly id: number;
   private readonly post: Post;
   private readonly forget: () => void;
   private sink: BodySink | null = null;
-  private paused = false;
   private pulling = false;
   private over = false;
 
@@ -131,6 +133,7 @@ class WorkerBody implements Body {
     if (this.over) return;
     this.over = true;
     this.forget();
+    this.onProgress?.(true);
     this.post({ type: 'cancel', id: this.id });
   }
 
@@ -151,12 +154,14 @@ class WorkerBody implements Body {
     }
     this.over = true;
     this.forget();
+    this.onProgress?.(true);
     this.sink?.end(null);
   }
 
   private pull(): void {
     if (this.paused || this.pulling || this.over || this.sink === null) return;
     this.pulling = true;
+    this.onProgress?.(false);
     this.post({ type: 'pull', id: this.id });
   }
 }

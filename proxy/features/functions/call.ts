@@ -6,11 +6,13 @@ import {
   failureHeader,
   revisionHeader,
   runnerFailures,
+  type FunctionContent,
   type RunnerFailure,
 } from '#proxy/common/contract/units/function-unit.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import type { Body, Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
+import type { WorkerBody } from './bodies.ts';
 import type { Answer, CallMessage } from './worker/messages.ts';
 
 export const revisionField = revisionHeader.toLowerCase();
@@ -18,6 +20,11 @@ const failureField = failureHeader.toLowerCase();
 const coldStartField = coldStartHeader.toLowerCase();
 
 export type CallOutcome = RunnerFailure | 'Answered';
+
+export type TimeLimits = Pick<FunctionContent, 'timeout' | 'streamIdleTimeout'>;
+
+/** Proxies enforce and report `streamIdleTimeout`. The runner waits this many times as long, in case its proxy is gone. */
+export const idleSlack = 2;
 
 /** The queue or worker that holds a call. */
 export interface CallHolder {
@@ -36,19 +43,21 @@ export class Call {
   answered = false;
   private readonly exchange: Exchange;
   private readonly count: (outcome: CallOutcome) => void;
-  private readonly timer: NodeJS.Timeout;
+  private readonly limits: TimeLimits;
+  private timer: NodeJS.Timeout;
   private readonly deadline: number;
 
   constructor(
     exchange: Exchange,
     body: Buffer | Body | null,
-    { timeout, count }: { readonly timeout: number; readonly count: (outcome: CallOutcome) => void },
+    { limits, count }: { readonly limits: TimeLimits; readonly count: (outcome: CallOutcome) => void },
   ) {
     this.exchange = exchange;
     this.body = body;
     this.count = count;
-    this.deadline = Date.now() + timeout;
-    this.timer = setTimeout(expire, timeout, this);
+    this.limits = limits;
+    this.deadline = Date.now() + limits.timeout;
+    this.timer = setTimeout(expire, limits.timeout, this);
     exchange.onAbort = this.onAbort;
   }
 
@@ -85,8 +94,8 @@ export class Call {
   }
 
   /** `stream` replaces the body of the response. */
-  answer({ status, statusText, headers: fields, body }: Answer, stream: Body | null): void {
-    if (this.answered) return stream?.cancel(null);
+  answer({ status, statusText, headers: fields, body }: Answer, stream: WorkerBody | null): void {
+    if (this.answered) return stream?.cancel();
     const headers = new HeaderList();
     for (let i = 0; i + 1 < fields.length; i += 2) {
       const name = fields[i] as string;
@@ -98,6 +107,7 @@ export class Call {
     const whole = body === null || body === true ? null : new BufferBody(bufferOf(body));
     this.answered = true;
     this.count('Answered');
+    if (stream !== null) this.timeStream(stream);
     this.exchange.respond({ status, reason: statusText, headers }, stream ?? whole);
   }
 
@@ -112,6 +122,20 @@ export class Call {
   end(): void {
     clearTimeout(this.timer);
     this.holder = null;
+  }
+
+  /** After the stream, `timeout` starts again for the work of `waitUntil`. */
+  private timeStream(stream: WorkerBody): void {
+    const { timeout, streamIdleTimeout } = this.limits;
+    if (streamIdleTimeout === undefined) return;
+    clearTimeout(this.timer);
+    // A slow reader is not the function's fault.
+    this.timer = setTimeout(() => (stream.paused ? this.timer.refresh() : expire(this)), streamIdleTimeout * idleSlack);
+    stream.onProgress = (isOver) => {
+      if (!isOver) return void this.timer.refresh();
+      clearTimeout(this.timer);
+      if (this.holder !== null) this.timer = setTimeout(expire, timeout, this);
+    };
   }
 }
 

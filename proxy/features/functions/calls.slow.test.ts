@@ -208,7 +208,7 @@ describe('a change', () => {
   it.each([
     ['\nthrow new Error("no database");', 'line 2, column 7: Error: no database'],
     ['Deno.env.get("A")', 'Deno is not defined; use the standard web APIs, and `process.env`'],
-    ['import "node:fs"', 'may not use this module; use `runtime: container`'],
+    ['import "node:vm"', 'may not use this module; use `runtime: container`'],
     ['export default 1', 'TypeError: the default export is not a function'],
     ['\n\nlet a = (;', 'line 3: SyntaxError: Expression expected'],
   ])('is rejected for %j, with the location', async (broken, message) => {

@@ -5,6 +5,7 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
 import type { WorkerBodies } from './bodies.ts';
+import { idleSlack, type TimeLimits } from './call.ts';
 import { type FunctionNetwork, describeFailure } from './network.ts';
 import type { FetchMessage, ToWorker } from './worker/messages.ts';
 
@@ -16,8 +17,8 @@ const withoutBody: ReadonlySet<number> = new Set([204, 205, 304]);
 
 export interface BrokerDeps {
   readonly network: FunctionNetwork;
-  /** The timeout for one request, including reading its response. */
-  readonly timeout: () => number;
+  /** Each request has the time limits of a call. */
+  readonly limits: () => TimeLimits;
   readonly bodies: WorkerBodies;
   readonly post: (message: ToWorker) => void;
 }
@@ -66,9 +67,11 @@ export class FetchBroker implements Disposable {
   }
 
   private follow({ id, method }: FetchMessage, request: ClientRequest, source: Body | Uint8Array | null): void {
-    const { bodies, post, timeout } = this.deps;
+    const { bodies, post, limits } = this.deps;
+    const { timeout, streamIdleTimeout } = limits();
     this.open.set(id, request);
-    const timer = setTimeout(() => request.destroy(new Error('the time limit of the function is over')), timeout());
+    const expire = (): void => void request.destroy(new Error('the time limit of the function is over'));
+    let timer = setTimeout(expire, timeout);
     let answered = false;
     request.on('error', (error) => {
       if (!answered) this.fail(id, error);
@@ -91,6 +94,10 @@ export class FetchBroker implements Disposable {
       post({ type: 'fetched', id, answer: { status, statusText, headers, body: empty ? null : true, length } });
       if (empty) response.resume();
       else bodies.push(id, bodyOf(response));
+      if (empty || streamIdleTimeout === undefined) return;
+      clearTimeout(timer);
+      timer = setTimeout(expire, Math.max(timeout, streamIdleTimeout * idleSlack));
+      response.on('data', () => timer.refresh());
     });
     if (source === null || source instanceof Uint8Array) request.end(source);
     else upload(source, request);

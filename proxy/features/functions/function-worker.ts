@@ -50,6 +50,8 @@ export interface WorkerOwner {
   readonly content: FunctionContent;
   readonly code: string;
   readonly log: FunctionLog;
+  /** Milliseconds between its last two calls. */
+  readonly callGap: number;
   loaded(): void;
   /** The function has tried to open a connection. */
   connected(outcome: ConnectOutcome): void;
@@ -69,7 +71,7 @@ export class FunctionWorker implements CallHolder {
   /** When it last had a call, or was started. */
   usedAt = performance.now();
   readonly sockets: SocketBroker;
-  private readonly owner: WorkerOwner;
+  readonly owner: WorkerOwner;
   private readonly thread: Worker;
   private readonly memory: number;
   private readonly cells = new Int32Array(new SharedArrayBuffer(8));
@@ -119,9 +121,8 @@ export class FunctionWorker implements CallHolder {
     const post = (message: ToWorker, transfer?: readonly ArrayBuffer[]): void =>
       this.thread.postMessage(message, transfer);
     this.bodies = new WorkerBodies(post);
-    const timeout = (): number => owner.content.timeout;
     const network = functionNetwork(policy, confined ? namespace : null);
-    this.broker = new FetchBroker({ network, timeout, bodies: this.bodies, post });
+    this.broker = new FetchBroker({ network, limits: () => owner.content, bodies: this.bodies, post });
     const destinations = (): readonly string[] | undefined => owner.content.destinations;
     this.sockets = new SocketBroker({ network, destinations, count: (outcome) => owner.connected(outcome), post });
     this.thread.on('message', (message: FromWorker) => this.guarded(message));
@@ -144,6 +145,7 @@ export class FunctionWorker implements CallHolder {
     if (++this.lastId === 2 ** 30) this.retired = true;
     call.id = this.lastId;
     call.holder = this;
+    this.usedAt = performance.now();
     this.calls.set(call.id, call);
     const message = call.message();
     if (message.body === true && call.body !== null && 'start' in call.body) this.bodies.offer(call.id, call.body);

@@ -13,7 +13,7 @@ import { build } from '#proxy/common/process/build.ts';
 import { logFaults } from '#proxy/common/process/faults.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { keepRequestsYoung, scavengeAlone } from '#proxy/common/process/engine-flags.ts';
+import { keepHeapsSmall, keepRequestsYoung } from '#proxy/common/process/engine-flags.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { createMetrics, type Metrics, type Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
@@ -56,7 +56,7 @@ export async function startRunner(settings: RunnerSettings, options: RunnerOptio
   const workers = new Workers({ ...settings, modules: workerModules(), policy, log, restart });
   const functions = run.use(new Functions(workers));
   const metrics = createMetrics(log);
-  registerRunnerMetrics(metrics, functions);
+  registerRunnerMetrics(metrics, functions, workers);
   let closed = false;
   const notReady = (): string | null =>
     closed ? 'shutting down' : functions.synced ? null : 'the functions have not been loaded yet';
@@ -86,7 +86,7 @@ export async function startRunner(settings: RunnerSettings, options: RunnerOptio
 /** `easegress runner`: from start to signal. Returns the exit code. */
 export async function runRunner(settings: RunnerSettings): Promise<number> {
   keepRequestsYoung();
-  scavengeAlone();
+  keepHeapsSmall();
   using shutdown = onShutdown(() => process.exit(1));
   const isChild = settings.operator.length === 0 && process.send !== undefined;
   const log = isChild ? parentLog : createLogger({ level: settings.logLevel, format: settings.logFormat });
@@ -156,13 +156,17 @@ function operatorSource({ operator, tokenFile, ca, caFile }: RunnerSettings, sel
 }
 
 /** The metrics of a runner. Calls as clients see them, with their durations, are counted by the proxies. */
-function registerRunnerMetrics(metrics: Metrics, { serving }: Functions): void {
+function registerRunnerMetrics(metrics: Metrics, { serving }: Functions, pool: Workers): void {
   const each = (read: (revision: Revision) => number) => (): Sample[] =>
     [...serving.values()].map((revision) => [labelsOf(revision), read(revision)]);
   const by = (label: string, read: (revision: Revision) => ReadonlyMap<string, number>) => (): Sample[] =>
     [...serving.values()].flatMap((revision) =>
       [...read(revision)].map(([value, count]): Sample => [{ ...labelsOf(revision), [label]: value }, count]),
     );
+  metrics.gauge(
+    { name: 'easegress_runner_worker_capacity', help: 'Workers that the runner has room for.' },
+    () => pool.capacity,
+  );
   metrics.gauge(
     { name: 'easegress_runner_workers', help: 'Workers of a revision.' },
     each(({ workers }) => workers.size),

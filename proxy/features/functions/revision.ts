@@ -31,12 +31,14 @@ export class Revision implements WorkerOwner, CallHolder {
   readonly endings = new Map<EndReason, number>();
   readonly connects = new Map<ConnectOutcome, number>();
   starts = 0;
+  callGap = 0;
   readonly workers = new Set<FunctionWorker>();
   readonly queue = new Set<Call>();
   private readonly pool: Workers;
   /** Index n: when the load last required exactly n workers. */
   private readonly neededAt: number[] = [];
   private startsAt = 0;
+  private calledAt: number | null = null;
   private loading: PromiseWithResolvers<void> | null = null;
   private readonly rate = { since: performance.now(), calls: 0, perSecond: 0 };
 
@@ -65,13 +67,16 @@ export class Revision implements WorkerOwner, CallHolder {
   }
 
   call(exchange: Exchange, body: Buffer | Body | null): void {
-    const call = new Call(exchange, body, { timeout: this.content.timeout, count: this.count });
+    const call = new Call(exchange, body, { limits: this.content, count: this.count });
+    const now = performance.now();
+    this.callGap = now - (this.calledAt ?? now);
+    this.calledAt = now;
     this.rate.calls++;
     const worker = this.queue.size === 0 ? this.freeWorker() : null;
     if (worker !== null) worker.take(call);
     else if (this.queue.size >= maxWaiting) return refuseCall(call, 'Overloaded');
     else this.enqueue(call);
-    this.scaleUp(performance.now());
+    this.scaleUp(now);
   }
 
   /** Called ten times a second. */

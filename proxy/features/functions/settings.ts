@@ -10,8 +10,6 @@ const mebibyte = 1024 * 1024;
 /** The rest of a container's limit is headroom for growth between two measurements. */
 const ofLimit = 0.8;
 const withoutLimit = 2048 * mebibyte;
-/** An idle worker uses about half of this. */
-const bytesPerWorker = 24 * mebibyte;
 
 const { shape } = proxySettingsSchema;
 
@@ -29,7 +27,9 @@ export const runnerSettingsSchema = z.strictObject({
   functionMemory: numberField(16, 65_536)
     .prefault('128')
     .describe('MiB for each worker of a function without `resources.limits.memory`'),
-  maxWorkers: numberField(0, 10_000).prefault('0').describe('workers of all functions; 0: one per 24 MiB of --memory'),
+  maxWorkers: numberField(0, 10_000)
+    .prefault('0')
+    .describe('workers of all functions; 0: as many as fit into --memory'),
   allowRead: listField().default([]).describe('files and folders that all functions may read, comma-separated'),
   allowProcesses: switchField
     .prefault('false')
@@ -61,7 +61,6 @@ export function readRunnerSettings(
     ...stated,
     memory,
     functionMemory: stated.functionMemory * mebibyte,
-    maxWorkers: stated.maxWorkers > 0 ? stated.maxWorkers : Math.ceil(memory / bytesPerWorker),
     refuseUpstreams: [...stated.refuseUpstreams, ...(isIP(apiServer) === 0 ? [] : [apiServer])],
   };
 }

@@ -5,6 +5,7 @@
 import { setFlagsFromString } from 'node:v8';
 import type { Log, LogFields } from '#proxy/common/process/log.ts';
 import { FunctionWorker, type WorkerOptions, type WorkerOwner } from './function-worker.ts';
+import { nextCapacity, timeToNextCall } from './worker-capacity.ts';
 
 /** Growth of the process after which the workers are checked. */
 const stepBytes = 16 * 1024 * 1024;
@@ -15,6 +16,7 @@ const stoppedWithinMs = 10_000;
 
 export interface WorkersOptions extends WorkerOptions {
   readonly log: Log;
+  /** 0 = as many as fit into `memory`. */
   readonly maxWorkers: number;
   /** Bytes of resident memory. */
   readonly memory: number;
@@ -24,6 +26,8 @@ export interface WorkersOptions extends WorkerOptions {
 
 export class Workers {
   readonly log: Log;
+  /** The number of workers that there is room for. */
+  capacity = 0;
   private readonly options: WorkersOptions;
   private readonly all = new Set<FunctionWorker>();
   /** Ended workers whose threads may still run, and since when. */
@@ -35,6 +39,7 @@ export class Workers {
   constructor(options: WorkersOptions) {
     this.options = options;
     this.log = options.log;
+    this.fit(process.memoryUsage.rss());
     // The heap size only reflects a function's usage if little of it is garbage.
     setFlagsFromString('--heap-growing-percent=40');
     setFlagsFromString('--initial-old-space-size=16');
@@ -44,7 +49,7 @@ export class Workers {
   }
 
   get hasRoom(): boolean {
-    return this.all.size < this.options.maxWorkers;
+    return this.all.size < this.capacity;
   }
 
   /** Whether any worker still has a call. */
@@ -52,10 +57,9 @@ export class Workers {
     return [...this.all].some(({ load }) => load > 0);
   }
 
-  /** Ends the workers that have been idle longest. False if too few are idle. */
+  /** Ends idle workers. False if too few are idle. */
   makeRoom(): boolean {
-    if (this.hasRoom) return true;
-    for (const worker of this.idle().toSorted((a, b) => a.usedAt - b.usedAt)) if (!this.hasRoom) worker.retire();
+    this.shrinkTo(this.capacity - 1);
     return this.hasRoom;
   }
 
@@ -77,6 +81,7 @@ export class Workers {
       else if (now - since >= stoppedWithinMs) this.restart({}, 'a worker cannot be stopped, so the runner restarts');
     }
     const bytes = process.memoryUsage.rss();
+    this.fit(bytes);
     if (bytes >= this.checked.bytes + stepBytes || now - this.checked.at >= checkEveryMs) {
       this.checked = { bytes, at: now };
       for (const worker of this.all) void worker.checkMemory();
@@ -99,7 +104,24 @@ export class Workers {
     this.options.restart();
   }
 
-  private idle(): FunctionWorker[] {
-    return [...this.all].filter(({ state, load }) => state === 'ready' && load === 0);
+  private fit(bytes: number): void {
+    const { maxWorkers, memory: bound } = this.options;
+    const loaded = [...this.all].filter(({ state }) => state !== 'starting').length;
+    this.capacity = maxWorkers || nextCapacity(this.capacity, { bytes, bound, loaded, stopping: this.stopping.size });
+    const { size } = this.all;
+    this.shrinkTo(this.capacity);
+    // The ended workers may free enough to avoid a restart.
+    if (this.all.size < size) this.overSince = null;
+  }
+
+  /** Functions with `scale.min` lose their workers last. */
+  private shrinkTo(count: number): void {
+    if (this.all.size <= count) return;
+    const now = performance.now();
+    const kept = ({ owner }: FunctionWorker): number => Math.sign(owner.content.scale.min);
+    const wait = ({ owner, usedAt }: FunctionWorker): number => timeToNextCall(now - usedAt, owner.callGap);
+    const idle = [...this.all].filter(({ state, load }) => state === 'ready' && load === 0);
+    idle.sort((a, b) => kept(a) - kept(b) || wait(b) - wait(a));
+    for (const worker of idle.slice(0, this.all.size - count)) worker.retire();
   }
 }

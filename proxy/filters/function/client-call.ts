@@ -26,7 +26,7 @@ export class ClientCall extends Invocation implements AbortListener {
     return this.ctx.peer.memory ?? null;
   }
 
-  protected get retries(): boolean {
+  protected get hasClient(): boolean {
     return true;
   }
 

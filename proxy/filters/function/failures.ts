@@ -67,6 +67,15 @@ export const failures = {
     trouble: 'timing out',
   }),
 
+  idle: ({ gate, revision }: Place): Failure => ({
+    error: new ProxyError(
+      'UpstreamTimeout',
+      `${revision.name} sent no data for its \`streamIdleTimeout\` of ${gate.spec.streamIdleTimeout}`,
+    ),
+    reason: 'timeout',
+    trouble: 'timing out',
+  }),
+
   broken({ revision }: Place, cause: ProxyError, endpoint: string): Failure {
     if (cause.source === 'downstream') return { error: cause, reason: null, trouble: null };
     const at = endpoint === '' ? '' : ` at ${endpoint}`;

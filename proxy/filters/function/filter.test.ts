@@ -65,6 +65,17 @@ describe('a warm function', () => {
     expect(errors).toEqual(['hello-1 did not finish within its `timeout` of 1s']);
     expect(body.cancelled).toBeInstanceOf(ProxyError);
   });
+
+  it('streams past the timeout with `streamIdleTimeout`, unless the call is asynchronous', async () => {
+    const bench = await warm({ timeout: '1s', streamIdleTimeout: '1m', async: { enabled: true, maxAttempts: 1 } });
+    const bodies = [new PushBody(), new PushBody()];
+    bench.send();
+    bench.send(withHeaders({ Prefer: 'respond-async' }));
+    await bench.wait(0);
+    for (const [index, body] of bodies.entries()) bench.calls[index]?.start(200, body);
+    await bench.wait(2000);
+    expect(bodies.map(({ cancelled }) => cancelled instanceof ProxyError)).toEqual([false, true]);
+  });
 });
 
 describe('a cold start', () => {

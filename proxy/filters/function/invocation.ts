@@ -52,8 +52,8 @@ export abstract class Invocation implements Waiter, AttemptOwner {
 
   abstract get account(): BodyAccount | null;
   abstract inform(status: number, headers: HeaderList): void;
-  /** Whether the function's `retry` setting applies. */
-  protected abstract get retries(): boolean;
+  /** Without a client, `retry` does not apply, and `timeout` always covers the whole response. */
+  protected abstract get hasClient(): boolean;
   protected abstract note(attempt: Attempt, status: number, error: ProxyError | null): void;
   protected abstract respond(head: ResponseHead, body: Body | null, failure: Failure | null): void;
   protected abstract fail(failure: Failure): void;
@@ -98,8 +98,7 @@ export abstract class Invocation implements Waiter, AttemptOwner {
     if (failure !== null) this.record(failure);
     this.countColdStart(attempt);
     this.status = status;
-    // If the length is known, the function has finished the response, and only the client remains to read it.
-    this.respond(head, body === null || body.length >= 0 || status === 101 ? body : this.timed(body), failure);
+    this.respond(head, body === null || status === 101 ? body : this.timed(body), failure);
   }
 
   broke(attempt: Attempt, cause: ProxyError): void {
@@ -185,7 +184,7 @@ export abstract class Invocation implements Waiter, AttemptOwner {
       return true;
     }
     const { maxAttempts, waitDuration, failures: retried } = spec.retry;
-    if (this.attempts >= maxAttempts || !this.retries || !retried.includes(outcome)) return false;
+    if (this.attempts >= maxAttempts || !this.hasClient || !retried.includes(outcome)) return false;
     const pause = backOff(durationMs(waitDuration), Infinity, this.attempts - 1) * (1 + scope.random() / 4);
     if (pause >= this.left()) return false;
     this.gate.count('retries');
@@ -197,6 +196,15 @@ export abstract class Invocation implements Waiter, AttemptOwner {
   }
 
   private timed(body: Body): Body {
+    if (this.gate.spec.streamIdleTimeout !== undefined && this.hasClient) {
+      return new IdleBody(body, () => {
+        const failure = failures.idle(this);
+        this.record(failure);
+        return failure.error;
+      });
+    }
+    // If the length is known, the function has finished the response, and only the client remains to read it.
+    if (body.length >= 0 && this.gate.spec.streamIdleTimeout === undefined) return body;
     const timed = new TimedBody(body);
     this.startTimer(this.left(), () => {
       const failure = failures.timeout(this);
@@ -265,6 +273,20 @@ export abstract class Invocation implements Waiter, AttemptOwner {
 
 function isLong(body: Body | null): boolean {
   return body !== null && (body.length < 0 || body.length > 64 * 1024);
+}
+
+/** The pool enforces the idle timeout. This body reports it as a failure of the function. */
+class IdleBody extends BodyRelay {
+  private readonly stalled: () => ProxyError;
+
+  constructor(source: Body, stalled: () => ProxyError) {
+    super(source);
+    this.stalled = stalled;
+  }
+
+  override error(cause: ProxyError): void {
+    super.error(!this.over && cause.code === 'UpstreamTimeout' ? this.stalled() : cause);
+  }
 }
 
 /** A response body that is aborted when its call times out. */

@@ -48,6 +48,7 @@ const expanded = named.extend({
   revisions: list(revision, 128, 'Revisions that have a share or a tag. Without any, requests wait.').default([]),
   methods: methodList('Other methods get 405, except for a DELETE that cancels a call. Empty allows all.').default([]),
   timeout: durationField('Time limit of a call, with all its attempts.').default('30s'),
+  streamIdleTimeout: durationField('Replaces `timeout` once the response has started.').optional().meta({ since: 19 }),
   coldStart: coldStartSchema.prefault({}),
   retry: functionRetrySchema.prefault({}),
   async: asyncSchema.prefault({}),
@@ -69,13 +70,13 @@ export const expandedFunctionSchema = defineFilterSchema({
   ...common,
   spec: expanded,
   metrics: functionMetrics,
-  pools({ revisions, timeout: stated, runner }) {
+  pools({ revisions, timeout: stated, streamIdleTimeout: idleTimeout, runner }) {
     const timeout = runner ? `${durationMs(stated) + runnerSlackMs}ms` : stated;
     const use = (at: string, id: string, pool: z.infer<typeof poolSchema>): PoolUse => ({
       path: `${at}.pool`,
       id,
       role: id,
-      pool: { ...pool, timeout },
+      pool: { ...pool, timeout, ...(idleTimeout === undefined ? {} : { idleTimeout }) },
     });
     return revisions.flatMap(({ name, pool, knative }, index) => [
       use(`revisions[${index}]`, name, pool),

@@ -105,6 +105,7 @@ function settingsOf(
       cloudEvents === undefined ? [] : [{ path: cloudEvents.path ?? '', filters: cloudEvents.filters }],
     ),
     timeout: durationMs(spec.timeout),
+    ...(spec.streamIdleTimeout === undefined ? {} : { streamIdleTimeout: durationMs(spec.streamIdleTimeout) }),
     memory: Math.min(Math.ceil(parseQuantity(resources.limits?.['memory'] ?? 0) ?? 0), Number.MAX_SAFE_INTEGER),
     concurrency: spec.concurrency,
     ...(spec.destinations.length > 0 ? { destinations: spec.destinations } : {}),

@@ -26,7 +26,7 @@ export const functionTargetCell: CellKind<FunctionTarget | null> = {
     const parsed = read.get(objects, key) as Parsed<'FunctionSpec'> | null;
     if (parsed === null || parsed.object === null || parsed.object.spec.refused) return null;
     const { object, source } = parsed;
-    const { runtime, state, timeout, coldStart, retry, async } = object.spec;
+    const { runtime, state, timeout, streamIdleTimeout, coldStart, retry, async } = object.spec;
     if (runtime === 'inline' && !canRun(read, object)) return null;
     const revisions = revisionsOf(read, object);
     const spec = expandedFunctionSchema.spec.parse({
@@ -36,6 +36,7 @@ export const functionTargetCell: CellKind<FunctionTarget | null> = {
       revisions:
         runtime === 'knative' ? knativeRevisions(read, object, unlimited) : ownRevisions(read, object, revisions),
       timeout,
+      ...(streamIdleTimeout === undefined ? {} : { streamIdleTimeout }),
       coldStart,
       retry,
       async,

@@ -4,7 +4,7 @@
 import { z } from 'zod';
 import { parseDestination } from '#proxy/common/primitives/net/destinations.ts';
 import { asyncSchema, coldStartSchema, functionRetrySchema, requestChangesSchema } from '#proxy/filters/schemas.ts';
-import { durationField } from '#proxy/common/primitives/schema/duration.ts';
+import { durationField, parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, map, methodList, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import { defaultClassName } from '#operator/resources/class-name.ts';
@@ -25,6 +25,16 @@ const hostField = text('Host name, or a wildcard for one label, such as `*.examp
 const destinationField = text('Host and port. The host may be a wildcard for one label, or a CIDR.', 260).refine(
   (destination) => parseDestination(destination) !== null,
   { error: 'a host and a port, such as `db:5432`, `*.example.com:5432`, `10.0.0.0/8:6379` or `[fd00::1]:6379`' },
+);
+
+const streamIdleField = durationField(
+  'Ends a response body after this long without data. `timeout` then only applies until the response starts.',
+).refine(
+  (stated) => {
+    const ms = parseDuration(stated);
+    return ms === null || (ms !== 0 && ms <= 24 * 3_600_000);
+  },
+  { error: 'more than `0s` and at most `24h`' },
 );
 
 const { method, host, path, header } = requestChangesSchema.shape;
@@ -141,6 +151,7 @@ export const functionSpecSchema = z
       100_000,
     ).default(0),
     timeout: durationField('Time limit for a call, at most 15 minutes. The client then gets 504.').default('30s'),
+    streamIdleTimeout: streamIdleField.optional(),
     coldStart: coldStartSchema.prefault({}),
     retry: functionRetrySchema.prefault({}),
     async: asyncSchema.prefault({}),

@@ -33,6 +33,8 @@ export const functionContent = z.strictObject({
   triggers: z.array(eventTrigger),
   /** Per call, until the response has ended. */
   timeout: ms.min(1),
+  /** If set, `timeout` is suspended while the response body streams. */
+  streamIdleTimeout: ms.min(1).optional().meta({ since: 19 }),
   /** Bytes for each worker; 0 = the runner's default. */
   memory: count,
   /** Concurrent calls per worker; 0 = no limit. */

@@ -1,5 +1,6 @@
 // The worker's ends of streamed bodies (messages.ts), as web streams.
 
+import { AsyncResource } from 'node:async_hooks';
 import type { BodyMessage, Post } from './messages.ts';
 
 interface Incoming {
@@ -10,6 +11,8 @@ interface Incoming {
 
 interface Outgoing {
   readonly reader: ReadableStreamDefaultReader<unknown>;
+  /** The stream's `pull` runs in the context of its call, which has the trace. */
+  readonly context: AsyncResource;
   readonly ended: (error: unknown) => void;
 }
 
@@ -47,7 +50,7 @@ export class Bodies {
 
   /** Sends the stream as it is pulled. `ended` gets the stream's error, or null. Throws if the stream is locked. */
   write(id: number, stream: ReadableStream<unknown>, ended: (error: unknown) => void): void {
-    this.outgoing.set(id, { reader: stream.getReader(), ended });
+    this.outgoing.set(id, { reader: stream.getReader(), context: new AsyncResource('Body'), ended });
   }
 
   /** Ends both bodies with this id. Any remaining reader gets `reason`. */
@@ -79,7 +82,7 @@ export class Bodies {
     const outgoing = this.outgoing.get(id);
     if (outgoing === undefined) return;
     try {
-      const { done, value } = await outgoing.reader.read();
+      const { done, value } = await outgoing.context.runInAsyncScope(() => outgoing.reader.read());
       if (!this.outgoing.has(id)) return;
       if (done) return this.end(id, outgoing, null);
       const data = bytesOf(value);

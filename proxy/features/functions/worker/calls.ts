@@ -7,6 +7,7 @@ import { EventError } from './cloud-events.ts';
 import { callWithEvents } from './event-calls.ts';
 import { cell, type CallMessage, type Post, type WorkerData } from './messages.ts';
 import { LocatedError, type Output } from './output.ts';
+import { currentCall } from './trace.ts';
 import { incomingRequest, readResponse, type ReadResponse, type RequestParts } from './web-classes.ts';
 
 /** Gets a `Request`, or an event with `invoke: cloudevent`. */
@@ -36,7 +37,7 @@ export class Calls {
     if (Atomics.compareExchange(this.data.cells, cell.claimed, id - 1, id) !== id - 1) return;
     const call = new Call(message, this.deps, this.running);
     this.running.set(id, call);
-    void this.run(call);
+    void currentCall.run(call, () => this.run(call));
   }
 
   abort(id: number, timedOut: boolean): void {
@@ -73,6 +74,10 @@ class Call implements RequestParts {
     this.message = message;
     this.deps = deps;
     this.running = running;
+  }
+
+  get liveHeaders(): string {
+    return this.running.has(this.message.id) ? this.message.headers : '';
   }
 
   signal(): AbortSignal {

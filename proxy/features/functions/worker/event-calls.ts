@@ -1,7 +1,6 @@
 // `invoke: cloudevent`: calls the function for each event in a request that matches its triggers, and builds a response
 // from the result. A batch is validated as a whole before its first event is handled.
 
-import { randomUUID } from 'node:crypto';
 import {
   batchType,
   EventError,
@@ -53,7 +52,7 @@ function replyOf(result: unknown, source: string): CloudEvent {
   if (typeof result !== 'object' || typeof event['type'] !== 'string' || event['type'] === '') {
     throw new LocatedError('the function must return nothing, a Response, or an event such as `{ type, data }`', 0);
   }
-  return { specversion: '1.0', id: randomUUID(), source, ...event };
+  return { specversion: '1.0', id: crypto.randomUUID(), source, ...event };
 }
 
 async function readBody({ body }: Request): Promise<Uint8Array> {

@@ -4,6 +4,7 @@
 import type { Bodies } from './bodies.ts';
 import { lengthOf, unknownLength, withLength } from './body-lengths.ts';
 import type { Answer, Post, ToWorker } from './messages.ts';
+import { passTraceOn } from './trace.ts';
 import { pairsOf, type RequestInput } from './web-classes.ts';
 
 type Outcome = Extract<ToWorker, { type: 'fetched' | 'fetchFailed' }>;
@@ -46,6 +47,7 @@ export class Fetches {
     if (request.url.startsWith('data:')) return nodeFetch(request.url);
     const { method, redirect } = request;
     const headers = new Headers(request.headers);
+    passTraceOn(headers);
     if (request.cache === 'no-store' || request.cache === 'no-cache') {
       for (const name of ['cache-control', 'pragma']) if (!headers.has(name)) headers.set(name, 'no-cache');
     }

@@ -41,7 +41,7 @@ export function resultOfFailure({ error, reason, isUnsent }: Failure): AsyncResu
 
 export class AsyncRun extends Invocation {
   readonly account = null;
-  protected readonly retries = false;
+  protected readonly hasClient = false;
   private readonly done: (result: AsyncResult) => void;
   private response: Body | null = null;
 
