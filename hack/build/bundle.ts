@@ -12,8 +12,8 @@ import { chmodSync, copyFileSync, cpSync, readdirSync, readFileSync, rmSync, wri
 import path from 'node:path';
 import { build, type BuildOptions, type Metafile } from 'esbuild';
 import { buildPage } from '#operator/admin/console/page-build.ts';
+import { buildLibrary } from '#operator/commands/new/library-build.ts';
 import { manifestSchemaText } from '#operator/commands/schema.ts';
-import { filterModuleText } from '#proxy/filters/custom/load-module.ts';
 import { bundlerPlace, copiedBundler, usedBuiltins, usedZod } from './bundle-imports.ts';
 
 const root = path.join(import.meta.dirname, '../..');
@@ -60,9 +60,7 @@ async function writeBundle(dist: string): Promise<void> {
   copyFileSync(path.join(quicFolder, 'quic.wasm'), path.join(dist, 'chunks/quic.wasm'));
   writeFileSync(path.join(dist, 'easegress.js'), entry);
   chmodSync(path.join(dist, 'easegress.js'), 0o755);
-  // `easegress/filter`, which authors of filters import. The file with its types contains only declarations.
-  writeFileSync(path.join(dist, 'filter.js'), filterModuleText);
-  copyFileSync(path.join(root, 'proxy/filters/custom/public-types.ts'), path.join(dist, 'filter.d.ts'));
+  for (const [file, text] of Object.entries(await buildLibrary())) writeFileSync(path.join(dist, file), text);
   writeFileSync(path.join(dist, 'manifests.schema.json'), manifestSchemaText());
   // For `easegress docs`.
   cpSync(path.join(root, 'docs'), path.join(dist, 'docs'), {
@@ -76,6 +74,7 @@ async function bundle(output: Pick<BuildOptions, 'outdir' | 'write'>): Promise<s
   const page = await buildPage();
   const define = {
     bundledFunctionWorker: JSON.stringify(await functionWorker()),
+    bundledLibrary: JSON.stringify(JSON.stringify(await buildLibrary())),
     bundledConsolePage: JSON.stringify(JSON.stringify(page.texts)),
   };
   const { metafile } = await build({ ...options, ...output, define });

@@ -4,7 +4,16 @@
 // manifest and must answer a request.
 
 import { execFile, spawn } from 'node:child_process';
-import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,7 +30,6 @@ try {
   const tarball = path.join(work, readdirSync(work).find((name) => name.endsWith('.tgz')) ?? '');
   // The committed state of the project. npm 12 needs explicit permission to install a package from git.
   const git = [`git+file://${root}`, '--allow-git=all'];
-  const ownPath = process.env['PATH'];
   await useOldNode(work);
   const first = await installLocally('tarball', [tarball]);
   await checkFetching(first, work);
@@ -43,10 +51,9 @@ try {
   await inlineFunction(first);
   for (const bin of bins) await serve(bin, bin === first ? '0' : '2');
   for (const bin of bins) await manual(bin);
-  // The test of a new filter is TypeScript.
-  process.env['PATH'] = ownPath;
+  await ownFunction(path.join(work, 'tarball'));
   await ownFilter(path.join(work, 'tarball'));
-  console.log(`package: ${bins.length + 1} passed, 0 failed`);
+  console.log(`package: ${bins.length + 2} passed, 0 failed`);
 } finally {
   rmSync(work, { recursive: true, force: true });
 }
@@ -68,15 +75,43 @@ async function installGlobally(name: string, what: readonly string[]): Promise<s
   return path.join(prefix, 'bin', 'easegress');
 }
 
+async function newProject(folder: string, what: string, name: string): Promise<string> {
+  await run('npx', ['--no', 'easegress', 'new', what, name], { cwd: folder });
+  const cwd = path.join(folder, name);
+  await run('npm', ['install', '--no-audit', '--no-fund'], { cwd });
+  return cwd;
+}
+
+async function checkProject(cwd: string): Promise<void> {
+  await run(path.join(root, 'node_modules', '.bin', 'tsc'), ['-p', '.'], { cwd });
+  const { stdout } = await run('npm', ['test'], { cwd });
+  if (!/ pass 1$/m.test(stdout)) throw new Error(`${cwd} has not run its test: ${stdout}`);
+}
+
+/** A function's project gets another package, and is cloned to a place from which ours cannot be found. */
+async function ownFunction(folder: string): Promise<void> {
+  const first = await newProject(folder, 'function', 'orders');
+  await run('npm', ['install', '--no-audit', '--no-fund', 'hono@4'], { cwd: first });
+  const cwd = path.join(work, 'clone');
+  cpSync(first, cwd, { recursive: true, filter: (file) => path.basename(file) !== 'node_modules' });
+  await run('npm', ['ci', '--no-audit', '--no-fund'], { cwd });
+  await checkProject(cwd);
+  await run(path.join(folder, 'node_modules', '.bin', 'easegress'), ['validate', '.'], { cwd });
+  copyFileSync(path.join(root, 'proxy/testing/testdata/cases.mjs'), path.join(cwd, 'cases.mjs'));
+  await run('node', ['--test', 'cases.mjs'], { cwd });
+  // Without its own copy, the project finds the exports of the installed package.
+  rmSync(path.join(first, 'node_modules', 'easegress'));
+  await checkProject(first);
+  console.log('easegress/testing: a new function has types and passes its test, also in a clone');
+}
+
 /**
  * Tries a custom filter in a folder that only has the package: the types check, the test passes, and an edit is picked
  * up.
  */
 async function ownFilter(folder: string): Promise<void> {
-  await run('npx', ['--no', 'easegress', 'new', 'filter', 'hello'], { cwd: folder });
-  const cwd = path.join(folder, 'hello');
-  await run(path.join(root, 'node_modules', '.bin', 'tsc'), ['-p', '.'], { cwd });
-  await run('npm', ['test'], { cwd });
+  const cwd = await newProject(folder, 'filter', 'hello');
+  await checkProject(cwd);
   const port = await reservePort();
   const manifest = path.join(cwd, 'hello.yaml');
   writeFileSync(manifest, readFileSync(manifest, 'utf8').replace('port: 8080', `port: ${port}\n  address: 127.0.0.1`));
@@ -93,7 +128,7 @@ async function ownFilter(folder: string): Promise<void> {
     '0s',
   ];
   const bin = path.join(folder, 'node_modules', '.bin', 'easegress');
-  const child = spawn(bin, ['run', '-f', 'hello.yaml', ...flags], { cwd, stdio: 'inherit' });
+  const child = spawn(bin, ['run', '.', ...flags], { cwd, stdio: 'inherit' });
   const closed = new Promise((resolve) => child.once('close', resolve));
   try {
     const module = path.join(cwd, 'hello.ts');

@@ -18,6 +18,7 @@ export const levels: Readonly<Record<string, number>> = {
 
   'proxy/main.ts': 9,
   'proxy/thread.ts': 9,
+  'proxy/testing': 9,
   'proxy/features': 8,
   'proxy/runtime': 7,
   'proxy/settings.ts': 6.5,
@@ -45,13 +46,14 @@ export const pluginUsers = [
   'operator/cli.ts',
   'proxy/main.ts',
   'proxy/thread.ts',
+  'proxy/testing',
 ];
 
 /** What the operator may import of the proxy. */
 export const sharedWithOperator = ['proxy/common', 'proxy/filters/schemas.ts'];
 
-/** These start both halves, so they may import all of the proxy. */
-export const joinBothHalves = ['operator/cli.ts', 'operator/commands/run'];
+/** These start or build both halves, so they may import all of the proxy. */
+export const joinBothHalves = ['operator/cli.ts', 'operator/commands/run', 'operator/commands/new/library-build.ts'];
 
 /** Where each package may be imported. */
 export const packages: Readonly<Record<string, readonly string[]>> = {
@@ -66,7 +68,7 @@ export const packages: Readonly<Record<string, readonly string[]>> = {
   bcryptjs: ['proxy/toolkit/credentials/passwords'],
   croner: ['operator/features/functions/resources/cron-schedule.ts'],
   easegress: ['config/samples', 'operator/commands/new'],
-  esbuild: ['operator/admin/console/page-build.ts'],
+  esbuild: ['operator/admin/console/page-build.ts', 'operator/commands/new/library-build.ts'],
   'esbuild-wasm': ['operator/control/sources/code/bundler.ts'],
   fastify: ['operator/admin/api', 'operator/control/admission'],
   ioredis: ['proxy/features/mqtt/redis'],

@@ -209,12 +209,12 @@ ${reads}`,
     flags: [places, headers, ...of(compareFields)],
   },
   new: {
-    usage: ['new filter NAME', 'new wasm NAME'],
-    about: `Creates the folder NAME with a filter of your own, a manifest that uses it, and a test. A \`filter\` is written in
-TypeScript (\`easegress docs custom\`), a \`wasm\` filter in AssemblyScript (\`easegress docs wasm-host\`).`,
-    examples: ['new filter app-version'],
+    usage: ['new function NAME', 'new filter NAME', 'new wasm NAME'],
+    about: `Creates the folder NAME with code of your own, a manifest that uses it, and a test. A \`function\` or \`filter\` is
+written in TypeScript (\`easegress docs unit-tests\`), a \`wasm\` filter in AssemblyScript (\`easegress docs wasm-host\`).`,
+    examples: ['new function orders', 'new filter app-version'],
     flags: [],
-    words: ['filter', 'wasm'],
+    words: ['function', 'filter', 'wasm'],
   },
   wasm: {
     usage: [

@@ -25,6 +25,7 @@ export const usage = `easegress: a service gateway
   easegress migrate nginx           show which Ingresses of ingress-nginx can move here
   easegress convert ingress         print Gateways, HTTPRoutes and Pipelines that replace Ingresses
   easegress compare [flags]         show how the answers of an old and a new gateway differ
+  easegress new function NAME       create a folder with a function and its test
   easegress new filter NAME         create a folder with a filter of your own and its test
   easegress new wasm NAME           create an AssemblyScript project for a WebAssembly filter
   easegress wasm list-data P F      show the shared data of a WebAssembly filter; also apply-data and delete-data

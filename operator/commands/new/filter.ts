@@ -1,26 +1,14 @@
 // The files of `easegress new filter NAME`: a filter in TypeScript.
 
-import { jsonText, manifestAndTest } from './project.ts';
+import { filterManifest } from './project.ts';
+import { testImports, typeScriptFiles } from './typescript-project.ts';
 
-export function filterFiles(name: string): Readonly<Record<string, string>> {
-  const packageJson = {
-    name,
-    private: true,
-    type: 'module',
-    scripts: { start: `easegress run -f ${name}.yaml`, test: 'node --test' },
-  };
-  const compilerOptions = {
-    module: 'nodenext',
-    target: 'es2024',
-    strict: true,
-    noEmit: true,
-    erasableSyntaxOnly: true,
-  };
+export async function filterFiles(name: string): Promise<Readonly<Record<string, string>>> {
   return {
     [`${name}.ts`]: moduleText,
-    ...manifestAndTest(name, filterFields),
-    'package.json': jsonText(packageJson),
-    'tsconfig.json': jsonText({ compilerOptions, include: ['*.ts'] }),
+    [`${name}.test.ts`]: testImports('runFilter', 'filter', `${name}.ts`) + testText,
+    [`${name}.yaml`]: filterManifest(name, filterFields),
+    ...(await typeScriptFiles(name)),
   };
 }
 
@@ -36,6 +24,14 @@ export default defineFilter({
       return ctx.respond({ body: \`\${greeting} \${name}\` });
     },
   }),
+});
+`;
+
+const testText = `
+test('greets whoever asks', async () => {
+  const { result, response } = await runFilter(filter, '/', { headers: { 'X-Name': 'Ada' }, spec: { greeting: 'Hi' } });
+  assert.equal(result, 'responded');
+  assert.equal(await response.text(), 'Hi Ada');
 });
 `;
 

@@ -1,6 +1,6 @@
 // The files of `easegress new wasm NAME`: a WebAssembly filter in AssemblyScript.
 
-import { jsonText, manifestAndTest } from './project.ts';
+import { filterManifest, jsonText } from './project.ts';
 import { bindingsText } from './wasm-bindings.ts';
 
 /** The version that the tests build this project with. */
@@ -23,7 +23,8 @@ export function wasmFiles(name: string): Readonly<Record<string, string>> {
     'assembly/index.ts': moduleText,
     'assembly/easegress.ts': bindingsText,
     'assembly/tsconfig.json': jsonText(tsconfig),
-    ...manifestAndTest(name, filterFields),
+    [`${name}.yaml`]: filterManifest(name, filterFields),
+    [`${name}.test.js`]: testText.replaceAll('NAME', name),
     'package.json': jsonText(packageJson),
     '.gitignore': 'node_modules/\n*.wasm\n',
   };
@@ -52,4 +53,56 @@ const filterFields = `\
       code: NAME.wasm
       parameters:
         greeting: Good morning
+`;
+
+const testText = `// Sends requests to a gateway with the filter.
+
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+let gateway;
+let url;
+
+before(async () => {
+  const port = await freePort();
+  url = \`http://127.0.0.1:\${port}/\`;
+  const flags = ['--port-offset', port - 8080, '--threads', 0, '--grace', '0s', '--log-level', 'warn'];
+  const pages = ['--admin', '127.0.0.1:0', '--debug-port', 0];
+  gateway = spawn('easegress', ['run', '-f', 'NAME.yaml', ...[...flags, ...pages].map(String)], {
+    cwd: import.meta.dirname,
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+  const failed = once(gateway, 'exit').then(() => assert.fail('the gateway has ended'));
+  await Promise.race([listening(), failed]);
+});
+
+after(() => gateway?.kill());
+
+test('greets whoever asks', async () => {
+  const response = await fetch(url, { headers: { 'X-Name': 'Ada' } });
+  assert.equal(await response.text(), 'Good morning Ada');
+});
+
+async function freePort() {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address();
+  server.close();
+  await once(server, 'close');
+  return port;
+}
+
+async function listening() {
+  for (;;) {
+    try {
+      return await fetch(url);
+    } catch {
+      await sleep(50);
+    }
+  }
+}
 `;

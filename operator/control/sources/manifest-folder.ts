@@ -1,6 +1,6 @@
 // Lists and reads manifests defensively: their number, depth and size are bounded, and pipes, devices and links out of
 // the folder are excluded. Names that begin with a dot are skipped, because Kubernetes uses them in mounted ConfigMaps
-// (`web.yaml` links to `..data/web.yaml`) and editors for their copies.
+// (`web.yaml` links to `..data/web.yaml`) and editors for their copies. So are the files of npm and TypeScript.
 
 import { constants, type BigIntStats } from 'node:fs';
 import { lstat, open, readdir, realpath } from 'node:fs/promises';
@@ -31,8 +31,17 @@ export interface FolderListing {
   readonly problems: ReadonlyMap<string, FileProblem>;
 }
 
+const projectFile =
+  /^(?:package|package-lock|npm-shrinkwrap|[jt]sconfig(?:\..+)?)\.json$|^pnpm-(?:lock|workspace)\.yaml$/;
+
 export function isManifest(name: string): boolean {
-  return !name.startsWith('.') && /\.(?:ya?ml|json)$/i.test(name);
+  return !name.startsWith('.') && /\.(?:ya?ml|json)$/i.test(name) && !projectFile.test(name);
+}
+
+/** A manifest can have the name of a project's file, such as `package.json` for a service that tracks packages. */
+async function hasKind(root: string, relative: string): Promise<boolean> {
+  const { contents } = await readManifest(root, relative);
+  return contents !== null && 'text' in contents && /(?<![\w/-])kind["']?\s*:\s*["']?[A-Z]/.test(contents.text);
 }
 
 export async function listFolder(root: string): Promise<FolderListing> {
@@ -50,11 +59,11 @@ export async function listFolder(root: string): Promise<FolderListing> {
       const entries = (await readdir(absolute, { withFileTypes: true })).toSorted((a, b) => (a.name < b.name ? -1 : 1));
       for (const entry of entries) {
         const relative = path.join(folder, entry.name);
-        if (entry.name.startsWith('.')) continue;
+        if (entry.name.startsWith('.') || entry.name === 'node_modules') continue;
         if (entry.isDirectory()) {
           if (relative.split(path.sep).length >= maxDepth || waiting.length >= maxFiles) left++;
           else waiting.push(relative);
-        } else if (isManifest(entry.name)) {
+        } else if (isManifest(entry.name) || (projectFile.test(entry.name) && (await hasKind(root, relative)))) {
           if (files.length < maxFiles) files.push(relative);
           else left++;
         } else if (entry.isSymbolicLink() && !(await leadsInside(root, path.join(absolute, entry.name)))) {

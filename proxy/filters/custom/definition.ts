@@ -3,9 +3,14 @@
 
 import { isMapping } from '#proxy/common/primitives/mapping.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { Definition, Field, Filter, Values } from './public-types.ts';
 
 export type OwnDefinition = Definition<Readonly<Record<string, Field>>, string, string>;
+
+export const forgottenReturn = new Error(
+  "`handle` called `ctx.respond` but returned nothing, so the next filter runs; write `return ctx.respond(…)`, or return '' if that is intended",
+);
 
 const typeNames: Readonly<Record<Field['type'], string>> = {
   string: 'a text',
@@ -36,6 +41,31 @@ export function readDefinition(value: unknown): OwnDefinition {
     throw new Error(`field \`${name}\` has the type ${JSON.stringify(type) ?? 'undefined'}; known are ${known}`);
   }
   return exported as unknown as OwnDefinition;
+}
+
+/** `stated` is the `spec` of the manifest. */
+export async function createFilter(
+  definition: OwnDefinition,
+  stated: Readonly<Record<string, unknown>>,
+  scope: Pick<FilterScope, 'name' | 'counter'>,
+): Promise<Filter> {
+  const { metrics = [], spec: fields = {} } = definition;
+  const counters = new Map(metrics.map((event) => [event, scope.counter(event)]));
+  const count = (event: string): void => {
+    const add = counters.get(event);
+    if (add === undefined) throw new Error(`${JSON.stringify(event)} is not among \`metrics\``);
+    add?.();
+  };
+  return readFilter(await definition.create(readSpec(fields, stated), { name: scope.name, count }));
+}
+
+/** Checks what `handle` returned. */
+export function readResult(result: unknown, results: readonly string[]): string {
+  if (result === undefined || result === '') return '';
+  if (typeof result === 'string' && results.includes(result)) return result;
+  if (typeof result === 'object' && result !== null)
+    throw new Error('`handle` returned an object; to respond, write `return ctx.respond({ status, body })`');
+  throw new Error(`\`handle\` returned ${JSON.stringify(result)}, which is not among \`results\``);
 }
 
 export function readFilter(created: unknown): Filter {

@@ -12,7 +12,7 @@ import {
 } from '#proxy/pipeline/bodies/whole-body.ts';
 import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
 import { decodedBody } from '#proxy/toolkit/template/http/decoded-body.ts';
-import { headerToken } from '#proxy/toolkit/fields/header-schema.ts';
+import { validToken } from '#proxy/protocols/http/chars.ts';
 import type { Context, HeaderFields, Message, Request, Response } from './public-types.ts';
 
 export class OwnContext implements Context {
@@ -112,7 +112,7 @@ class OwnRequest extends OwnMessage<PipelineRequest> implements Request {
   }
 
   set method(method: string) {
-    if (!headerToken.test(method))
+    if (typeof method !== 'string' || !validToken(method))
       throw new TypeError(`\`method\` must be a word such as GET, not ${JSON.stringify(method)}`);
     this.message.method = method;
   }

@@ -1,16 +1,11 @@
 // Tests user-written filters, from a file next to a manifest to the response. They load, can be edited under traffic,
 // and their errors are reported with file and line.
 
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { newCommand } from '#operator/commands/new/new.ts';
-import { cli } from '#test/support/command.ts';
 import { startEchoSocket } from '#test/support/servers/echo-socket.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -191,40 +186,5 @@ describe('a custom filter', () => {
       'flow[0].jumpIf.odl: own has no result odl',
     );
     expect(await answers()).toEqual(['old', 'new']);
-  });
-});
-
-describe('easegress new filter', () => {
-  const run = (argv: readonly string[], place: string) => {
-    let text = '';
-    const write = (more: string): void => void (text += more);
-    const stdin = () => Promise.resolve(Buffer.alloc(0));
-    const code = newCommand(argv, { env: {}, stdin, out: write, err: write, now: () => 0 }, place);
-    return { code, text };
-  };
-
-  it('creates a folder whose test passes', async () => {
-    const place = mkdtempSync(path.join(tmpdir(), 'easegress-new-'));
-    await using rest = new AsyncDisposableStack();
-    rest.defer(() => rmSync(place, { recursive: true }));
-    expect(run(['filter', 'hello'], place)).toMatchObject({ code: 0 });
-    expect(run(['filter', 'hello'], place)).toMatchObject({
-      code: 1,
-      text: expect.stringContaining('it already exists') as string,
-    });
-    writeFileSync(path.join(place, 'easegress'), `#!/bin/sh\nexec '${process.execPath}' '${cli}' "$@"\n`);
-    chmodSync(path.join(place, 'easegress'), 0o755);
-    const env = { PATH: `${place}:${process.env['PATH'] ?? ''}` };
-    const options = { cwd: path.join(place, 'hello'), env };
-    const { stdout } = await promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap'], options);
-    expect(stdout).toMatch(/^# pass 1$/m);
-  });
-
-  it.each([
-    [['filter'], 'state what to create'],
-    [['filtre', 'a'], 'state what to create'],
-    [['filter', '../a'], '"../a" cannot be the name of a filter; use up to 50 lower-case letters'],
-  ])('refuses %j', (argv, message) => {
-    expect(run(argv, tmpdir())).toEqual({ code: 2, text: expect.stringContaining(message) as string });
   });
 });

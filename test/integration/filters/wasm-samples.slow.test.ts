@@ -28,7 +28,7 @@ describe('easegress new wasm', () => {
   it('creates a project that builds and passes its test', { timeout: 120_000 }, async () => {
     using place = mkdtempDisposableSync(path.join(tmpdir(), 'easegress-new-'));
     const terminal = { env: {}, stdin: () => Promise.resolve(Buffer.alloc(0)), out() {}, err() {}, now: () => 0 };
-    expect(newCommand(['wasm', 'hello'], terminal, place.path)).toBe(0);
+    expect(await newCommand(['wasm', 'hello'], terminal, place.path)).toBe(0);
     const cwd = path.join(place.path, 'hello');
     // Instead of `npm install`, which would install this version.
     symlinkSync(path.join(root, 'node_modules'), path.join(cwd, 'node_modules'));

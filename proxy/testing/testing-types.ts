@@ -1,0 +1,60 @@
+// The types of `easegress/testing`, which runs a function or a filter on one request in the process of a test.
+
+/** A path such as `/a?b=c` is on `http://localhost`. */
+export type Input = string | URL | Request;
+
+type Callable = (...values: never[]) => unknown;
+
+export interface FunctionOptions extends RequestInit {
+  /** Added to `process.env` until the next call. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** As in the FunctionSpec. Default: `cloudevent` with `event`, otherwise `http`. */
+  readonly invoke?: 'http' | 'cloudevent';
+  /** Posted as the body of the request. `specversion`, `id` and `source` have defaults. */
+  readonly event?: { readonly type: string; readonly [attribute: string]: unknown };
+}
+
+export interface FunctionResponse extends Response {
+  /** Settles when a streamed body has been read and the work of `waitUntil` is done. Rejects if either fails. */
+  readonly finished: Promise<void>;
+}
+
+/** Calls the default export of a function's module. Rejects if it throws or returns no response. */
+export declare function callFunction(
+  exported: Callable | { readonly fetch: Callable },
+  input?: Input,
+  options?: FunctionOptions,
+): Promise<FunctionResponse>;
+
+export interface FilterOptions<Spec> extends RequestInit {
+  /** As in the manifest. */
+  readonly spec?: Partial<Spec>;
+  /** Default: 127.0.0.1. */
+  readonly clientAddress?: string;
+  /** What earlier filters have put into `ctx.data`. */
+  readonly data?: Readonly<Record<string, unknown>>;
+  /** The response of an earlier filter, such as a Proxy. */
+  readonly response?: Response;
+  /** Stands for later filters if the request continues. Without it, the earlier response stays, or an empty 200 is sent. */
+  readonly next?: (request: Request) => Response | Promise<Response>;
+}
+
+export interface FilterOutcome {
+  /** What `handle` returned; empty if the request continues. */
+  readonly result: string;
+  /** The request as the filter left it. */
+  readonly request: Request;
+  /** What the client gets, after `onResponse`. Its status is 503 if the result ends the pipeline without a response. */
+  readonly response: Response;
+  readonly data: Readonly<Record<string, unknown>>;
+  readonly tags: readonly string[];
+  /** How often each of `metrics` was counted. */
+  readonly counts: Readonly<Record<string, number>>;
+}
+
+/** Creates a filter from the default export of its module, runs it and disposes of it. Rejects if it throws. */
+export declare function runFilter<Spec>(
+  exported: { create(spec: Spec, scope: never): unknown },
+  input?: Input,
+  options?: FilterOptions<NoInfer<Spec>>,
+): Promise<FilterOutcome>;
