@@ -49,6 +49,12 @@ beforeAll(async () => {
     server('web', port, paths, { tracing }),
     server('origin', inner, [route('/', 'hello')]),
     server('secure', secure, [route('/', 'hello')], inline(selfMadeCertificate(Date.now()))),
+    object('AutoCertManager', 'down', { email: 'a@a.test', directoryURL: `https://127.0.0.1:${closed}/dir` }),
+    server('auto', await reservePort(), [], {
+      https: true,
+      autoCert: true,
+      rules: [{ host: 'auto.example.com', paths: [route('/', 'hello')] }],
+    }),
     mock('hello', 'hello'),
     object('MQTTProxy', 'devices', {
       address: '127.0.0.1',

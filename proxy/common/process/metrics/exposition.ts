@@ -15,7 +15,7 @@ export const contentTypes = {
   openmetrics: 'application/openmetrics-text; version=1.0.0; charset=utf-8',
 } as const satisfies Record<Format, string>;
 
-export function familyHead(metric: MetricHelp, type: MetricType, format: Format): string {
+export function familyHead(metric: MetricHelp, type: MetricType | 'unknown', format: Format): string {
   const head = `# HELP ${metric.name} ${metric.help}\n# TYPE ${metric.name} ${type}\n`;
   return format === 'openmetrics' ? toOpenMetrics(head) : head;
 }

@@ -51,8 +51,17 @@ export function createMetrics(log: Pick<Log, 'error'>): Metrics {
       }
     };
   };
+  const gauges = new Set<string>();
   const register = (type: 'gauge' | 'counter', metric: MetricHelp, read: () => number | Iterable<Sample>): void => {
-    collectors.push(optional(metric.name, (format) => familyHead(metric, type, format) + samplesText(metric, read())));
+    if (type === 'gauge') gauges.add(metric.name);
+    // In OpenMetrics, the counter `a_total` and the gauge `a` would be one family.
+    const typeIn = (format: Format) =>
+      format === 'openmetrics' && type === 'counter' && gauges.has(metric.name.replace(/_total$/, ''))
+        ? 'unknown'
+        : type;
+    collectors.push(
+      optional(metric.name, (format) => familyHead(metric, typeIn(format), format) + samplesText(metric, read())),
+    );
   };
   const last: Collector[] = [
     optional('process', async (format) => {
