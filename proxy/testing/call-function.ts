@@ -4,7 +4,7 @@
 import { randomUUID } from 'node:crypto';
 import type { runnerFailures } from '#proxy/common/contract/units/function-unit.ts';
 import { Bodies } from '#proxy/features/functions/worker/bodies.ts';
-import { Calls, type Handler } from '#proxy/features/functions/worker/calls.ts';
+import { Calls, handlerOf } from '#proxy/features/functions/worker/calls.ts';
 import { writeStructured } from '#proxy/features/functions/worker/cloud-events.ts';
 import type { BodyMessage, Post, WorkerData } from '#proxy/features/functions/worker/messages.ts';
 import { Output } from '#proxy/features/functions/worker/output.ts';
@@ -96,11 +96,4 @@ function setEnv(env: Readonly<Record<string, string>>): void {
   }
   replaced = Object.entries(env).map(([name, value]) => ({ name, value, former: process.env[name] }));
   Object.assign(process.env, env);
-}
-
-function handlerOf({ default: exported }: { readonly default?: unknown }): Handler {
-  if (typeof exported === 'function') return exported as Handler;
-  const method = (exported as { readonly fetch?: unknown } | null | undefined)?.fetch;
-  if (typeof method === 'function') return (input, context) => method.call(exported, input, context.env, context);
-  throw new TypeError("the default export is not a function; write `export default (request) => new Response('hi')`");
 }

@@ -3,7 +3,7 @@ import { catalog } from './catalog.ts';
 import { groupedFlags, nameOf, usage } from './help.ts';
 
 it.each(Object.entries(catalog))('has examples of %s that only use its flags', (name, { examples, flags }) => {
-  const used = examples.flatMap((example) => example.match(/(?<= --)[\w-]+/g) ?? []);
+  const used = examples.flatMap((example) => example.replace(/ \|.*/, '').match(/(?<= --)[\w-]+/g) ?? []);
   expect(examples.length).toBeGreaterThan(0);
   expect(used.filter((flag) => !flags.map(nameOf).includes(flag))).toEqual([]);
   expect(usage).toContain(name);

@@ -68,13 +68,13 @@ export function readResult(result: unknown, results: readonly string[]): string 
   throw new Error(`\`handle\` returned ${JSON.stringify(result)}, which is not among \`results\``);
 }
 
-export function readFilter(created: unknown): Filter {
+function readFilter(created: unknown): Filter {
   if (isMapping(created) && typeof created['handle'] === 'function') return created as unknown as Filter;
   throw new Error('`create` returned no object with a function `handle`');
 }
 
 /** The configured values, with defaults. */
-export function readSpec(
+function readSpec(
   fields: Readonly<Record<string, Field>>,
   stated: Readonly<Record<string, unknown>>,
 ): Values<Readonly<Record<string, Field>>> {

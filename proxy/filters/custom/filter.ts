@@ -7,7 +7,7 @@ import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { type FilterInstance, type FilterScope, defineFilter } from '#proxy/pipeline/filter.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
-import { readDefinition, readFilter, readSpec } from './definition.ts';
+import { createFilter, forgottenReturn, readDefinition, readResult } from './definition.ts';
 import { framesOf, importedPlaceOf, isOfModule, loadModule } from './load-module.ts';
 import { OwnContext } from './own-context.ts';
 import type { Filter } from './public-types.ts';
@@ -25,14 +25,8 @@ export const custom = defineFilter({
     const placed = (error: unknown): Error => withPlace(error, { name, file, placeOf });
     try {
       const definition = readDefinition(await loadModule({ file, text }));
-      const { results = [], metrics = [], spec: fields = {} } = definition;
-      const counters = new Map(metrics.map((event) => [event, scope.counter(event)]));
-      const count = (event: string): void => {
-        const add = counters.get(event);
-        if (add === undefined) throw new Error(`${JSON.stringify(event)} is not among \`metrics\``);
-        add?.();
-      };
-      const own = readFilter(await definition.create(readSpec(fields, spec.spec), { name: scope.name, count }));
+      const { results = [] } = definition;
+      const own = await createFilter(definition, spec.spec, scope);
       return new CustomInstance(own, { spec, scope, file, placed, results, readsBodies: bodyCall.test(text) });
     } catch (error) {
       throw placed(error);
@@ -42,10 +36,6 @@ export const custom = defineFilter({
 
 /** What a module does is only known when it runs, which is too late to ask the server for a whole response. */
 const bodyCall = /\.(?:text|bytes)\(\)/;
-
-const forgottenReturn = new Error(
-  "`handle` called `ctx.respond` but returned nothing, so the next filter runs; write `return ctx.respond(…)`, or return '' if that is intended",
-);
 
 interface CustomFilterContext {
   readonly spec: CustomSpec;
@@ -127,11 +117,7 @@ class CustomInstance implements FilterInstance {
 
   private checked(result: unknown, own: OwnContext): string {
     if (result === undefined && own.hasResponded) this.warn(forgottenReturn);
-    if (result === undefined || result === '') return '';
-    if (typeof result === 'string' && this.results.includes(result)) return result;
-    if (typeof result === 'object' && result !== null)
-      throw new Error('`handle` returned an object; to respond, write `return ctx.respond({ status, body })`');
-    throw new Error(`\`handle\` returned ${JSON.stringify(result)}, which is not among \`results\``);
+    return readResult(result, this.results);
   }
 }
 

@@ -54,7 +54,7 @@ const app = {
     export default ({ url }: Request) => (checked(url), new Response(Word.Greeting + ' ' + people.name));`,
   'app.yaml': 'kind: FunctionSpec\nmetadata: {name: app}\nspec: {runtime: inline, source: {file: app.ts}}',
 };
-const filter = (port: number, ...before: object[]) => ({
+const filter = (port: number) => ({
   'own.ts': `import { defineFilter } from 'easegress/filter';
     import { Word, checked } from './lib/words';
     export default defineFilter({
@@ -62,7 +62,7 @@ const filter = (port: number, ...before: object[]) => ({
     });`,
   'web.yaml': manifest(
     server('web', port, [route('/', 'own')]),
-    pipeline('own', [...before, { name: 'own', kind: 'Custom', module: 'own.ts' }]),
+    pipeline('own', [{ name: 'own', kind: 'Custom', module: 'own.ts' }]),
   ),
 });
 

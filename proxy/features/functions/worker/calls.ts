@@ -191,3 +191,11 @@ class Context {
   /** Code for Cloudflare Workers calls this. A function has no origin behind it, so an error still gives 500. */
   passThroughOnException(): void {}
 }
+
+/** Accepts a function, or an object whose method `fetch` takes the arguments that Cloudflare Workers and Hono expect. */
+export function handlerOf({ default: exported }: { readonly default?: unknown }): Handler {
+  if (typeof exported === 'function') return exported as Handler;
+  const method = (exported as { readonly fetch?: unknown } | null | undefined)?.fetch;
+  if (typeof method === 'function') return (input, context) => method.call(exported, input, context.env, context);
+  throw new TypeError("the default export is not a function; write `export default (request) => new Response('hi')`");
+}

@@ -5,7 +5,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { Bodies } from './bodies.ts';
 import { installBodyLengths } from './body-lengths.ts';
-import { Calls, type Handler } from './calls.ts';
+import { Calls, handlerOf } from './calls.ts';
 import { Fetches } from './fetches.ts';
 import { cell, type Post, type ToWorker, type WorkerData } from './messages.ts';
 import { faultOf, Output } from './output.ts';
@@ -62,12 +62,4 @@ try {
   post({ type: 'loaded' });
 } catch (error) {
   post({ type: 'loadFailed', fault: faultOf(error) });
-}
-
-/** Accepts a function, or an object whose method `fetch` takes the arguments that Cloudflare Workers and Hono expect. */
-function handlerOf({ default: exported }: { readonly default?: unknown }): Handler {
-  if (typeof exported === 'function') return exported as Handler;
-  const method = (exported as { readonly fetch?: unknown } | null | undefined)?.fetch;
-  if (typeof method === 'function') return (input, context) => method.call(exported, input, context.env, context);
-  throw new TypeError("the default export is not a function; write `export default (request) => new Response('hi')`");
 }
