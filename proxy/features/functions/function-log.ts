@@ -38,7 +38,7 @@ export class FunctionLog {
 
   located(level: LogLevel, located: Located, message: string, requestId = ''): void {
     const fields = { ...this.placeOf(located), ...(requestId === '' ? {} : { requestId }) };
-    this.write(level, { ...fields, text: this.hide(located.text) }, message);
+    this.write(level, { ...fields, text: this.hide(this.withSourceFrames(located.text)) }, message);
   }
 
   /** Formats a single line for a status condition. */
@@ -53,6 +53,15 @@ export class FunctionLog {
   private placeOf({ line, column, callers = [] }: Located): Partial<SourcePlace> {
     if (line === 0) return {};
     return this.inBundle === undefined ? { line } : (this.inBundle([[line, column], ...callers]) ?? {});
+  }
+
+  /** Frameworks catch errors and print their stacks. */
+  private withSourceFrames(text: string): string {
+    if (this.inBundle === undefined) return text;
+    return text.replaceAll(/\bfunction:[^\s:]+:(\d+):(\d+)/g, (frame, line: string, column: string) => {
+      const place = this.inBundle?.([[Number(line), Number(column)]]) ?? null;
+      return place === null ? frame : `${place.file}:${place.line}`;
+    });
   }
 
   private hide(text: string): string {

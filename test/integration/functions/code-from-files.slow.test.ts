@@ -90,10 +90,11 @@ it('a function and a filter follow every file that they import, and name file an
   save(world.manifests, { 'lib/later/words.ts': words('Hey') });
   await expect.poll(both).toEqual(['Hey Ada', 'Hey']);
 
-  save(world.manifests, { 'app.ts': "export { default } from 'missing';" });
+  save(world.manifests, { 'app.ts': "export { default } from 'missing';\nconsole.log(new Error());" });
   await expect.poll(findings).toContain('install it in the folder');
   save(world.manifests, { 'node_modules/missing/index.js': "export default () => new Response('installed');" });
   await expect.poll(() => world.body()).toBe('installed');
+  await expect.poll(() => JSON.stringify(world.logs)).toContain('at app.ts:2');
 });
 
 it('a filter that relies on where its files are is left to Node', async () => {
