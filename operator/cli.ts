@@ -21,6 +21,7 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   runner: runRunnerCommand,
   sidecar: runSidecarCommand,
   validate: async (argv) => (await import('./commands/validate.ts')).validate(argv, terminal),
+  test: runTests,
   compile: async (argv) => (await import('./commands/compile.ts')).compileCommand(argv, terminal),
   status: async (argv) => (await import('#operator/commands/status/status.ts')).statusCommand(argv, terminal),
   top: showTop,
@@ -134,10 +135,21 @@ async function runProxyCommand(argv: readonly string[]): Promise<number> {
 }
 
 async function runRunnerCommand(argv: readonly string[]): Promise<number> {
+  // Set by `easegress test` for its runner.
+  const standIns = process.env['EASEGRESS_STAND_INS'];
+  if (standIns !== undefined) (await import('./commands/test/network.ts')).isolateChild(Number(standIns));
   const { readRunnerSettings } = await import('#proxy/features/functions/settings.ts');
   const settings = readRunnerSettings(argv, process.env);
   const { runRunner } = await import('#proxy/features/functions/main.ts');
   return runRunner(settings);
+}
+
+async function runTests(argv: readonly string[]): Promise<number> {
+  const network = (await import('./commands/test/network.ts')).isolate();
+  const code = await (await import('./commands/test/test-command.ts')).testCommand(argv, terminal, network);
+  // A user's filter may have left a timer behind.
+  process.stdout.write('', () => process.exit(code));
+  return code;
 }
 
 async function runSidecarCommand(argv: readonly string[]): Promise<number> {

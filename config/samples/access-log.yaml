@@ -1,7 +1,10 @@
 # What the access log says about each route. Try these, and watch the output of the gateway:
-#   curl -H 'X-Tenant: acme' http://logs.localhost:8080/orders     a line in the format of the path
-#   curl http://logs.localhost:8080/healthz                        no line
-#   curl http://logs.localhost:8080/logo.png                       a line for one request in ten
+#   curl -H 'X-Tenant: acme' http://logs.localhost:8080/orders  # a line in the format of the path
+#     200
+#   curl http://logs.localhost:8080/healthz  # no line
+#     200
+#   curl http://logs.localhost:8080/logo.png  # a line for one request in ten
+#     200
 apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer
 metadata:

@@ -1,6 +1,8 @@
 # Calls three servers in parallel and combines their responses. Try:
-#   curl http://home.localhost:8080/            body {"news":"9003","orders":"9002","users":"9001"}
-#   curl -d 'x=1' http://home.localhost:8080/   body {"news":"9003","orders":"9002","users":"9001"}
+#   curl http://home.localhost:8080/
+#     body {"news":"9003","orders":"9002","users":"9001"}
+#   curl -d 'x=1' http://home.localhost:8080/
+#     body {"news":"9003","orders":"9002","users":"9001"}
 apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer
 metadata:

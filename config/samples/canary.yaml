@@ -1,6 +1,8 @@
 # A candidate pool takes the requests that its filter describes, the main pool the others. Try:
 #   curl http://127.0.0.1:8080/canary
-#   curl -H 'X-Canary: yes' http://127.0.0.1:8080/canary       server 9003
+#     200
+#   curl -H 'X-Canary: yes' http://127.0.0.1:8080/canary
+#     from server 9003
 apiVersion: easegress.megaease.com/v1alpha1
 kind: Pipeline
 metadata:

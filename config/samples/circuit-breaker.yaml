@@ -1,6 +1,8 @@
 # After one failure of the server, the gateway answers by itself for a minute. Try:
-#   curl -i http://breaker.localhost:8080/                    500: from the server
-#   curl -i http://breaker.localhost:8080/                    503: from the gateway, the server is not asked
+#   curl -i http://breaker.localhost:8080/  # from the server
+#     500
+#   curl -i http://breaker.localhost:8080/  # from the gateway, the server is not asked
+#     503
 apiVersion: easegress.megaease.com/v1alpha1
 kind: Pipeline
 metadata:

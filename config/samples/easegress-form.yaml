@@ -1,8 +1,14 @@
 # The same kinds as Easegress itself writes them: name and fields at top level. Try:
-#   curl http://easegress.localhost:8080/users/7               the server sees /7
-#   curl -i 'http://easegress.localhost:8080/users/7?debug=1'  another pipeline, by a query parameter
-#   curl -i -X DELETE http://easegress.localhost:8080/status   405: the path is there, the method is not
-#   curl -i http://easegress.localhost:8080/other              404: this server has the host and no such path
+#   curl http://easegress.localhost:8080/users/7
+#     server gets GET /7
+#   curl -i 'http://easegress.localhost:8080/users/7?debug=1'  # another pipeline, by a query parameter
+#     200
+#   curl http://easegress.localhost:8080/status
+#     200
+#   curl -i -X DELETE http://easegress.localhost:8080/status  # the path is there, the method is not
+#     405
+#   curl -i http://easegress.localhost:8080/other  # this server has the host and no such path
+#     404
 kind: HTTPServer
 name: easegress-form
 port: 8080

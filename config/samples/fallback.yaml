@@ -1,5 +1,7 @@
 # Nobody listens on port 9009, so the proxy fails with the result `serverError`, and the flow jumps. Try:
-#   curl -i http://127.0.0.1:8080/fragile                      503: written by the filter `sorry`
+#   curl -i http://127.0.0.1:8080/fragile  # written by the filter `sorry`
+#     server 9009 is down
+#     503
 apiVersion: easegress.megaease.com/v1alpha1
 kind: Pipeline
 metadata:

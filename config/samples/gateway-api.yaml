@@ -1,8 +1,12 @@
 # One host, served half by an Ingress and half by an HTTPRoute with a pipeline. The most specific match wins, whichever
 # kind has it. The Services are in ingress.yaml. Try:
-#   curl http://store.localhost:8080/                                  server 9001, by the Ingress
-#   curl -i http://store.localhost:8080/orders/7                       400: the pipeline asks for a key
-#   curl -H 'X-Key: sesame' http://store.localhost:8080/orders/7       server 9002, by the HTTPRoute; server sees /v2/7
+#   curl http://store.localhost:8080/  # by the Ingress
+#     from server 9001
+#   curl -i http://store.localhost:8080/orders/7  # the pipeline asks for a key
+#     400
+#   curl -H 'X-Key: sesame' http://store.localhost:8080/orders/7  # by the HTTPRoute
+#     from server 9002
+#     server gets GET /v2/7
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

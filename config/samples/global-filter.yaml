@@ -1,6 +1,7 @@
 # A GlobalFilter runs before (or after) the pipeline of every route of a server. Here: one request a second for the
-# whole host, whatever the path. Try, twice at once:
-#   curl -i http://guarded.localhost:8080/ http://guarded.localhost:8080/
+# whole host, whatever the path. Try, twice in quick succession:
+#   curl -i http://guarded.localhost:8080/
+#     200
 apiVersion: easegress.megaease.com/v1alpha1
 kind: GlobalFilter
 metadata:

@@ -1,7 +1,9 @@
 # gRPC: each call of a connection goes to the next server, over HTTP/2. The servers of `npm start` send the messages of a
 # call back, whatever its name; and curl can send the same requests as a gRPC client. Try:
-#   curl http://127.0.0.1:8080/shop.Orders/List                the servers, in turn, over HTTP/2
-#   curl -k https://localhost:8443/shop.Orders/List            the same from TLS, over HTTP/2
+#   curl http://127.0.0.1:8080/shop.Orders/List  # the servers, in turn
+#     server gets HTTP/2
+#   curl -k https://localhost:8443/shop.Orders/List  # the same from TLS
+#     server gets HTTP/2
 apiVersion: easegress.megaease.com/v1alpha1
 kind: Pipeline
 metadata:

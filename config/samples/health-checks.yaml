@@ -1,6 +1,7 @@
 # Servers leave the pool when their health check or their requests fail. Change one port to an unused one, and the log
 # says why that server is unhealthy. Try:
 #   curl http://health.localhost:8080/
+#     200
 apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer
 metadata:

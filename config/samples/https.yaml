@@ -1,7 +1,10 @@
 # TLS with HTTP/2, on a port of its own. The certificate is self-signed, hence -k. Try:
-#   curl -k https://localhost:8443/hello                       the certificate is chosen by the name
-#   curl -k --http1.1 https://www.localhost:8443/hello         one label in place of *
-#   curl -ik https://localhost:8443/other                      404: the certificate fits, no path does
+#   curl -k https://localhost:8443/hello  # the certificate is chosen by the name
+#     200
+#   curl -k --http1.1 https://www.localhost:8443/hello  # one label in place of *
+#     200
+#   curl -ik https://localhost:8443/other  # the certificate fits, no path does
+#     404
 apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer
 metadata:

@@ -1,7 +1,9 @@
 # An Ingress with annotations of ingress-nginx. Its Service is in ingress.yaml. With --nginx-class it could also have
 # `ingressClassName: nginx`. `easegress migrate nginx -f config/samples` checks it. Try:
-#   curl http://moved.localhost:8080/api/orders/7              server sees /orders/7
-#   curl -i http://moved.localhost:8080/                       302: app-root leads to /api
+#   curl http://moved.localhost:8080/api/orders/7
+#     server gets GET /orders/7
+#   curl -i http://moved.localhost:8080/  # app-root leads to /api
+#     302
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

@@ -1,10 +1,16 @@
 # An Ingress, with standard semantics: the longest path wins, and hosts with TLS redirect to HTTPS. Try:
-#   curl http://shop.localhost:8080/                           server 9001
-#   curl http://shop.localhost:8080/cart/7                     server 9002
-#   curl -i http://shop.localhost:8080/cartoon                 server 9001
-#   curl -i http://paying.localhost:8080/                      308: the host has TLS
-#   curl -k https://paying.localhost:8443/                     server 9002
-#   curl -i http://paying.localhost:8080/.well-known/acme-challenge/none    404: challenges are never sent to https
+#   curl http://shop.localhost:8080/
+#     from server 9001
+#   curl http://shop.localhost:8080/cart/7
+#     from server 9002
+#   curl -i http://shop.localhost:8080/cartoon
+#     from server 9001
+#   curl -i http://paying.localhost:8080/  # the host has TLS
+#     308
+#   curl -k https://paying.localhost:8443/
+#     from server 9002
+#   curl -i http://paying.localhost:8080/.well-known/acme-challenge/none  # challenges are never sent to https
+#     404
 apiVersion: networking.k8s.io/v1
 kind: IngressClass
 metadata:

@@ -1,7 +1,10 @@
 # Limits and trusted peers of a port, on a port of its own: they apply to all HTTPServers on it. Try:
-#   curl http://localhost:8081/api                               server sees /api
-#   curl http://localhost:8081/api -H 'X-Forwarded-For: 1.1.1.1'  server sees /api
-#   curl http://localhost:8081/other                             404: no path fits
+#   curl http://localhost:8081/api
+#     server gets GET /api
+#   curl http://localhost:8081/api -H 'X-Forwarded-For: 1.1.1.1'
+#     server gets GET /api
+#   curl http://localhost:8081/other  # no path fits
+#     404
 apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer
 metadata:

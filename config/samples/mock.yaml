@@ -1,6 +1,8 @@
 # Answers that need no server. Try:
 #   curl -i http://127.0.0.1:8080/hello
+#     200
 #   curl -i -H 'X-Language: de' http://127.0.0.1:8080/hello
+#     200
 apiVersion: easegress.megaease.com/v1alpha1
 kind: Pipeline
 metadata:

@@ -1,5 +1,6 @@
 # Three requests per ten seconds, the others get 429. Try, five times:
 #   curl -i http://127.0.0.1:8080/limited
+#     200
 apiVersion: easegress.megaease.com/v1alpha1
 kind: Pipeline
 metadata:

@@ -1,5 +1,6 @@
 # A Service of another namespace, which allows it. In a cluster this needs the CRD of the Gateway API's ReferenceGrant. Try:
-#   curl http://shared.localhost:8080/                         server 9002, which belongs to namespace shared
+#   curl http://shared.localhost:8080/  # the server belongs to namespace shared
+#     from server 9002
 # Then take the grant out and try again: 503 at once, and the Pipeline's condition says what is missing.
 apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer

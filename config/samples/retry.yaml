@@ -1,5 +1,6 @@
 # One of two servers always answers 503. The client does not notice, because Retry asks the other one. Try, several times:
-#   curl http://retry.localhost:8080/                         server 9001
+#   curl http://retry.localhost:8080/
+#     from server 9001
 apiVersion: easegress.megaease.com/v1alpha1
 kind: Pipeline
 metadata:

@@ -1,5 +1,6 @@
 # Plain forwarding to two servers in turn. Try, twice:
 #   curl http://127.0.0.1:8080/
+#     200
 apiVersion: easegress.megaease.com/v1alpha1
 kind: Pipeline
 metadata:

@@ -1,5 +1,6 @@
 # In a cluster a pool names a Service and follows its endpoints. Without one the same objects can be in files. Try:
-#   curl http://127.0.0.1:8080/service                         server 9003
+#   curl http://127.0.0.1:8080/service
+#     from server 9003
 # Then change the port of the slice to 9002 and try again.
 apiVersion: easegress.megaease.com/v1alpha1
 kind: Pipeline

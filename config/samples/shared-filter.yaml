@@ -1,5 +1,6 @@
 # A Filter is one filter for several pipelines, which name it by `filterRef` (rate-limit.yaml does). Try:
 #   curl http://127.0.0.1:8080/limited
+#     200
 apiVersion: easegress.megaease.com/v1alpha1
 kind: Filter
 metadata:

@@ -1,6 +1,7 @@
 # Each API key may send five requests a minute, however many proxies there are, and the server gets 1,000 a second at most.
 # Try, six times, and watch the RateLimit header:
 #   curl -i -H 'X-Api-Key: alice' http://quota.localhost:8080/
+#     200
 apiVersion: easegress.megaease.com/v1alpha1
 kind: Pipeline
 metadata:

@@ -1,5 +1,6 @@
 # A cookie keeps each client on the server that answered first. Try, several times:
 #   curl -b /tmp/cookies -c /tmp/cookies http://sticky.localhost:8080/
+#     200
 apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer
 metadata:

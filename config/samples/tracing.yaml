@@ -1,6 +1,7 @@
 # Requests for this host are traced. Start a collector that takes OTLP, such as Jaeger, and the gateway with
 # EASEGRESS_TRACING_ENDPOINT=http://localhost:4318. Try:
-#   curl http://traced.localhost:8080/                        server 9001
+#   curl http://traced.localhost:8080/
+#     from server 9001
 apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer
 metadata:

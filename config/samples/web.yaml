@@ -1,8 +1,12 @@
 # The HTTPServer that routes to the other samples. Try:
-#   curl http://127.0.0.1:8080/                                the echo servers, in turn (round-robin.yaml)
-#   curl 'http://127.0.0.1:8080/api/v1/users?id=7'             rewritten: the server sees /v1/users?id=7
-#   curl -X DELETE http://127.0.0.1:8080/hello                 /hello is for GET, so the last path takes it
-#   curl http://api.localhost:8080/                            another host, another pipeline (mock.yaml)
+#   curl http://127.0.0.1:8080/  # the echo servers, in turn (round-robin.yaml)
+#     200
+#   curl 'http://127.0.0.1:8080/api/v1/users?id=7'  # rewritten
+#     server gets GET /v1/users?id=7
+#   curl -X DELETE http://127.0.0.1:8080/hello  # /hello is for GET, so the last path takes it
+#     200
+#   curl http://api.localhost:8080/  # another host, another pipeline (mock.yaml)
+#     200
 apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer
 metadata:

@@ -1,7 +1,9 @@
 # WebSockets. A tunnel needs nothing but the path to it: any Proxy carries one, and sub-protocols, extensions and messages
 # are between the client and the server. Try:
-#   curl -i -H 'Connection: Upgrade' -H 'Upgrade: websocket' -H 'Sec-WebSocket-Version: 13' -H 'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==' http://ws.localhost:8080/chat    101: the server has switched
-#   curl http://ws.localhost:8080/chat                         a plain request goes the same way: the server sees /chat
+#   curl -i -H 'Connection: Upgrade' -H 'Upgrade: websocket' -H 'Sec-WebSocket-Version: 13' -H 'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==' http://ws.localhost:8080/chat  # the server has switched
+#     101
+#   curl http://ws.localhost:8080/chat  # a plain request goes the same way
+#     server gets GET /chat
 # and for messages, which come back:
 #   npx wscat -c ws://ws.localhost:8080/chat
 #

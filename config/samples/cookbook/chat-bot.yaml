@@ -1,10 +1,12 @@
 # A chat tells this bot about new messages. It answers them with the help of a language model. Try:
 #   curl -H 'Content-Type: application/json' -d '{"message": {"message_id": 5, "chat": {"id": 42}, "text": "What is \"YAML\"?"}}' http://chat-bot.localhost:8080/
 #     no body
-#   curl http://127.0.0.1:9004/last-message
-#     body You said "What is "YAML"?".
+#     server /v1/ gets Authorization: Bearer api-key
+#     server /v1/ gets json {"messages": [{"content": "What is \"YAML\"?"}]}
+#     server /bot42:token/sendMessage gets body contains You said \"What is \"YAML\"?\".
 #   curl -H 'Content-Type: application/json' -d '{"message": {"message_id": 6, "chat": {"id": 42}, "sticker": {}}}' http://chat-bot.localhost:8080/
 #     no body
+# http://127.0.0.1:9004/last-message shows what the chat got last.
 kind: HTTPServer
 name: chat-bot
 port: 8080

@@ -19,9 +19,11 @@
 #     401
 #     no body
 #   curl -H 'Authorization: Bearer good-token' http://credentials.localhost:8080/introspection
+#     server 9004 gets body contains token=good-token
 #     server gets X-Authenticated-Userid: ada
 #     server gets X-Authenticated-Scope: read
 #   curl -H 'Authorization: Bearer revoked' http://credentials.localhost:8080/introspection
+#     server /introspect answers json {"active": false}
 #     401
 #     no body
 #   curl -u 'ada:open sesame' http://credentials.localhost:8080/password

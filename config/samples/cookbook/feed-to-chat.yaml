@@ -3,14 +3,14 @@
 #     Content-Length: 45
 #     Content-Type: text/plain; charset=utf-8
 #     body RSS feed has been sent to Slack successfully.
-#   curl http://127.0.0.1:9004/last-message
-#     body Recent posts - Notes: <https://notes.example/rss/1|Tea & "biscuits"> <https://notes.example/rss/2|Rain>
+#     server /chat-hook/ gets json {"text": "Recent posts - Notes: <https://notes.example/rss/1|Tea & \"biscuits\"> <https://notes.example/rss/2|Rain>"}
 #   curl http://feed-to-chat.localhost:8080/rss
 #     400
 #     no body
 #   curl -H 'X-Rss-Url: https://notes.example/rss' http://feed-to-chat.localhost:8080/wrong-hook
 #     404
 #     body Failed to send the RSS feed to Slack
+# http://127.0.0.1:9004/last-message shows what the chat got last.
 kind: HTTPServer
 name: feed-to-chat
 port: 8080

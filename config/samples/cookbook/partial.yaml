@@ -1,7 +1,9 @@
 # Some services are down: the response contains the results of the others. If all are down, its status is 503. Try:
 #   curl http://partial.localhost:8080/some
+#     server 9009 is down
 #     body [{"orders":2},{"city":"Paris"}]
 #   curl http://partial.localhost:8080/none
+#     server 9009 is down
 #     503
 #     body []
 kind: HTTPServer

@@ -3,10 +3,12 @@
 #     Content-Encoding: gzip
 #   curl -i -H 'Accept-Encoding: gzip' --compressed -H 'X-Request: second' http://performance.localhost:8080/
 #     Content-Encoding: gzip
-#     server gets X-Request: first
+#     server gets nothing
+#     json {"headers": {"x-request": "first"}}
 #   curl -i http://performance.localhost:8080/
 #     no Content-Encoding
-#     server gets X-Request: first
+#     server gets nothing
+#     json {"headers": {"x-request": "first"}}
 kind: HTTPServer
 name: performance
 port: 8080

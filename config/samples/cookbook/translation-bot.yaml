@@ -1,12 +1,16 @@
 # A chat tells this bot about new messages. It translates their text, or the text in their pictures, and replies. Try:
 #   curl -d '{"message": {"message_id": 5, "chat": {"id": 42}, "text": "hello"}}' http://translation-bot.localhost:8080/translate
 #     no body
-#   curl http://127.0.0.1:9004/last-message
-#     body Deutsch: hallo Français: bonjour
+#     server /TranslateText gets Authorization contains AWS4-HMAC-SHA256 Credential=AKID/
+#     server /TranslateText gets json {"TargetLanguageCode": "fr", "Text": "hello"}
+#     server /bot42:token/sendMessage gets body contains Deutsch: hallo Français: bonjour
 #   curl -d '{"channel_post": {"message_id": 6, "chat": {"id": 42}, "photo": [{"file_id": "small"}, {"file_id": "large"}]}}' http://translation-bot.localhost:8080/translate
 #     no body
-#   curl http://127.0.0.1:9004/last-message
-#     body Deutsch: de(picture 8950ff00c3) English: en(picture 8950ff00c3) Français: fr(picture 8950ff00c3)
+#     server /file/ gets GET /file/bot42:token/photos/large
+#     server /annotate gets body contains iVD/AMM=
+#     server /TranslateText gets json {"Text": "picture 8950ff00c3"}
+#     server /bot42:token/sendMessage gets body contains English:
+# http://127.0.0.1:9004/last-message shows what the chat got last.
 kind: HTTPServer
 name: translation-bot
 port: 8080

@@ -2,7 +2,8 @@
 #   curl -i http://cache.localhost:8080/news
 #     Cache-Status: easegress; fwd=uri-miss; stored
 #   curl -i http://cache.localhost:8080/news?utm_source=mail
-#     server gets GET /news
+#     Cache-Status contains hit
+#     server gets nothing
 #   curl -i -H 'Cookie: session=ada' http://cache.localhost:8080/news
 #     Cache-Status: easegress; fwd=miss; detail=cookie
 # The second response is a hit: it still shows the first request. A Cache filter does the same for the pools that come after it:

@@ -1,5 +1,6 @@
 # Fallback answers in place of a server that is down. Try:
 #   curl http://fallback.localhost:8080/
+#     server 9009 is down
 #     Content-Type: text/html
 #     body <p>We are back in a few minutes.</p>
 apiVersion: easegress.megaease.com/v1alpha1

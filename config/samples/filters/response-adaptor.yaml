@@ -1,5 +1,6 @@
 # ResponseAdaptor hides a header of the server and compresses its responses. Try:
 #   curl -i --compressed http://response-adaptor.localhost:8080/orders
+#     server answers X-Server: 9001
 #     Content-Encoding: gzip
 #     Vary: Accept-Encoding
 #     X-Frame-Options: DENY

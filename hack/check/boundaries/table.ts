@@ -53,7 +53,12 @@ export const pluginUsers = [
 export const sharedWithOperator = ['proxy/common', 'proxy/filters/schemas.ts'];
 
 /** These start or build both halves, so they may import all of the proxy. */
-export const joinBothHalves = ['operator/cli.ts', 'operator/commands/run', 'operator/commands/new/library-build.ts'];
+export const joinBothHalves = [
+  'operator/cli.ts',
+  'operator/commands/run',
+  'operator/commands/test',
+  'operator/commands/new/library-build.ts',
+];
 
 /** Where each package may be imported. */
 export const packages: Readonly<Record<string, readonly string[]>> = {
@@ -72,7 +77,7 @@ export const packages: Readonly<Record<string, readonly string[]>> = {
   'esbuild-wasm': ['operator/control/sources/code/bundler.ts'],
   fastify: ['operator/admin/api', 'operator/control/admission'],
   ioredis: ['proxy/features/mqtt/redis'],
-  jose: ['operator/fleet/identity', 'operator/features/acme'],
+  jose: ['operator/commands/test', 'operator/fleet/identity', 'operator/features/acme'],
   'js-yaml': [
     'operator/resources/yaml',
     'operator/control/sources/field-lines.ts',

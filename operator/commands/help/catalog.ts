@@ -15,6 +15,7 @@ import { purgeSettings } from '../purge/purge.ts';
 import { atTerminal } from '../run/run-environment.ts';
 import { serverFlags } from '../run/server-flags.ts';
 import { statusFields } from '../status/status.ts';
+import { testSettings } from '../test/settings.ts';
 import { topSettings } from '../top/top.ts';
 import { wasmSettings } from '../wasm-data.ts';
 
@@ -81,6 +82,14 @@ ${atTerminal}`,
 is misspelt. ${reads}`,
     examples: ['validate manifests', 'validate new.yaml --kubernetes'],
     flags: [places, ...of(commandFields)],
+  },
+  test: {
+    usage: ['test PATH … [flags]'],
+    about: `Runs the tests in *.tests files and in comments of manifests. The gateway gets free ports, stand-ins replace all
+servers, and no outside connection is made. Exit code 1 if a test fails, an object has errors, or there are no tests.
+\`easegress docs test-format\` describes the tests.`,
+    examples: ['test manifests', 'test manifests --junit results.xml --fail-on unreached'],
+    flags: [places, ...flagLines(testSettings)],
   },
   compile: {
     usage: ['compile [PATH …] [flags]'],

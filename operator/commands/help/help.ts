@@ -12,6 +12,7 @@ export const usage = `easegress: a service gateway
   easegress runner --operator ADDR  run the inline functions of a namespace
   easegress sidecar --service NAME  run beside a program, and connect it to the mesh
   easegress validate -f PATH        list all problems with objects
+  easegress test PATH               send test requests through the gateway, to stand-in servers
   easegress compile -f PATH         print the units that proxies would receive
   easegress bundle PATH             print a folder for a cluster, with its code in ConfigMaps
   easegress status                  show which objects are served, and which proxies are behind

@@ -44,7 +44,7 @@ async function hasKind(root: string, relative: string): Promise<boolean> {
   return contents !== null && 'text' in contents && /(?<![\w/-])kind["']?\s*:\s*["']?[A-Z]/.test(contents.text);
 }
 
-export async function listFolder(root: string): Promise<FolderListing> {
+export async function listFolder(root: string, isWanted = isManifest): Promise<FolderListing> {
   const files: string[] = [];
   const folders: string[] = [];
   const unread: string[] = [];
@@ -63,7 +63,7 @@ export async function listFolder(root: string): Promise<FolderListing> {
         if (entry.isDirectory()) {
           if (relative.split(path.sep).length >= maxDepth || waiting.length >= maxFiles) left++;
           else waiting.push(relative);
-        } else if (isManifest(entry.name) || (projectFile.test(entry.name) && (await hasKind(root, relative)))) {
+        } else if (isWanted(entry.name) || (projectFile.test(entry.name) && (await hasKind(root, relative)))) {
           if (files.length < maxFiles) files.push(relative);
           else left++;
         } else if (entry.isSymbolicLink() && !(await leadsInside(root, path.join(absolute, entry.name)))) {

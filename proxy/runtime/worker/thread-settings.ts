@@ -8,8 +8,8 @@ import type { AroundHandler } from './ports.ts';
 
 /** Functions cannot be copied to a worker, so these need `threads: 0`. */
 export interface RequestHooks {
-  readonly around: AroundHandler;
-  readonly failuresOf: (listener: string) => DescribeFailure;
+  readonly around?: AroundHandler;
+  readonly failuresOf?: (listener: string) => DescribeFailure;
   readonly observer: RequestObserver;
 }
 

@@ -4,15 +4,12 @@ import { connect, type IncomingHttpHeaders } from 'node:http2';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { get, type Answer } from '#test/support/clients/answers.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
 import { EchoClient } from '#test/support/servers/grpc-echo.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { askTls } from '#test/support/fixtures/tls.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
 
-// Every sample is served, and every `curl` line in its header comment gives the result written next to it. Only the
-// ports differ.
+// What the samples promise beyond their `curl` lines, which test-command.slow.test.ts runs. Only the ports differ.
 
 const folder = path.join(import.meta.dirname, '../../../config/samples');
 const names = readdirSync(folder).filter((name) => name.endsWith('.yaml'));
@@ -50,14 +47,6 @@ describe('the samples', () => {
     ).toEqual([]);
     expect([...world.control.store.placeDiagnostics()]).toEqual([]);
   });
-
-  it.each(names.flatMap((name) => curls(name).map((line): [string, Curl] => [`${name}: ${line.text}`, line])))(
-    '%s',
-    async (_, line) => {
-      const answer = await line.ask();
-      for (const fits of expectations(line.beside)) fits(answer);
-    },
-  );
 });
 
 describe('the WebSocket sample', () => {
@@ -90,60 +79,3 @@ describe('the gRPC sample', () => {
     expect([code, messages]).toEqual([0, ['hello']]);
   });
 });
-
-interface Curl {
-  readonly text: string;
-  readonly ask: () => Promise<Pick<Answer, 'status' | 'body'>>;
-  /** What the sample says about the response. */
-  readonly beside: string;
-}
-
-function curls(name: string): Curl[] {
-  const lines = readFileSync(path.join(folder, name), 'utf8').matchAll(/^# +(curl .*)$/gm);
-  return [...lines].map(([, line = '']) => {
-    const [text = '', beside = ''] = line.split(/ {2,}/);
-    const url = URL.parse(/https?:\/\/[^\s']+/.exec(text)?.[0] ?? '');
-    if (url === null) throw new Error(`no URL in ${line}`);
-    const fields = [...text.matchAll(/-H '([^']*)'/g)].map(([, field = '']) => field);
-    const data = /-d '([^']*)'/.exec(text)?.[1];
-    const method = /-X ([A-Z]+)/.exec(text)?.[1] ?? (data === undefined ? 'GET' : 'POST');
-    if (data !== undefined) fields.push(`Content-Length: ${Buffer.byteLength(data)}`);
-    const head = get(`${url.pathname}${url.search}`, url.hostname, ...fields).replace(/^GET/, method);
-    const request = `${head}${data ?? ''}`;
-    const at = (): number => ports.get(url.port) ?? 0;
-    const ask =
-      url.protocol === 'https:' ? () => askSecurely(at(), url.hostname, request) : () => world.ask(at(), request);
-    return { text, ask, beside };
-  });
-}
-
-async function askSecurely(
-  port: number,
-  servername: string,
-  request: string,
-): Promise<Pick<Answer, 'status' | 'body'>> {
-  const send = request.replace('\r\n\r\n', '\r\nConnection: close\r\n\r\n');
-  const { text, error, names } = await askTls({ port, servername, send });
-  expect({ error, names }).toEqual({ error: '', names: 'localhost, *.localhost, IP Address:127.0.0.1' });
-  return { status: Number(text.slice(9, 12)), body: text.slice(text.indexOf('\r\n\r\n') + 4) };
-}
-
-function expectations(beside: string): ((answer: Pick<Answer, 'status' | 'body'>) => void)[] {
-  const status = Number(/^(\d{3}):/.exec(beside)?.[1] ?? 200);
-  const sees = /server sees (\S+)/.exec(beside)?.[1];
-  const server = /^server (\d+)/.exec(beside)?.[1];
-  const all = [(answer: Pick<Answer, 'status' | 'body'>) => expect(answer.status).toBe(status)];
-  if (sees !== undefined) all.push(({ body }) => expect(JSON.parse(body)).toMatchObject({ url: sees }));
-  const seen = /^events (\d+) to (\d+)/.exec(beside);
-  if (seen !== null) {
-    const ids = [...Array(Number(seen[2]) + 1).keys()].slice(Number(seen[1]));
-    all.push(({ body }) => expect([...body.matchAll(/^id: (\d+)$/gm)].map(([, id]) => Number(id))).toEqual(ids));
-  }
-  const text = /^body (.*)$/.exec(beside)?.[1];
-  if (text !== undefined) all.push(({ body }) => expect(body).toBe(text));
-  const version = /over HTTP\/(\d)/.exec(beside)?.[1];
-  if (version !== undefined)
-    all.push(({ body }) => expect(JSON.parse(body)).toMatchObject({ httpVersion: `${version}.0` }));
-  if (server !== undefined) all.push(({ body }) => expect(JSON.parse(body)).toMatchObject({ server }));
-  return all;
-}

@@ -1,4 +1,6 @@
 import { readFileSync } from 'node:fs';
+import { request } from 'node:http';
+import { text as textOf } from 'node:stream/consumers';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { GatewayProcess } from '#test/support/gateway/gateway-process.ts';
@@ -6,7 +8,7 @@ import { skippedBecause } from '#test/support/full-run.ts';
 import { installKafka, type KafkaServer, startKafka } from '#test/support/servers/kafka-server.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { runCommand, type SampleResponse } from '#test/support/clients/sample-requests.ts';
+import { responseTo } from '#proxy/common/process/outbound.ts';
 import { startStandInServices } from '#test/support/servers/stand-in-services.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 
@@ -31,11 +33,13 @@ describe.skipIf(reason !== '')(`orders-to-kafka.yaml${reason}`, () => {
   }, 180_000);
   afterAll(() => rest.disposeAsync());
 
-  const ask = (url: string, cookie = '', more = ''): Promise<SampleResponse> => {
-    const stated = url.replace(`:${ports.get('8080')}`, ':8080');
-    return runCommand(`curl -H 'Cookie: ${cookie}' ${more} '${stated}'`, { ports, file: () => '' });
+  const ask = async (url: string, cookie = '', body?: string, more = {}) => {
+    const headers = { host: 'orders-to-kafka.localhost:8080', cookie, ...more };
+    const options = { hostname: '127.0.0.1', port: ports.get('8080'), method: body ? 'POST' : 'GET', headers };
+    const response = await responseTo(request(url, options), body);
+    return { status: response.statusCode, headers: response.headersDistinct, body: await textOf(response) };
   };
-  const cookiesOf = ({ headers }: SampleResponse): string =>
+  const cookiesOf = ({ headers }: Awaited<ReturnType<typeof ask>>): string =>
     (headers['set-cookie'] ?? []).map((cookie) => cookie.slice(0, cookie.indexOf(';'))).join('; ');
 
   it('accepts the order of a logged-in user', async () => {
@@ -46,10 +50,10 @@ describe.skipIf(reason !== '')(`orders-to-kafka.yaml${reason}`, () => {
     const page = await fetch(start.headers['location']?.[0] ?? '', { redirect: 'manual' });
     const back = await ask(page.headers.get('location') ?? '', cookiesOf(start));
     expect(back.status).toBe(302);
-    const ordered = await ask(site, cookiesOf(back), `-d '{"tea": 2}'`);
+    const ordered = await ask(site, cookiesOf(back), '{"tea": 2}');
     expect([ordered.status, ordered.body]).toEqual([202, 'Thank you for your order.']);
     expect((await broker.read('orders', 1)).map(({ value }) => value.toString())).toEqual(['{"tea": 2}']);
-    expect((await ask(site, '', `-H 'Sec-Fetch-Mode: cors' -d '{"tea": 3}'`)).status).toBe(401);
+    expect((await ask(site, '', '{"tea": 3}', { 'Sec-Fetch-Mode': 'cors' })).status).toBe(401);
   }, 60_000);
 
   it('delivers an order that the gateway accepted just before it shut down', async () => {

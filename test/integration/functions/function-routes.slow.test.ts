@@ -1,19 +1,15 @@
-// Functions from the object to the response, with a real runner: their routes, and what the samples and the manual show.
+// Functions from the object to the response, with a real runner: their routes, and what the manual shows.
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { get } from '#test/support/clients/answers.ts';
 import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { expectFacts, runCommand, sampleRequests } from '#test/support/clients/sample-requests.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
 
 const root = path.join(import.meta.dirname, '../../..');
 const read = (file: string): string => readFileSync(path.join(root, file), 'utf8');
-const samples = readdirSync(path.join(root, 'config/samples/functions')).map(
-  (name) => [name, read(`config/samples/functions/${name}`)] as const,
-);
 
 /** The YAML blocks of a page that are complete objects. */
 const objectsIn = (page: string): string[] =>
@@ -139,13 +135,5 @@ describe('an inline function', () => {
     await has('inner', 'Ready', 'True');
     expect(await world.get(own, '/')).toMatchObject({ status: 200, body: 'inside' });
     expect(await world.get(privatePort, '/fn/default/inner')).toMatchObject({ status: 404 });
-  });
-});
-
-describe.each(samples)('the sample %s', (name, text) => {
-  beforeAll(() => create(/^  name: (.+)$/m.exec(text)?.[1] ?? '', text.replace('port: 8080', `port: ${port}`), name));
-
-  it.each(sampleRequests(text))('$text', async (request) => {
-    expectFacts(await runCommand(request.text, { ports: new Map([['8080', port]]), file: read }), request.facts);
   });
 });

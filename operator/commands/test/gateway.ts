@@ -1,0 +1,259 @@
+// Starts operator and proxy for the tests, in this thread. Of the operator's controllers only that of functions runs, so
+// nothing asks a registry or orders a certificate.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { unitOf, type Units } from '#operator/admin/traffic/names.ts';
+import { type Control, startControl } from '#operator/control/control.ts';
+import { locationOf } from '#operator/control/sources/field-lines.ts';
+import type { ObjectEvent, ObjectSource } from '#operator/control/sources/object-event.ts';
+import { withCompiledPolicies } from '#operator/control/sources/rego/compiled-policies.ts';
+import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
+import { functions } from '#operator/features/functions/extension.ts';
+import { soleLeadership } from '#operator/kubernetes/election/leadership.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import { RunningExtensions } from '#operator/startup/combine.ts';
+import { extensions } from '#operator/startup/extensions.ts';
+import { compilerOptionsOf } from '#operator/startup/settings/compiler.ts';
+import type { OperatorSettings } from '#operator/startup/settings/settings.ts';
+import type { LiveChange, Rejection } from '#proxy/common/contract/messages.ts';
+import { runnerService } from '#proxy/common/contract/units/function-unit.ts';
+import type { AnyUnit, Unit } from '#proxy/common/contract/units/units.ts';
+import { mappingsIn } from '#proxy/common/primitives/mapping.ts';
+import { type Address, serverOf, splitHostPort } from '#proxy/common/primitives/net/address.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { startProxy } from '#proxy/main.ts';
+import type { Runtime } from '#proxy/runtime/main/runtime.ts';
+import type { UnitSink } from '#proxy/runtime/sources/source.ts';
+import { readProxySettings } from '#proxy/settings.ts';
+import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { type Redacted, redacted } from '#proxy/telemetry/samples/redact.ts';
+import { placeFindings } from '../input/read-input.ts';
+import { findingLines } from '../print.ts';
+import { localSource } from '../run/local-source.ts';
+import type { Script, Selector, Test } from './format.ts';
+import { loopback, type Network } from './network.ts';
+import { addMissing, providerAt, replacedContent } from './replacements.ts';
+import { StandIns } from './stand-ins.ts';
+import { Tokens } from './tokens.ts';
+
+interface Start {
+  readonly events: readonly ObjectEvent[];
+  readonly settings: OperatorSettings & { readonly trustedPeers: string };
+  readonly tests: readonly Test[];
+  /** For what filters fetch when they start. */
+  readonly scripts: readonly Script[];
+  readonly log: Log;
+}
+
+const maxStartMs = 30_000;
+const maxFetchMs = 5000;
+
+export class TestGateway implements AsyncDisposable {
+  readonly network: Network;
+  readonly standIns = new StandIns();
+  readonly tokens = new Tokens();
+  /** Finished requests, by the port of the client. */
+  readonly records = new Map<number, Redacted>();
+  /** `RULE INDEX` of each path that got a request. */
+  readonly reached = new Set<string>();
+  /** Key sets and discovery documents. */
+  readonly documents: Script[] = [];
+  /** Calls that the gateway makes at times of its own choice. */
+  readonly background: Selector[] = [];
+  private readonly run = new AsyncDisposableStack();
+  private control: Control | null = null;
+  private listeners: Unit<'listener'>[] = [];
+  private ingress = ingressOfFiles;
+  private runtime: Runtime | null = null;
+  private rejected: readonly Rejection[] = [];
+
+  constructor(network: Network) {
+    this.network = network;
+    this.run.use(this.standIns);
+    network.redirect = async (server) => {
+      const address = splitHostPort(server);
+      if (address.host === loopback && address.port === this.runnerPort()) return address.port;
+      const isLocal = /^127\.0\.0\.1$|^::1$|\.localhost$/.test(address.host);
+      return (isLocal ? this.listenerAt(address) : undefined) ?? (await this.standIns.portOf(server));
+    };
+  }
+
+  async start(start: Start): Promise<{ control: Control; added: string[]; errors: string[] }> {
+    const { settings, tests, log } = start;
+    const control = this.run.use(await this.startOperator(start));
+    this.control = control;
+    const added = await addMissing(control, [...new Set(tests.map(({ request }) => addressOf(request.url).host))]);
+    await this.tokens.prepare(unitsOf(control), tests);
+    this.findServers(unitsOf(control));
+    this.standIns.begin([...this.documents, ...start.scripts]);
+    const done = (record: RequestRecord): void => {
+      this.records.set(record.peer.port, redacted(record));
+      this.reached.add(`${record.rule} ${record.pathIndex}`);
+    };
+    const flags = [
+      '--threads=0',
+      `--admin=${loopback}:0`,
+      '--access-log=off',
+      `--trusted-peers=${settings.trustedPeers}`,
+    ];
+    const proxy = await startProxy(readProxySettings(flags, {}), {
+      log,
+      hooks: { observer: { done } },
+      source: ({ name }) => localSource(control.sessions, name, log),
+      sink: (runtime) => this.sinkOf(runtime, runnerService(settings.release).name),
+    });
+    this.runtime = this.run.use(proxy).runtime;
+    await until(() => this.awaited(control).length === 0, maxStartMs);
+    const { standIns } = this;
+    const isFetched = (script: Script): boolean => standIns.calls.some((call) => standIns.selects(script, call));
+    await until(() => this.documents.every(isFetched), maxFetchMs);
+    this.listeners = unitsOf(control).filter((unit) => unit.kind === 'listener');
+    this.ingress = control.compiling.ingress ?? ingressOfFiles;
+    const rejections = this.rejected.flatMap(({ unit, diagnostics }) =>
+      diagnostics.map(({ message }) => `${unit}: ${message}`),
+    );
+    return { control, added, errors: [...errorsOf(control), ...rejections, ...this.awaited(control)] };
+  }
+
+  /** The free port that replaces that of the URL. As behind a load balancer, 80 and 443 lead to the ports of Ingresses. */
+  portFor(url: URL): number {
+    const address = addressOf(url);
+    const usual = url.protocol === 'https:' ? this.ingress.https : this.ingress.http;
+    const ports = [address.port, Number(url.port || usual)];
+    const port = [...ports.filter((each) => this.hasHost(url, each)), ...ports]
+      .map((each) => this.listenerAt({ ...address, port: each }))
+      .find((each) => each !== undefined);
+    if (port !== undefined) return port;
+    const open = this.listeners.map(({ content }) => `${content.port} (${content.protocol})`).join(', ');
+    throw new Error(`no object listens on port ${address.port}; the gateway has ${open || 'no ports'}`);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.run.disposeAsync();
+  }
+
+  /** The runner's EndpointSlices are the only ones that come from no file. */
+  private runnerPort(): unknown {
+    const slice = this.control?.store.list().find(({ kind, location }) => kind === 'EndpointSlice' && location === '');
+    return mappingsIn(slice?.spec['ports'])[0]?.['port'];
+  }
+
+  private hasHost({ hostname }: URL, port: number): boolean {
+    const units: Units = this.control?.compiler.units() ?? new Map<string, never>();
+    return [...units.values()].some(({ unit }) => {
+      if (unit.kind !== 'owner' || unitOf(units, unit.content.listener, 'listener')?.content.port !== port)
+        return false;
+      return unit.content.rules.some((rule) =>
+        unitOf(units, rule, 'rule')?.content.hosts.some(({ value }) => value === hostname),
+      );
+    });
+  }
+
+  private listenerAt({ host, port }: Address): number | undefined {
+    const all = this.listeners.filter(({ content }) => content.port === port && content.streams !== 'udp');
+    const listener = all.find(({ content }) => content.address === host) ?? all[0];
+    return listener && this.runtime?.addressOf(listener.name)?.port;
+  }
+
+  private async startOperator({ events, settings, log }: Start): Promise<Control> {
+    const port = await this.standIns.listen((socket) =>
+      socket.once('data', (server: Buffer) => {
+        this.network.redirect(server.toString()).then(
+          (found) => socket.end(String(found)),
+          () => socket.destroy(),
+        );
+      }),
+    );
+    const env = { EASEGRESS_RUNNER_STAND_INS: String(port) };
+    const list = extensions.map((each) => (each === functions ? each : { ...each, start: () => Promise.resolve({}) }));
+    // Cron triggers are not told where the proxy is, so they call nothing.
+    const context = { settings: { ...settings, functionGateway: '' }, env, cluster: null, proxy: null };
+    const { start: extend } = new RunningExtensions(list, { ...context, leadership: soleLeadership });
+    const fixed: ObjectSource = {
+      start: (listener) => Promise.resolve(listener([...events, { type: 'synced' }])),
+      [Symbol.asyncDispose]: () => Promise.resolve(),
+    };
+    const source = withCompiledPolicies(fixed, 'all changes');
+    return startControl({ source, compiling: compilerOptionsOf(settings), extend, log, print: () => {} });
+  }
+
+  /** Finds the URLs in filters, functions and the settings of tracing. */
+  private findServers(units: readonly AnyUnit[]): void {
+    const documents = new Map(this.tokens.keySets());
+    for (const { kind, content } of units) {
+      for (const [, field, text = ''] of JSON.stringify(content).matchAll(/(?:"(\w+)":")?(https?:\/\/[^\s"'`\\]+)/gi)) {
+        const url = URL.parse(text);
+        if (url === null) continue;
+        const { host, port } = addressOf(url);
+        const selector = { server: this.network.serverAt(host, port), path: url.pathname + url.search };
+        this.standIns.add(selector.server);
+        const document = field === 'discovery' ? providerAt(text) : documents.get(text);
+        if (document !== undefined || kind === 'owner') this.background.push(selector);
+        if (document === undefined) continue;
+        const body = Buffer.from(JSON.stringify(document));
+        const headers: [string, string][] = [['content-type', 'application/json']];
+        this.documents.push({ ...selector, answers: [{ status: 200, headers, body, delayMs: 0 }] });
+      }
+    }
+  }
+
+  private sinkOf(runtime: Runtime, runner: string): UnitSink {
+    const replaced = <C extends LiveChange>(change: C): C => ({
+      ...change,
+      // The compiler of this process has made the units.
+      upserts: (change.upserts as readonly AnyUnit[]).map((unit) => {
+        const isRunner = unit.kind === 'endpoints' && unit.origins[0]?.name === runner;
+        return isRunner ? unit : { ...unit, content: replacedContent(unit, this) };
+      }),
+    });
+    return {
+      apply: async (change) => {
+        const result = await runtime.apply(replaced(change));
+        this.rejected = result.rejected;
+        return result;
+      },
+      live: (change) => runtime.live(replaced(change)),
+      table: () => runtime.table(),
+      onVerdict: null,
+    };
+  }
+
+  /** What is not ready yet. */
+  private awaited(control: Control): string[] {
+    const { version = '', entries = {} } = this.runtime?.table() ?? {};
+    const units = unitsOf(control);
+    if (version === '' || !control.loop.quiet || units.some(({ name, hash }) => (entries[name] ?? hash) !== hash))
+      return ['the gateway has not loaded the objects'];
+    return units.flatMap((unit) => {
+      if (unit.kind !== 'function') return [];
+      const key = `FunctionSpec/${unit.content.namespace}/${unit.content.name}`;
+      const ready = control.statuses.all.get(key)?.conditions.find(({ type }) => type === 'Ready');
+      return ready?.status === 'True' ? [] : [`${key} is not ready: ${ready?.message}`];
+    });
+  }
+}
+
+/** Also ends when the time is over. */
+export async function until(isDone: () => boolean, maxMs: number): Promise<void> {
+  const end = performance.now() + maxMs;
+  do await sleep(5);
+  while (!isDone() && performance.now() < end);
+}
+
+function addressOf(url: URL): Address {
+  return serverOf(url.host, url.protocol === 'https:' ? 443 : 80);
+}
+
+function unitsOf({ compiler }: Control): AnyUnit[] {
+  return Array.from(compiler.units().values(), ({ unit }) => unit);
+}
+
+function errorsOf({ store, compiler }: Control): string[] {
+  const ofObjects = store.list().flatMap((object) =>
+    (compiler.diagnostics().get(keyOf(object)) ?? []).map((one) => ({
+      ...one,
+      location: locationOf(object, one.path),
+    })),
+  );
+  return findingLines([...placeFindings(store), ...ofObjects].filter(({ severity }) => severity === 'error'));
+}

@@ -1,0 +1,132 @@
+// Runs one test, and compares what the client and the stand-ins saw with what it expects.
+
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { isMapping, tryJson } from '#proxy/common/primitives/mapping.ts';
+import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
+import { abridged, counted, someOf } from '#proxy/common/primitives/text/wording.ts';
+import type { Redacted } from '#proxy/telemetry/samples/redact.ts';
+import type { Expectation, Script, Test } from './format.ts';
+import { type TestGateway, until } from './gateway.ts';
+import { type Jars, type Reply, send } from './send.ts';
+import type { Call, Message, StandIns } from './stand-ins.ts';
+
+interface Context {
+  readonly gateway: TestGateway;
+  readonly jars: Jars;
+  readonly timeoutMs: number;
+  /** Removes secrets from a text. */
+  readonly hide: (text: string) => string;
+}
+
+/** How long a test waits for calls that may follow the response, such as those of a mirror. */
+const maxLateMs = 2000;
+const maxShown = 1000;
+const usualStatus: Expectation = { text: '200', of: null, kind: 'status', name: '', value: '200' };
+
+/** `shared` are the scripts from outside the test. It has passed if there are no differences. */
+export async function runTest(
+  test: Test,
+  shared: readonly Script[],
+  { gateway, jars, timeoutMs, hide }: Context,
+): Promise<{ differences: string[]; record: Redacted | undefined }> {
+  const { standIns, records } = gateway;
+  const { request, expectations: stated } = test;
+  standIns.begin([...gateway.documents, ...test.scripts, ...shared]);
+  records.clear();
+  const signal = AbortSignal.timeout(timeoutMs);
+  let client = 0;
+  let reply: Reply | string;
+  try {
+    const port = gateway.portFor(request.proxy ?? request.url);
+    const token = test.token && (await gateway.tokens.sign(test.token));
+    reply = await send(request, { port, token, jars, signal, connected: (own) => (client = own) });
+  } catch (error) {
+    reply = signal.aborted ? `no complete response within ${timeoutMs} ms (--timeout)` : messageOf(error).trim();
+  }
+  await until(() => client === 0 || records.has(client), maxLateMs);
+  const record = records.get(client);
+  if (typeof reply === 'string') return { differences: [reply], record };
+  const seen = {
+    reply,
+    gateway,
+    from: serverOf(
+      record?.attempts.findLast(({ status }) => status > 0),
+      gateway,
+    ),
+  };
+  const all = stated.some(({ kind }) => kind === 'status') ? stated : [usualStatus, ...stated];
+  const unmet = (): Expectation[] => all.filter((each) => !compare(each, seen)[0]);
+  await until(() => unmet().length === 0 || unmet().some(({ of }) => of === null), maxLateMs);
+  const differences = unmet().flatMap((each) => [
+    `expected: ${hide(each.text)}`,
+    `     got: ${abridged(hide(compare(each, seen)[1]), maxShown).replaceAll('\n', '\\n')}`,
+  ]);
+  const names = [...test.scripts, ...stated.flatMap(({ of }) => of ?? [])].map(({ server }) => server);
+  return { differences: [...unknownServers(names, standIns), ...differences], record };
+}
+
+/** A misspelt server would get nothing, and its being down would change nothing. */
+export function unknownServers(names: readonly string[], standIns: StandIns): string[] {
+  const known = [...standIns.known.keys()];
+  return [...new Set(names)]
+    .filter((name) => name !== '' && !known.some((server) => standIns.isNamed(server, name)))
+    .map((name) => `there is no server ${name}; the objects have ${someOf(known, 10).join(', ') || 'none'}`);
+}
+
+export function serverOf(attempt: { readonly endpoint: string } | undefined, { network }: TestGateway): string {
+  if (attempt === undefined || !/:\d+$/.test(attempt.endpoint)) return attempt?.endpoint ?? '';
+  const { host, port } = splitHostPort(attempt.endpoint);
+  return network.serverAt(host, port);
+}
+
+type Verdict = readonly [isMet: boolean, found: string];
+
+function compare(expected: Expectation, seen: { reply: Reply; from: string; gateway: TestGateway }): Verdict {
+  const { of, kind, value } = expected;
+  const { reply, from } = seen;
+  const { standIns, background } = seen.gateway;
+  if (kind === 'status') return [String(reply.status) === value, String(reply.status)];
+  if (kind === 'from') return [standIns.isNamed(from, value), from ? `from server ${from}` : 'no server has answered'];
+  if (of === null) return compareMessage(expected, reply);
+  const calls = standIns.calls.filter(
+    (call) => standIns.selects(of, call) && !background.some((each) => standIns.selects(each, call)),
+  );
+  if (kind === 'count') return [calls.length === Number(value), counted(calls.length, 'request')];
+  // Neither a login server nor a mirror may satisfy what is expected of the backend.
+  const isLast = of.server === '' && of.path === '' && calls.some(({ server }) => server === from);
+  const meant = isLast ? calls.filter(({ server }) => server === from) : calls;
+  const verdicts = meant.map((call) => compareCall(expected, call));
+  // One request must have what is expected, but none may have what is ruled out.
+  const deciding = verdicts.find(([isMet]) => isMet !== (kind === 'noHeader' || expected.text.endsWith('no body')));
+  return deciding ?? verdicts.at(-1) ?? [false, 'no request'];
+}
+
+function compareCall(expected: Expectation, call: Call): Verdict {
+  const { kind, value } = expected;
+  if (kind !== 'target' && kind !== 'version') return compareMessage(expected, call);
+  const found = kind === 'target' ? `${call.method} ${call.url}` : `HTTP/${call.httpVersion.replace('2.0', '2')}`;
+  return [found === value, found];
+}
+
+function compareMessage({ kind, name, value }: Expectation, { headers, body }: Message): Verdict {
+  if (kind === 'size') return [body.length === Number(value), counted(body.length, 'byte')];
+  if (name !== '') {
+    const found = headers.get(name);
+    if (found === undefined) return [kind === 'noHeader', `no ${name}`];
+    return [kind === 'header' ? found === value : kind === 'headerPart' && found.includes(value), `${name}: ${found}`];
+  }
+  const text = body.toString().trimEnd();
+  const shown = text === '' ? 'no body' : `body ${text}`;
+  if (kind === 'json') return [includes(tryJson(text), tryJson(value)), shown];
+  return [kind === 'body' ? text === value : text.includes(value), shown];
+}
+
+/** Objects may have further members. */
+function includes(found: unknown, wanted: unknown): boolean {
+  if (Array.isArray(wanted))
+    return (
+      Array.isArray(found) && found.length === wanted.length && wanted.every((each, i) => includes(found[i], each))
+    );
+  if (!isMapping(wanted)) return found === wanted;
+  return isMapping(found) && Object.entries(wanted).every(([key, each]) => includes(found[key], each));
+}
