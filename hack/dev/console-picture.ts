@@ -16,7 +16,7 @@ for (let second = 0; second < minutes * 60; second++) {
   const visits = Math.round(2.5 + Math.sin(second / 25) + Math.random());
   for (let visit = 0; visit < visits; visit++) await Promise.all([shop.visit(), setTimeout(1000 / visits)]);
 }
-await page.setViewportSize({ width: 1440, height: 1170 });
+await page.setViewportSize({ width: 1440, height: 1020 });
 await page.mouse.move(0, 0);
 await page.reload();
 for (const text of ['Percentiles', 'Cause:']) await page.getByText(text).first().waitFor();

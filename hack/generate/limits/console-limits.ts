@@ -1,6 +1,8 @@
 // The rows of the limits page for the console.
 
 import { consoleLimits as limits } from '#operator/admin/console/limits.ts';
+import { maxCallPairs } from '#operator/fleet/publish/sessions/sidecar-calls.ts';
+import { maxCallees } from '#proxy/common/contract/reports/mesh-calls.ts';
 import { sampleRows } from './sample-limits.ts';
 
 type Row = readonly [what: string, limits: string, setting: string, above: string];
@@ -34,6 +36,11 @@ export function consoleRows(size: (bytes: number) => string): Row[] {
       'routes; pools; servers of a pool in the graph',
       [limits.graphRoutes, limits.graphPools, limits.graphServersOfPool],
       'the rest is not drawn; failing routes and servers come first',
+    ),
+    row(
+      'edges of the mesh that a sidecar reports; that an operator passes on; in the graph',
+      [maxCallees, maxCallPairs, limits.graphCalls],
+      'the rest is not drawn; failing calls come first',
     ),
     ...sampleRows,
     row('different filters of those who see the requests of the same namespaces', [limits.tenantFilters], '429'),

@@ -20,7 +20,7 @@ export interface ConsoleReads {
   };
   /** `id` is the id of a node, or `all` for all traffic that the user may see. */
   '/api/figures': { query: { id: string }; response: NodeStats };
-  '/api/routes': { query: ListQuery; response: Listing<RouteRow> };
+  '/api/routes': { query: ListQuery; response: RouteListing };
   '/api/objects': { query: ListQuery & { kind?: string; health?: Health }; response: ObjectListing };
   '/api/object': { query: ObjectRef; response: ObjectDetail };
   /** `error`: the gateway or a server failed. `refusal`: the gateway refused, or the client left. */
@@ -32,6 +32,9 @@ export interface ConsoleReads {
   '/api/troubles': { query: Record<string, never>; response: Listing<Trouble> };
   '/api/proxies': { query: Record<string, never>; response: ProxyList };
   '/api/mesh': { query: ListQuery; response: MeshListing };
+  /** The calls from and to the services that match `q`. */
+  '/api/calls': { query: { q?: string }; response: CallGraph };
+  '/api/broker': { query: { id: string }; response: BrokerHistory };
   '/api/brokers': { query: ListQuery; response: Listing<BrokerRow> };
   '/api/certificates': { query: ListQuery; response: Listing<CertificateRow> };
 }
@@ -206,6 +209,8 @@ export interface NodeStats {
   readonly codes: Readonly<Record<string, number>>;
   /** Oldest first, at equal intervals. */
   readonly history: readonly HistoryPoint[];
+  /** One point per minute, oldest first. Only listeners and routes have any. */
+  readonly percentiles: readonly { readonly time: number; readonly latency: NodeStats['latency'] }[];
   /** Null if no request failed in the last minute. */
   readonly failingForSeconds: number | null;
   readonly coverage: Coverage;
@@ -230,6 +235,12 @@ export interface RouteRow {
   /** The name of the pipeline, `redirect to https`, or null if the route responds with 503. */
   readonly backend: string | null;
   readonly object: ObjectRef | null;
+  /** Null without requests in the last minute. */
+  readonly traffic: Traffic | null;
+}
+
+export interface RouteListing extends Listing<RouteRow> {
+  readonly coverage: Coverage;
 }
 
 // ── objects ─────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -263,7 +274,7 @@ export interface ObjectDetail extends ObjectRef {
   /** YAML, with secrets redacted. */
   readonly manifest: string;
   /** Its first 100 routes. */
-  readonly routes: Listing<RouteRow>;
+  readonly routes: RouteListing;
   /** The first 20 pipelines that were compiled from it. */
   readonly flows: readonly Flow[];
   readonly uses: readonly ObjectRef[];
@@ -404,6 +415,28 @@ export interface MeshRow {
 export interface MeshListing extends Listing<MeshRow> {
   /** An operator replica did not respond, so its sidecars are not counted. */
   readonly isPartial: boolean;
+}
+
+/** The calls of the last minute, as the caller counted them. */
+export interface CallRow extends Rate {
+  /** `namespace/name` of a service, or `gateway`. */
+  readonly from: string;
+  readonly to: string;
+  readonly meanMs: number;
+}
+
+/** Failing calls come first, then the most frequent. */
+export interface CallGraph extends Listing<CallRow> {
+  /** A proxy or an operator replica did not respond, or left out calls. */
+  readonly isPartial: boolean;
+}
+
+export interface BrokerHistory {
+  /** Oldest first. `received`, `sent` and `dropped` are rates of messages. */
+  readonly points: readonly Readonly<
+    Record<'time' | 'connections' | 'sessions' | 'received' | 'sent' | 'dropped' | 'queued' | 'retained', number>
+  >[];
+  readonly coverage: Coverage;
 }
 
 export interface BrokerRow {

@@ -20,4 +20,5 @@ export const consoleLimits = {
   graphRoutes: 100,
   graphPools: 100,
   graphServersOfPool: 8,
+  graphCalls: 60,
 } as const;

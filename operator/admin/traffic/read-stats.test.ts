@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { bucketOf, middleOf } from '#proxy/common/contract/reports/histogram.ts';
+import { latencyOf } from '#proxy/common/contract/reports/latency.ts';
 import { maxAnswerBytes } from '#proxy/common/contract/messages.ts';
 import type { FullQuery, TrafficQuery } from '#proxy/common/contract/reports/traffic.ts';
 import { answerTraffic } from '#proxy/telemetry/traffic/answer-traffic.ts';
@@ -83,6 +84,28 @@ describe('latency', () => {
       const ratio = (latency?.[name as keyof typeof ranks] ?? 0) / (sorted[rank - 1] ?? 0);
       expect(Math.abs(ratio - 1), name).toBeLessThan(0.01);
     }
+  });
+
+  it('keeps the percentiles of each of 15 minutes within 8 %, over threads and proxies', async () => {
+    const fleet = fleetOf(2);
+    const minutes = Array.from({ length: 20 }, (_, minute) => (minute % 7 > 3 && minute < 14 ? 0 : 1.5 ** minute));
+    const read = async () => (await fleet.read({ names: [routeOf('a')], pastLatency: true })).rows[0]?.row.pastLatency;
+    for (const durationMs of minutes) {
+      fleet.clock.advance(60_000);
+      await fleet.sweep();
+      if (durationMs === 0) continue;
+      fleet.send(requestTo('a', { durationMs }), 98);
+      fleet.send(requestTo('a', { durationMs: 10 * durationMs }), 2, 3);
+    }
+    const past = (await read()) ?? [];
+    expect(past).toHaveLength(15);
+    for (const [age, histogram] of past.entries()) {
+      const { p50 = 0, p99 = 0 } = latencyOf(histogram) ?? {};
+      const sent = minutes.at(-1 - age) ?? 0;
+      for (const ms of [p50, p99 / 10]) expect(Math.abs(ms - sent)).toBeLessThanOrEqual(0.08 * sent);
+    }
+    expect(await read()).toEqual(past);
+    expect((await fleet.one(listener)).row.pastLatency).toBeUndefined();
   });
 
   it('forgets a slow request after two minutes, and leaves tunnels out', async () => {

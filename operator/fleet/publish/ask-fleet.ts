@@ -11,6 +11,7 @@ import type { Clock } from '#proxy/common/process/clock.ts';
 import { departuresQuestion } from './sessions/departures.ts';
 import type { Session } from './sessions/session.ts';
 import type { Sessions } from './sessions/sessions.ts';
+import { callsQuestion, reportedCalls } from './sessions/sidecar-calls.ts';
 import { countSidecars, sidecarsQuestion } from './sessions/sidecar-counts.ts';
 
 export interface FleetProxy {
@@ -121,6 +122,7 @@ export class FleetQuestions {
   /** Returns null unless a replica answers this question itself. */
   private ownAnswer(question: string): unknown {
     if (question === sidecarsQuestion) return countSidecars(this.sessions.opened('sidecars'));
+    if (question === callsQuestion) return reportedCalls(this.sessions.opened('sidecars'));
     return question === departuresQuestion ? this.sessions.departures.list() : null;
   }
 

@@ -45,7 +45,7 @@ export async function answerTraffic(sources: TrafficSources, query: FullQuery): 
   const rows: TrafficRow[] = [];
   for (const [index, id] of names.entries()) {
     if (index % rowsPerTurn === rowsPerTurn - 1) await nextTurn();
-    const row = rowOf(id, sources, query.history);
+    const row = rowOf(id, sources, query);
     if (row !== null) rows.push(row);
   }
   return { rows, isCut, isPartial: table.isPartial };
@@ -105,14 +105,14 @@ class BestMeters {
   }
 }
 
-function rowOf(id: string, { table, series }: TrafficSources, withHistory: boolean): TrafficRow | null {
+function rowOf(id: string, { table, series }: TrafficSources, query: FullQuery): TrafficRow | null {
   const now = table.now();
-  const row = sumRows(siblingsOf(meterOf(id, table)).map((meter) => meter.row(now, withHistory)));
+  const row = sumRows(siblingsOf(meterOf(id, table)).map((meter) => meter.row(now, query)));
   const kind = kindsOfUnits.get(id.slice(0, id.indexOf('/')));
   if (kind === undefined || !series.has(id)) return row;
   const totals = totalsOf(series, id);
   if (row !== null) return { ...row, totals };
-  const history = withHistory ? Array.from({ length: historySteps * columnCount }, () => 0) : [];
+  const history = query.history ? Array.from({ length: historySteps * columnCount }, () => 0) : [];
   return { kind, unit: id, part: '', pipeline: '', rates: [], totals, latency: [], codes: [], history };
 }
 

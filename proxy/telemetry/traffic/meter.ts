@@ -10,10 +10,12 @@ import {
   rateWindows,
   stepSeconds,
   windowNames,
+  type FullQuery,
   type StatsKind,
   type RateWindow,
   type TrafficRow,
 } from '#proxy/common/contract/reports/traffic.ts';
+import { PastLatency } from './past-latency.ts';
 import { Period, type Code } from './period.ts';
 
 /** One request, one filter run or one upstream attempt. */
@@ -63,6 +65,7 @@ export class Meter {
   /** The period of the last request, and the previous period. */
   private period: Period | null = null;
   private previous: Period | null = null;
+  private past: PastLatency | null = null;
   /** The totals exclude the columns of the last step. */
   private totalRequests = 0;
   private totalErrors = 0;
@@ -78,7 +81,7 @@ export class Meter {
   /** Estimated memory use, including the meter's entry in the table. */
   get bytes(): number {
     const steps = this.steps === noSteps ? 0 : 200 + this.steps.byteLength;
-    return 440 + steps + (this.period?.bytes ?? 0) + (this.previous?.bytes ?? 0);
+    return 448 + steps + (this.past?.bytes ?? 0) + (this.period?.bytes ?? 0) + (this.previous?.bytes ?? 0);
   }
 
   add(sample: Sample): void {
@@ -98,7 +101,9 @@ export class Meter {
   expire(now: number): void {
     const age = periodOf(now) - periodOf(this.step);
     if (age > 0) this.previous = null;
-    if (age > 1) this.period = null;
+    if (age <= 1) return;
+    this.keepLatency();
+    this.period = null;
   }
 
   /** The rate per second. If the thread is younger than the window, the sum is divided by the thread's age. */
@@ -115,7 +120,8 @@ export class Meter {
     return sum / Math.max(1, Math.min(length, now) * stepSeconds);
   }
 
-  row(now: number, withHistory: boolean): TrafficRow {
+  row(now: number, query: FullQuery): TrafficRow {
+    if (query.pastLatency === true) this.keepLatency();
     this.expire(now);
     const { kind, unit, part, pipeline, from } = this.name;
     const periods = [this.period, this.previous].filter((period) => period !== null);
@@ -139,8 +145,15 @@ export class Meter {
         for (const period of periods) period.addDurationsTo(counts);
       }),
       codes: [...codes],
-      history: withHistory ? this.history(now) : [],
+      history: query.history ? this.history(now) : [],
+      pastLatency: query.pastLatency === true ? this.past?.histograms(periodOf(now)) : undefined,
     };
+  }
+
+  /** Doing this for all kinds would leave room for far fewer routes. */
+  private keepLatency(): void {
+    if (this.period === null || (this.name.kind !== 'listener' && this.name.kind !== 'route')) return;
+    (this.past ??= new PastLatency()).keep(periodOf(this.step), this.period);
   }
 
   private history(now: number): number[] {
@@ -170,6 +183,7 @@ export class Meter {
   private advance(step: number): void {
     const age = periodOf(step) - periodOf(this.step);
     if (age > 0) {
+      this.keepLatency();
       this.previous = age === 1 ? this.period : null;
       this.period = null;
     }

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startProxy } from '#proxy/main.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import { readProxySettings } from '#proxy/settings.ts';
+import { ConsoleClient } from '#test/support/clients/console-client.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 import { callPort, startMesh, type MeshInstance } from '#test/support/gateway/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -13,6 +14,7 @@ let original: MeshInstance;
 let shadow: MeshInstance;
 let serverPort = 0;
 let ingressPort = 0;
+let consoleLink = '';
 
 const manifests = (): string => `
 apiVersion: easegress.megaease.com/v1alpha1
@@ -53,7 +55,10 @@ const call = (port: number, headers: Record<string, string> = {}) =>
 
 beforeAll(async () => {
   [serverPort, ingressPort] = [await reservePort(), await reservePort()];
-  const mesh = run.use(await startMesh(manifests(), ['--ingress-ports', `${ingressPort},${await reservePort()}`]));
+  const mesh = run.use(
+    await startMesh(manifests(), ['--console', '--ingress-ports', `${ingressPort},${await reservePort()}`]),
+  );
+  consoleLink = mesh.operator.consoleLink ?? '';
   original = await mesh.instance('stock');
   shadow = await mesh.instance('stock', { name: 'shadow', labels: 'copy=s1' });
   const flags = ['--threads=0', '--admin=127.0.0.1:0', '--access-log=off', ...mesh.access];
@@ -92,6 +97,12 @@ it.each([
   expect(shadow.seen.at(-1)).toMatchObject({ url: '/x', headers: { 'x-mesh-service-canary': 's1-shadow' } });
   expect((await call(port(), { host: 'other.example' })).status).toBe(404);
   await expect.poll(counted).toBe(before + 5);
+});
+
+it('shows the gateway as a caller in the console', async () => {
+  const client = await ConsoleClient.open(consoleLink);
+  await call(serverPort);
+  expect((await client.get('/api/calls')).rows).toMatchObject([{ from: 'gateway', to: 'default/stock' }]);
 });
 
 it('does not let a client of the gateway choose whom the application calls', async () => {

@@ -2,6 +2,7 @@
 // folder that gets a screenshot of each view.
 
 import path from 'node:path';
+import { connectAsync } from 'mqtt';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import {
@@ -12,6 +13,7 @@ import {
 } from '#test/support/clients/console-browser.ts';
 import { manyRoutes, startConsoleShop, type ConsoleShop } from '#test/support/fixtures/console-shop.ts';
 import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
+import { startMesh } from '#test/support/gateway/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
 
 let browser: Browser;
@@ -21,7 +23,7 @@ afterAll(() => browser.close());
 const openTab = (page: Page, name: string) => page.getByRole('navigation').getByRole('link', { name }).click();
 const shows = (page: Page, text: string | RegExp) => expect.poll(() => page.locator('main').innerText()).toMatch(text);
 
-/** Runs axe and takes the screenshots. */
+/** Runs axe, checks the width on a desktop and a phone, and takes the screenshots. */
 async function inspect(page: Page, name: string, schemes: readonly ('light' | 'dark')[] = ['light']): Promise<void> {
   const folder = process.env['EASEGRESS_SCREENSHOTS'];
   for (const colorScheme of schemes) {
@@ -33,6 +35,11 @@ async function inspect(page: Page, name: string, schemes: readonly ('light' | 'd
     expect.soft(await accessibilityFaults(page), `${name}, ${colorScheme}`).toEqual([]);
     expect.soft(await page.evaluate('document.documentElement.scrollWidth <= innerWidth'), `${name} fits`).toBe(true);
   }
+  await page.setViewportSize({ width: 390, height: 800 });
+  const tooWide = `[...document.querySelectorAll('html, .scroller:has(table)')].filter((one) => one.scrollWidth > one.clientWidth).length`;
+  await expect.poll(() => page.evaluate(tooWide), { message: `${name} and its tables fit a phone` }).toBe(0);
+  if (folder !== undefined) await page.screenshot({ path: path.join(folder, `${name}-phone.png`), fullPage: true });
+  await page.setViewportSize({ width: 1440, height: 900 });
 }
 
 test('without objects, every view says what to do next', async () => {
@@ -107,7 +114,18 @@ describe('with 10 objects', () => {
     await shows(page, /shop\.example\/checkout\* of HTTPServer default\/shop: \d+% of .* fail with \d+, since/);
     await shows(page, /Cause: Pipeline default\/checkout: .* 1 other server works/);
     await shows(page, 'Percentiles');
+    await shows(page, /Latency\s+P50 [\d.]+ m?s\s+P95 [\d.]+ m?s\s+P99 [\d.]+ m?s/);
     await inspect(page, '10-traffic', both);
+    const problems = page.locator('.card:has(.problems)');
+    await page.getByRole('button', { name: /^Show/ }).click();
+    await expect.poll(() => shop.visit().then(() => problems.innerText())).toMatch(/1 object has errors[^]*is failing/);
+    await page.getByRole('button', { name: 'Show less' }).click();
+    expect(await page.locator('main').innerText()).not.toContain('is failing');
+    // Five rows of the graph are on the first screen, even if a slow machine adds a second problem.
+    expect((await page.locator('.graph .node').first().boundingBox())?.y).toBeLessThan(900 - 5 * 52);
+    const colorOf = (name: string) =>
+      page.evaluate(`getComputedStyle(document.querySelector('.legend.${name}'), '::before').backgroundColor`);
+    expect(new Set(await Promise.all(['accent', 'refused', 'error'].map(colorOf))).size).toBe(3);
     await page.getByRole('link', { name: 'Slow first' }).click();
     await page.getByRole('link', { name: '5 min', exact: true }).click();
     await page.waitForResponse(/graph\?window=5m.*order=latency/);
@@ -200,11 +218,17 @@ describe('with 10 objects', () => {
     await shows(page, '1–1 of 1');
   });
 
-  test('the page fits a phone', async () => {
+  test('a phone shows the health and rate of routes', async () => {
     await page.setViewportSize({ width: 390, height: 800 });
     await openTab(page, 'Traffic');
     await shows(page, 'Percentiles');
-    await inspect(page, '10-phone');
+    const failing = await page.locator('.node', { hasText: '/checkout' }).boundingBox();
+    expect((failing?.x ?? Infinity) + (failing?.width ?? 0)).toBeLessThan(390);
+    expect(await accessibilityFaults(page)).toEqual([]);
+    for (let visits = 0; visits < 4; visits++) await shop.visit();
+    await openTab(page, 'Routes');
+    await shows(page, /Health\s+Path\s+Rate\s+no backend\s+\/reports\*[^]*idle\s+\/orders/);
+    await shows(page, /\d+% failed\s+\/checkout\*\s+shop\.example\s+[\d.]+\/s\s+healthy\s+\/products/);
     await page.setViewportSize({ width: 1440, height: 900 });
   });
 });
@@ -250,21 +274,49 @@ test('markup in objects, file names and requests stays text', async () => {
   expect(opened.faults).toEqual([]);
 });
 
-test('a mesh and an MQTT broker get their own views', async () => {
+test('the mesh is a graph of the calls that its sidecars report', async () => {
+  const services = ['web', 'orders', 'stock', 'mail'].map((name, _, calls) => ({ name, calls }));
+  await using mesh = await startMesh(manifest(object('ServiceMesh', 'shop', { services })), ['--console']);
+  const [web, orders] = [await mesh.instance('web'), await mesh.instance('orders')];
+  await mesh.instance('stock', { handler: ({ url }, response) => response.writeHead(url === '/' ? 200 : 404).end() });
+  await Promise.all([
+    web.call('orders'),
+    web.call('stock', '/gone'),
+    ...['stock', 'mail', 'orders', 'web'].map((name) => orders.call(name)),
+  ]);
+  await using page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
+  await page.goto(mesh.operator.consoleLink ?? '');
+  await openTab(page, 'Mesh');
+  await shows(page, /no sidecar\s+default\/mail\s+ServiceMesh default\/shop/);
+  await expect.poll(() => page.locator('.edge').count(), { timeout: 40_000 }).toBe(6);
+  expect(await page.locator('.node.error').innerText()).toMatch(/^mail[^]*Called by default\/orders: .*100% failed/);
+  expect(await page.locator('.edge .refused').textContent()).toContain('100%');
+  await inspect(page, 'mesh');
+  await page.locator('.node.error').click();
+  await expect.poll(() => page.locator('.node strong').allInnerTexts()).toEqual(['orders', 'mail']);
+});
+
+test('each MQTT broker has charts', async () => {
   const port = await reservePort();
   await using opened = await openConsole(browser, {
     'all.yaml': manifest(
-      object('ServiceMesh', 'shop', { services: [{ name: 'orders' }, { name: 'stock' }] }),
-      object('MQTTProxy', 'devices', { port, anonymous: true }),
+      object('MQTTProxy', 'devices', { port, anonymous: true, brokerMode: true }),
+      object('MQTTProxy', 'spare', { port: await reservePort(), anonymous: true }),
     ),
   });
   const { page } = opened;
-  await openTab(page, 'Mesh');
-  await shows(page, /no sidecar\s+default\/orders\s+ServiceMesh default\/shop/);
-  await inspect(page, 'mesh');
   await openTab(page, 'MQTT');
   await shows(page, new RegExp(`serving\\s+MQTTProxy default/devices\\s+:${port}[^]*connections 0`));
+  await using run = new AsyncDisposableStack();
+  const device = run.adopt(await connectAsync(`mqtt://127.0.0.1:${port}`), (client) => client.endAsync());
+  await device.subscribeAsync('heat');
+  const publish = () => device.publishAsync('heat', '21', { qos: 1, retain: true });
+  await expect
+    .poll(() => publish().then(() => page.locator('.columns').innerText()), { timeout: 40_000 })
+    .toMatch(/Connected 1\s+Sessions 1\s+Messages\s+In (?!0\/)\S+\s+Out (?!0\/)[^]*Retained 1/);
   await inspect(page, 'mqtt');
+  await page.getByLabel('Broker in the charts').selectOption('default/spare');
+  await shows(page, 'Connected 0');
   expect(opened.faults).toEqual([]);
 });
 

@@ -14,7 +14,7 @@ import type { ConsoleSource } from '../source.ts';
 import type { Scopes, ViewRights } from '../access/viewer.ts';
 
 export interface Route {
-  readonly row: RouteRow;
+  readonly row: Omit<RouteRow, 'traffic'>;
   readonly rule: Unit<'rule'>;
   readonly index: number;
   readonly listeners: readonly string[];
@@ -43,7 +43,7 @@ export class Catalogue {
       scopes.get(namespace)?.add(kind) ?? scopes.set(namespace, new Set([kind]));
     for (const object of this.objects) if (isListable(object, control)) addScope(object);
     for (const { unit } of control.compiler.units().values()) {
-      // Sidecars report no stats, so their listeners and routes would always look idle.
+      // Sidecars report no stats of their listeners and routes, so those would always look idle.
       if (isSidecarListener(unit.kind === 'owner' ? unit.content.listener : unit.name)) continue;
       this.units.set(unit.name, unit);
       for (const origin of unit.origins) {

@@ -11,9 +11,9 @@ import { redactedObject } from '#operator/resources/redacted.ts';
 import { writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { conditionReasons, intendedReasons, type Condition } from '#operator/control/status/conditions.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
-import type { Health, Listing, ObjectDetail, ObjectListing, ObjectRef, ObjectRow, RouteRow } from '../api.ts';
+import type { Health, ObjectDetail, ObjectListing, ObjectRef, ObjectRow, RouteListing } from '../api.ts';
 import { isListable, maySee, type Route } from './catalogue.ts';
-import { stepTraffic } from './stats-views.ts';
+import { routesWithTraffic, stepTraffic } from './stats-views.ts';
 import { flowOf } from './flow.ts';
 import { distinct, findingOf, listQuery, matcher, pageOf } from './listing.ts';
 import { stateText } from './state-text.ts';
@@ -46,10 +46,10 @@ export function listObjects(context: ViewContext, query: z.infer<typeof objectsQ
   return { ...pageOf(ordered, query, (row) => row), kinds };
 }
 
-export function listRoutes(context: ViewContext, query: z.infer<typeof listQuery>): Listing<RouteRow> {
+export function listRoutes(context: ViewContext, query: z.infer<typeof listQuery>): Promise<RouteListing> {
   const matches = matcher(query.q);
   const found = context.catalogue.routes.filter(({ text, rule }) => matches(text) && maySee(context.rights, rule));
-  return pageOf(found, query, ({ row }) => row);
+  return routesWithTraffic(context, found, query);
 }
 
 export async function showObject(context: ViewContext, ref: ObjectRef): Promise<ObjectDetail> {
@@ -62,10 +62,14 @@ export async function showObject(context: ViewContext, ref: ObjectRef): Promise<
   }
   const units = catalogue.unitsOf(ref).filter((unit) => maySee(rights, unit));
   const pipelines = units.flatMap((unit) => (unit.kind === 'pipeline' ? [unit] : [])).slice(0, maxFlows);
-  const [states, trafficOf] = await Promise.all([statesOf(context, units), stepTraffic(context, pipelines)]);
   const names = new Set(units.map(({ name }) => name));
   const isOwn = ({ rule, pipelines: used }: Route): boolean =>
     (names.has(rule.name) || used.some((name) => names.has(name))) && maySee(rights, rule);
+  const [states, trafficOf, routes] = await Promise.all([
+    statesOf(context, units),
+    stepTraffic(context, pipelines),
+    routesWithTraffic(context, catalogue.routes.filter(isOwn), { offset: 0, limit: 100 }),
+  ]);
   const { conditions, diagnostics, foreign } = statusOf(context, object);
   const notOurs = {
     severity: 'info',
@@ -85,7 +89,7 @@ export async function showObject(context: ViewContext, ref: ObjectRef): Promise<
     ],
     states,
     manifest: manifestOf(object, control.compiling.kinds),
-    routes: pageOf(catalogue.routes.filter(isOwn), { offset: 0, limit: 100 }, ({ row }) => row),
+    routes,
     flows: pipelines.map((pipeline) => flowOf(context, pipeline, (node) => trafficOf(pipeline.name, node))),
     ...relatedTo(context, ref),
   };

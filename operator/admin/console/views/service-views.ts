@@ -1,12 +1,21 @@
 // What the gateway serves besides routes: the services of the mesh, and MQTT brokers.
 
 import type { z } from 'zod';
+import { readAnswers } from '#operator/fleet/publish/ask-fleet.ts';
+import { callPairs, callsQuestion, maxCallPairs, sumCalls } from '#operator/fleet/publish/sessions/sidecar-calls.ts';
 import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
 import { readMesh } from '#operator/admin/traffic/mesh.ts';
+import { readStats } from '#operator/admin/traffic/read-stats.ts';
+import { calledService, callsOf } from '#proxy/common/contract/reports/mesh-calls.ts';
+import { brokerHistory, historyAnswer, type BrokerPoint } from '#proxy/common/contract/reports/mqtt-questions.ts';
+import { maxNames } from '#proxy/common/contract/reports/traffic.ts';
+import { Refusal } from '#proxy/common/process/http-server.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
-import type { BrokerRow, Listing, MeshListing } from '../api.ts';
+import type { BrokerHistory, BrokerRow, CallGraph, Listing, MeshListing } from '../api.ts';
 import { maySee, objectOf } from './catalogue.ts';
-import { matcher, pageOf, type listQuery } from './listing.ts';
+import { consoleLimits } from '../limits.ts';
+import { coverageOf, matcher, pageOf, type listQuery } from './listing.ts';
+import { visibleRoutes } from './nodes.ts';
 import { stateText } from './state-text.ts';
 import type { ViewContext } from './view-context.ts';
 
@@ -17,6 +26,49 @@ export async function listMesh({ control, rights }: ViewContext, query: Query): 
   const matches = matcher(query.q);
   const found = services.filter(({ name, object }) => rights.object(object) && matches(name.toLowerCase()));
   return { ...pageOf(found, query, (row) => row), isPartial };
+}
+
+/** A call is only shown to those who may see both of its ends. */
+export async function listCalls(context: ViewContext, { q }: Query): Promise<CallGraph> {
+  const { askFleet, compiler } = context.control;
+  const routed = new Set(visibleRoutes(context).flatMap(({ pipelines }) => pipelines));
+  const names = [...routed].filter((name) => calledService(name) !== undefined).slice(0, maxNames);
+  const [{ services }, gateway, reported] = await Promise.all([
+    readMesh(askFleet, compiler.units()),
+    readStats(askFleet, { names }),
+    askFleet(callsQuestion, null),
+  ]);
+  const { answers, missing } = readAnswers(reported, callPairs);
+  const visible = new Set(services.filter(({ object }) => context.rights.object(object)).map(({ name }) => name));
+  const matches = matcher(q);
+  const calls = sumCalls([
+    ...callsOf(gateway.rows.map(({ row }) => row)).map((call) => ({ ...call, from: 'gateway' })),
+    ...answers.flatMap(({ value }) => value).filter(({ from }) => visible.has(from)),
+  ]).filter(({ from, to, requests }) => requests > 0 && visible.has(to) && (matches(from) || matches(to)));
+  const page = pageOf(calls, { offset: 0, limit: consoleLimits.graphCalls }, ({ from, to, requests: rate, ...sum }) => {
+    return { from, to, rate, errorRate: sum.errors, failureRate: sum.failures, meanMs: sum.durationMs / rate };
+  });
+  const isCut = answers.some(({ value }) => value.length >= maxCallPairs);
+  return { ...page, isPartial: isCut || gateway.isPartial || missing.length + gateway.missing.length > 0 };
+}
+
+export async function showBroker(context: ViewContext, { id }: { readonly id: string }): Promise<BrokerHistory> {
+  if (!visibleBrokers(context).some(({ name }) => name === id))
+    throw new Refusal(404, 'This broker does not exist any more.');
+  const asked = await context.control.askFleet('mqttHistory', { object: id.slice('broker/'.length) });
+  const { answers, missing } = readAnswers(asked, historyAnswer);
+  const length = Math.max(0, ...answers.map(({ value }) => value.points.length));
+  const isShared = answers.some(({ value }) => value.shared);
+  const points = Array.from({ length }, (_, age) => {
+    const all = (field: keyof BrokerPoint): number[] => answers.map(({ value }) => value.points[age]?.[field] ?? 0);
+    const sum = (field: keyof BrokerPoint): number => all(field).reduce((total, one) => total + one, 0);
+    // Every proxy reports the whole content of a shared store.
+    const stored = (field: keyof BrokerPoint): number => (isShared ? Math.max(...all(field)) : sum(field));
+    const rates = { received: sum('received'), sent: sum('sent'), dropped: sum('dropped') };
+    const store = { sessions: stored('sessions'), queued: stored('queued'), retained: stored('retained') };
+    return { time: context.now() - age * brokerHistory.stepMs, connections: sum('connections'), ...rates, ...store };
+  });
+  return { points: points.toReversed(), coverage: coverageOf({ proxies: answers.length, missing }, context.rights) };
 }
 
 export function visibleBrokers({ catalogue, rights }: ViewContext): Unit<'broker'>[] {

@@ -1,14 +1,16 @@
-// The stats of one node of the graph, and of pipeline steps.
+// The stats of one node of the graph, of listed routes, and of pipeline steps.
 
 import { z } from 'zod';
+import { latencyOf } from '#proxy/common/contract/reports/latency.ts';
 import { statsId, maxNames } from '#proxy/common/contract/reports/traffic.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { sumStats } from '#operator/admin/traffic/stats.ts';
 import { readStats, type FleetStats } from '#operator/admin/traffic/read-stats.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
-import type { NodeStats, Traffic, WindowName } from '../api.ts';
+import type { NodeStats, RouteListing, Traffic, WindowName } from '../api.ts';
+import type { Route } from './catalogue.ts';
 import { amongRoutes } from './graph-view.ts';
-import { coverageOf } from './listing.ts';
+import { coverageOf, pageOf, type Page } from './listing.ts';
 import { nodeOf, seesListeners, trafficOf, visibleRoutes, windows, type PlainNode } from './nodes.ts';
 import type { ViewContext } from './view-context.ts';
 
@@ -43,6 +45,9 @@ export async function showStats(context: ViewContext, { id }: z.infer<typeof sta
       failureRate: point.failures,
       meanMs: point.meanMs,
     })),
+    percentiles: (stats?.row.pastLatency ?? [])
+      .map((histogram, age) => ({ time: now - age * 60_000, latency: latencyOf(histogram) }))
+      .toReversed(),
     failingForSeconds: stats?.failingForSeconds ?? null,
     coverage: coverageOf(read, context.rights),
   };
@@ -51,7 +56,7 @@ export async function showStats(context: ViewContext, { id }: z.infer<typeof sta
 /** For a viewer who may only see some routes, a listener's stats are the sum over those routes. */
 async function readNode(context: ViewContext, node: PlainNode): Promise<FleetStats> {
   const { askFleet } = context.control;
-  const one = { names: [node.id], history: true };
+  const one = { names: [node.id], history: true, pastLatency: true };
   if (node.kind !== 'listener') return readStats(askFleet, one);
   const visible = visibleRoutes(context);
   if (seesListeners(context, visible)) {
@@ -60,8 +65,29 @@ async function readNode(context: ViewContext, node: PlainNode): Promise<FleetSta
   }
   const routes = visible.filter(({ listeners }) => node === everything || listeners.includes(node.id));
   const ids = new Set(routes.map(({ row }) => row.id));
-  const read = await readStats(askFleet, { kinds: ['route'], ...amongRoutes(routes), history: true });
-  return { ...read, rows: read.rows.filter(({ id }) => ids.has(id)), isPartial: read.isPartial || read.isCut };
+  const active = await readStats(askFleet, { kinds: ['route'], ...amongRoutes(routes) });
+  const names = active.rows.map(({ id }) => id).filter((id) => ids.has(id));
+  const { rows, isPartial, missing } = await readStats(askFleet, { ...one, names: names.toSorted() });
+  return {
+    ...active,
+    rows,
+    isPartial: active.isPartial || active.isCut || isPartial || missing.length > active.missing.length,
+  };
+}
+
+export async function routesWithTraffic(
+  { control, rights }: ViewContext,
+  routes: readonly Route[],
+  page: Page,
+): Promise<RouteListing> {
+  const { total, rows } = pageOf(routes, page, ({ row }) => row);
+  const read = await readStats(control.askFleet, { names: rows.map(({ id }) => id) });
+  const byId = new Map(read.rows.map((row) => [row.id, row]));
+  return {
+    total,
+    rows: rows.map((row) => ({ ...row, traffic: trafficOf(byId.get(row.id), '1m') })),
+    coverage: coverageOf(read, rights),
+  };
 }
 
 export async function stepTraffic(

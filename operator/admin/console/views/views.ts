@@ -20,7 +20,7 @@ import { listObjects, listRoutes, objectQuery, objectsQuery, showObject } from '
 import { listProblems } from './problem-view.ts';
 import { failuresQuery, listFailures, listSample, sampleQuery } from './request-views.ts';
 import type { Answer } from '../server.ts';
-import { listBrokers, listMesh } from './service-views.ts';
+import { listBrokers, listCalls, listMesh, showBroker } from './service-views.ts';
 import type { ConsoleSource } from '../source.ts';
 import { TaskQueue } from '../task-queue.ts';
 import type { ViewContext } from './view-context.ts';
@@ -46,6 +46,8 @@ const reads: { readonly [P in Path]: View<ConsoleReads[P]['response']> } = {
   '/api/troubles': view(noQuery, listTroubles),
   '/api/proxies': view(noQuery, listProxies),
   '/api/mesh': view(listQuery, listMesh),
+  '/api/calls': view(listQuery, listCalls),
+  '/api/broker': view(statsQuery, showBroker),
   '/api/brokers': view(listQuery, listBrokers),
   '/api/certificates': view(listQuery, listCertificates),
 };

@@ -40,7 +40,7 @@ function newProxy(store: MemoryStore | null, shared = false): Fleet {
   const answers: Record<string, (input: never) => unknown> = brokerAnswers(running);
   const fleet = new Fleet({ now: () => 0, timer: () => () => {} });
   const ask = async <T>(question: string, input: unknown) => [(await answers[question]?.(input as never)) as T];
-  answerAboutBrokers({ fleet, threads: { ask }, units: { accepted: { has: () => store !== null } } });
+  answerAboutBrokers({ fleet, threads: { ask }, units: { accepted: { has: () => store !== null, names: () => [] } } });
   return fleet;
 }
 

@@ -1,5 +1,5 @@
 // Special handling for sidecar sessions, of which there are thousands. They leave room for the gateway's proxies,
-// status is notified of them in batches, and their only report is an instance announcement.
+// status is notified of them in batches, and their reports are not shared with the fleet.
 
 import {
   instanceReport,

@@ -1,5 +1,5 @@
 // The questions behind the operator's HTTP interface for MQTT. `mqttLocate` finds the proxies that run a broker, and
-// `mqtt` makes the chosen proxies publish a message, list sessions or end them.
+// `mqtt` makes the chosen proxies publish a message, list sessions or end them. `mqttHistory` is for the console's charts.
 
 import { z } from 'zod';
 
@@ -23,6 +23,18 @@ const object = z.string().max(1024);
 const qos = z.literal([0, 1, 2]);
 
 export const locateQuestion = z.object({ object });
+
+export const brokerHistory = { stepMs: 5_000, steps: 180 } as const;
+
+const brokerPoint = z.record(
+  z.enum(['connections', 'sessions', 'received', 'sent', 'dropped', 'queued', 'retained']),
+  z.number(),
+);
+/** `received`, `sent` and `dropped` are messages per second. */
+export type BrokerPoint = z.infer<typeof brokerPoint>;
+
+/** The newest point comes first. `shared` means that all proxies use the same store. */
+export const historyAnswer = z.object({ shared: z.boolean(), points: z.array(brokerPoint).max(brokerHistory.steps) });
 
 /** Null if the proxy does not run that broker. */
 export const locateAnswer = z

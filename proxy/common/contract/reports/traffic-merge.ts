@@ -41,12 +41,19 @@ export async function gatherTraffic(ask: AskSources, query: FullQuery): Promise<
 }
 
 async function gatherByName(ask: AskSources, query: FullQuery, names: readonly string[]): Promise<TrafficAnswer> {
-  const { sort, history, limit } = query;
+  const { sort, history, pastLatency, limit } = query;
   const unique = [...new Set(names)];
   const answers: TrafficAnswer[] = [];
   for (let from = 0; from < unique.length; from += namesPerQuestion) {
     answers.push(
-      ...(await ask({ names: unique.slice(from, from + namesPerQuestion), kinds: [], sort, limit, history })),
+      ...(await ask({
+        names: unique.slice(from, from + namesPerQuestion),
+        kinds: [],
+        sort,
+        limit,
+        history,
+        pastLatency,
+      })),
     );
   }
   const sum = sumOf(answers);
@@ -78,6 +85,7 @@ export function sumRows(rows: readonly TrafficRow[]): TrafficRow | null {
     for (const [from, values] of row.rates) rates.set(from, added(rates.get(from) ?? [], values));
     for (const [code, count] of row.codes) codes.set(code, (codes.get(code) ?? 0) + count);
   }
+  const pasts = rows.map(({ pastLatency }) => pastLatency).filter((past) => past !== undefined);
   return {
     ...first,
     pipeline: rows.find(({ pipeline }) => pipeline !== '')?.pipeline ?? '',
@@ -90,6 +98,7 @@ export function sumRows(rows: readonly TrafficRow[]): TrafficRow | null {
       durationMs: total('durationMs'),
     },
     latency: mergeHistograms(rows.map(({ latency }) => latency)),
+    pastLatency: pasts[0]?.map((_, age) => mergeHistograms(pasts.map((past) => past[age] ?? []))),
     codes: [...codes],
     history: rows.reduce<number[]>((sum, { history }) => added(sum, history), []),
   };

@@ -18,6 +18,7 @@ export const windowNames = Object.keys(rateWindows) as readonly RateWindow[];
 
 export const stepSeconds = 15;
 export const historySteps = rateWindows.m15 / stepSeconds;
+export const historyMinutes = rateWindows.m15 / 60;
 
 /** What is counted in each window and each step of the history. All are sent as amounts per second. */
 export const column = { requests: 0, errors: 1, failures: 2, durationMs: 3 } as const;
@@ -42,11 +43,13 @@ export const trafficQuery = z.object({
   /** The maximum number of rows per kind. */
   limit: z.int().min(1).max(maxRows).default(20),
   history: z.boolean().default(false),
+  pastLatency: z.boolean().optional(),
 });
 export type TrafficQuery = z.input<typeof trafficQuery>;
 export type FullQuery = z.output<typeof trafficQuery>;
 
 const amount = z.number().nonnegative();
+const histogram = z.array(z.int().nonnegative()).max(2 * bucketCount);
 
 const trafficRow = z.object({
   kind: z.enum(statsKinds),
@@ -60,7 +63,9 @@ const trafficRow = z.object({
   rates: z.array(z.tuple([z.string(), z.array(amount).length(windowNames.length * columnCount)])),
   totals: z.object({ requests: amount, errors: amount, bytesIn: amount, bytesOut: amount, durationMs: amount }),
   /** This and `codes` cover the last one to two minutes. */
-  latency: z.array(z.int().nonnegative()).max(2 * bucketCount),
+  latency: histogram,
+  /** For each minute, newest first. Only listeners and routes have it, and only if the query asks for it. */
+  pastLatency: z.array(histogram).max(historyMinutes).optional(),
   /** Counts by status code, or by the result of a filter. */
   codes: z.array(z.tuple([z.string(), amount])),
   /** The columns of each step, oldest first. Empty unless the query asks for it. */

@@ -30,6 +30,7 @@ import { Registration, unlessWithdrawn, withdrawals } from './registration.ts';
 import { openRegistry } from './registry/open.ts';
 import { byServicePort } from './registry/ports.ts';
 import type { Relayed } from './registry/service-port.ts';
+import { reportCalls } from './report-calls.ts';
 import type { SidecarSettings } from './settings.ts';
 import { SidecarSink } from './sink.ts';
 
@@ -94,6 +95,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
   const identity = await keeper.promise;
   uncertified = () => identity.notReady();
   proxy.metrics.collect((format) => calls.render(format));
+  run.use(reportCalls(runtime.threads, sink.fleet));
   const portOf = (side: SidecarSide): number | null => runtime.addressOf(sidecarListener(service, side))?.port ?? null;
   const notReady = (): string | null => runtime.notReady() ?? unserved(runtime, settings) ?? identity.notReady();
 

@@ -1,5 +1,5 @@
 // The sink of a sidecar's push stream: the runtime, with the instance's own units and without a fleet. Sidecars do not
-// share stats or limits, so their only report is the announcement of their instance.
+// share limits, so they only report their instance and their calls.
 
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import { applicationHost, sidecarListener } from '#proxy/common/contract/sidecar.ts';

@@ -12,10 +12,10 @@ import {
 import type { Fleet } from '#proxy/runtime/main/fleet/fleet.ts';
 import type { TrafficThreads } from '#proxy/runtime/main/fleet/traffic.ts';
 
-interface Parts {
+export interface Parts {
   readonly fleet: Pick<Fleet, 'answersTo'>;
   readonly threads: Pick<TrafficThreads, 'ask'>;
-  readonly units: { readonly accepted: { has(name: string): boolean } };
+  readonly units: { readonly accepted: { has(name: string): boolean; names(): Iterable<string> } };
 }
 
 /** Both copies of a question leave the operator at the same time, so a short history is enough. */

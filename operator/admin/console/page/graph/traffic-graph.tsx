@@ -1,11 +1,12 @@
 // Draws traffic from listeners to servers. Nodes are ordinary links above an SVG with the edges.
 
-import { useMemo, useRef, useState } from 'preact/hooks';
-import type { NodeKind, Traffic, TrafficGraph } from '#operator/admin/console/api.ts';
-import { duration, failureShare, qualifiedName, rate, refusalRate, share, toneOf, trafficText } from '../format.ts';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import type { NodeKind, TrafficGraph } from '#operator/admin/console/api.ts';
+import { qualifiedName, toneOf, trafficText } from '../format.ts';
 import { Scroller } from '../parts/basics.tsx';
 import { useWidth } from '../parts/use-width.ts';
 import { linkWith } from '../state/address.ts';
+import { EdgeStats } from './edge-stats.tsx';
 import { columns, layOutTraffic, type PlacedEdge } from './traffic-layout.ts';
 
 export const kindNames: Readonly<Record<NodeKind, string>> = {
@@ -38,6 +39,10 @@ export function TrafficGraphView(props: {
   const widthOf = (column: number): number => (shares[column] ?? 0) * (width - gap * (columns.length - 1));
   const leftOf = (column: number): number => (column === 0 ? 0 : rightOf(column - 1) + gap);
   const rightOf = (column: number): number => leftOf(column) + widthOf(column);
+  useLayoutEffect(() => {
+    // A phone has room for one column, so it starts at the routes and their stats.
+    if (innerWidth < rightOf(1)) holder.current?.parentElement?.scrollTo(rightOf(0) + 18, 0);
+  }, [width]);
   const busiest = Math.max(...edges.map(({ edge }) => edge.traffic?.rate ?? 0));
   const lit = pathThrough(pointed, edges);
   const height = headHeight + rows * rowHeight;
@@ -64,6 +69,7 @@ export function TrafficGraphView(props: {
                 {labelRow !== null && edge.traffic !== null && (
                   <EdgeStats
                     traffic={edge.traffic}
+                    ms={edge.traffic.p99}
                     x={labelRow === to.row ? end - 52 : start + 46}
                     y={middleOf(labelRow)}
                   />
@@ -96,25 +102,6 @@ export function TrafficGraphView(props: {
         ))}
       </div>
     </Scroller>
-  );
-}
-
-function EdgeStats({ traffic, x, y }: { readonly traffic: Traffic; readonly x: number; readonly y: number }) {
-  return (
-    <>
-      <text x={x} y={y - 7}>
-        {rate(traffic.rate)}
-        {traffic.failureRate > 0 && <tspan class="failed">{` ✕ ${failureShare(traffic)}`}</tspan>}
-        {traffic.failureRate === 0 && refusalRate(traffic) > 0 && (
-          <tspan class="refused">{` ⊘ ${share(refusalRate(traffic), traffic.rate)}`}</tspan>
-        )}
-      </text>
-      {traffic.p99 !== null && (
-        <text class="latency" x={x} y={y + 15}>
-          {duration(traffic.p99)}
-        </text>
-      )}
-    </>
   );
 }
 

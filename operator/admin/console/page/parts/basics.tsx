@@ -47,7 +47,7 @@ export function Empty({ title, children }: Titled) {
 }
 
 interface Toned {
-  readonly tone: Tone | Health | 'info';
+  readonly tone: Tone | Health | 'info' | 'refused';
   readonly children: ComponentChildren;
 }
 
@@ -71,7 +71,7 @@ export const healthNames: Readonly<Record<Health, string>> = {
 };
 
 export function StatusCode({ status }: { readonly status: number }) {
-  const tone = status >= 500 ? 'error' : status >= 400 ? 'warning' : status === 0 ? 'idle' : 'ok';
+  const tone = status >= 500 ? 'error' : status >= 400 ? 'refused' : status === 0 ? 'idle' : 'ok';
   return <Badge tone={tone}>{status === 0 ? 'none' : status}</Badge>;
 }
 

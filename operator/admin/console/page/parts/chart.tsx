@@ -2,29 +2,37 @@
 
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import type { HistoryPoint } from '#operator/admin/console/api.ts';
-import { clock } from '../format.ts';
+import { clock, count } from '../format.ts';
 import { useCell } from '../state/cell.ts';
 import { isDark } from '../state/theme.ts';
 import { useWidth } from './use-width.ts';
 
-export interface Line {
+export interface Line<Point> {
   readonly label: string;
   /** The name of a custom property of the style sheet. */
-  readonly color: 'accent' | 'warning' | 'error';
-  readonly of: (point: HistoryPoint) => number | null;
+  readonly color: 'accent' | 'muted' | 'ok' | 'refused' | 'error';
+  readonly of: (point: Point) => number | null;
 }
 
-interface ChartProps {
+interface ChartProps<Point> {
   readonly title: string;
-  readonly lines: readonly Line[];
+  readonly lines: readonly Line<Point>[];
   readonly format: (value: number) => string;
-  readonly history: readonly HistoryPoint[];
+  readonly history: readonly Point[];
+  /** Covers the chart while it has nothing to show. */
+  readonly note: string | false;
 }
 
 const height = 132;
+const wholeSteps = Array.from({ length: 10 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat();
 
-export function Chart({ title, lines, format, history }: ChartProps) {
+export function Chart<Point extends { readonly time: number }>({
+  title,
+  lines,
+  format,
+  history,
+  note,
+}: ChartProps<Point>) {
   const holder = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
   const [pointed, setPointed] = useState<number | null>(null);
@@ -36,12 +44,12 @@ export function Chart({ title, lines, format, history }: ChartProps) {
     const created = new uPlot({ ...optionsOf(lines, format), width, height, hooks }, [[]], holder.current);
     plot.current = created;
     return () => created.destroy();
-  }, [width, dark]);
+  }, [lines, width, dark]);
   useLayoutEffect(() => {
     // A red line along the axis would look like a problem.
     const series = lines
       .map(({ of }) => history.map(of))
-      .map((values) => (values.some(Boolean) ? values : values.map(() => null)));
+      .map((values, index) => (index === 0 || values.some(Boolean) ? values : values.map(() => null)));
     plot.current?.setData([history.map(({ time }) => time), ...series]);
   }, [history, width, dark]);
   const point = history.at(pointed ?? -1);
@@ -59,13 +67,16 @@ export function Chart({ title, lines, format, history }: ChartProps) {
       </header>
       <div class="chart-area">
         <div class="chart" ref={holder} role="img" aria-label={`${title} over time`} />
-        {!history.some(({ rate }) => rate > 0) && <p class="chart-note">Waiting for requests</p>}
+        {note !== false && <p class="chart-note">{note}</p>}
       </div>
     </section>
   );
 }
 
-function optionsOf(lines: readonly Line[], format: ChartProps['format']): Omit<uPlot.Options, 'width' | 'height'> {
+function optionsOf(
+  lines: readonly Line<never>[],
+  format: (value: number) => string,
+): Omit<uPlot.Options, 'width' | 'height'> {
   // A canvas cannot use custom properties by itself.
   const style = getComputedStyle(document.documentElement);
   const colorOf = (name: string): string => style.getPropertyValue(`--${name}`).trim();
@@ -81,6 +92,7 @@ function optionsOf(lines: readonly Line[], format: ChartProps['format']): Omit<u
         ...axis,
         size: 26,
         space: 80,
+        incrs: [5, 15, 30, 60, 120, 300, 600].map((seconds) => seconds * 1000),
         grid: { show: false },
         values: (_plot, times) => times.map((time) => clock(time).replace(/:00$/, '')),
       },
@@ -88,15 +100,17 @@ function optionsOf(lines: readonly Line[], format: ChartProps['format']): Omit<u
         ...axis,
         size: 64,
         space: 28,
+        ...(format === count && { incrs: wholeSteps }),
         grid: { stroke: colorOf('line'), width: 1 },
         values: (_plot, values) => values.map(format),
       },
     ],
     series: [
       {},
-      ...lines.map(({ color }) => ({
+      ...lines.map(({ color }, index) => ({
         stroke: colorOf(color),
-        fill: `${colorOf(color)}1c`,
+        ...(index === 0 && { fill: `${colorOf(color)}1c` }),
+        dash: color === 'refused' ? [5, 3] : [],
         width: 1.5,
         points: { size: 4 },
       })),

@@ -1,39 +1,84 @@
 // The top of the start page: what is failing or has slowed down, since when, and why.
 
-import type { ProblemRow } from '#operator/admin/console/api.ts';
+import { useState } from 'preact/hooks';
+import type { Overview, ProblemRow, Trouble } from '#operator/admin/console/api.ts';
 import { clock, plural } from '../format.ts';
-import { linkTo, linkWith } from '../state/address.ts';
+import { linkTo, linkWith, objectLink } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
 import { Badge, Card, ObjectLink, Prose } from './basics.tsx';
 
-const tones = { failing: 'error', slower: 'warning', refusing: 'warning', slow: 'warning', recovered: 'ok' } as const;
+const tones = { failing: 'error', slower: 'warning', refusing: 'refused', slow: 'warning', recovered: 'ok' } as const;
 /** More would push the graph off the screen. */
-const maxOpen = 3;
+const maxOpen = 2;
 
-export function Problems() {
-  const rows = useRead('/api/problems', {}, 5000).value ?? [];
-  if (rows.length === 0) return null;
-  const list = (some: readonly ProblemRow[]) => (
-    <ul class="list problems">
-      {some.map((row) => (
-        <Problem key={`${row.kind} ${row.id}`} problem={row} />
+export function Problems({ overview }: { readonly overview: Overview | null }) {
+  const [isOpen, setOpen] = useState(false);
+  const problems = useRead('/api/problems', {}, 5000).value ?? [];
+  const { rows: states = [], total = 0 } = useRead('/api/troubles', {}, 3000).value ?? {};
+  const current = problems.filter(({ until }) => until === null);
+  // The state of an object that is already named as a cause would say the same again.
+  const causes = new Set(current.map(({ cause }) => cause?.object && objectLink(cause.object)));
+  const isNew = ({ object }: Trouble): boolean => object === null || !causes.has(objectLink(object));
+  const entry = (row: ProblemRow) => <Problem key={`${row.kind} ${row.id}`} problem={row} isOpen={isOpen} />;
+  const entries = [
+    ...current.map(entry),
+    ...states.filter((state) => isOpen || isNew(state)).map((state) => <State {...state} />),
+    ...problems.filter(({ until }) => until !== null).map(entry),
+  ];
+  const warnings = overview === null ? [] : warningsOf(overview);
+  if (entries.length + warnings.length === 0) return null;
+  const more = entries.length > maxOpen ? plural(entries.length - maxOpen, 'more problem') : 'details';
+  const aside = (
+    <div class="row">
+      {warnings.map(({ link, text }) => (
+        <a class="badge warning" href={link}>
+          {text}
+        </a>
       ))}
-    </ul>
+      {entries.length > 0 && <a href={linkTo('failures', { kind: 'error' })}>Failed requests</a>}
+      {(problems.length > 0 || entries.length > maxOpen) && (
+        <button type="button" class="plain" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+          {isOpen ? 'Show less' : `Show ${more}`}
+        </button>
+      )}
+    </div>
   );
   return (
-    <Card title="Problems" aside={<a href={linkTo('failures', { kind: 'error' })}>See the failed requests</a>}>
-      {list(rows.slice(0, maxOpen))}
-      {rows.length > maxOpen && (
-        <details>
-          <summary>{plural(rows.length - maxOpen, 'more problem')}</summary>
-          {list(rows.slice(maxOpen))}
-        </details>
+    <Card title="Problems" aside={aside}>
+      <ul class="list problems">{isOpen ? entries : entries.slice(0, maxOpen)}</ul>
+      {isOpen && total > states.length && (
+        <p class="pager">{plural(total - states.length, 'more state is', 'more states are')} not shown.</p>
       )}
     </Card>
   );
 }
 
-function Problem({ problem }: { readonly problem: ProblemRow }) {
+function warningsOf({ gone, objects: { error }, fileFindings: { length } }: Overview) {
+  return [
+    gone !== null && {
+      link: linkTo('proxies'),
+      text: `${plural(gone.count, 'proxy', 'proxies')} disconnected${gone.count > 1 ? ', the last' : ''} at ${clock(gone.time)}`,
+    },
+    error > 0 && {
+      link: linkTo('objects', { health: 'error' }),
+      text: `${plural(error, 'object has', 'objects have')} errors`,
+    },
+    length > 0 && { link: linkTo('objects'), text: `The files have ${plural(length, 'problem')}` },
+  ].filter((warning) => warning !== false);
+}
+
+function State({ text, object }: Trouble) {
+  return (
+    <li>
+      <Badge tone="warning">state</Badge>
+      <p>
+        <Prose text={text} />. {object !== null && <ObjectLink object={object} />}
+      </p>
+    </li>
+  );
+}
+
+function Problem({ problem, isOpen }: { readonly problem: ProblemRow; readonly isOpen: boolean }) {
   const { id, kind, label, object, moreRoutes, symptom, cause, changes, lastFailure } = problem;
   return (
     <li>
@@ -52,12 +97,12 @@ function Problem({ problem }: { readonly problem: ProblemRow }) {
             <Prose text={cause.text} />
           </p>
         )}
-        {changes.map(({ what, time }) => (
+        {changes.slice(0, isOpen ? undefined : 1).map(({ what, time }) => (
           <p>
             <strong>Changed at {clock(time)}:</strong> {what}
           </p>
         ))}
-        {lastFailure !== '' && <p class="muted">Last: {lastFailure}</p>}
+        {isOpen && lastFailure !== '' && <p class="muted">Last: {lastFailure}</p>}
       </div>
     </li>
   );

@@ -16,14 +16,14 @@ export function RequestTable({ title, rows }: { readonly title: string; readonly
     {
       title: 'Request',
       cell: (row) => (
-        <button type="button" class="request mono" onClick={() => setOpened(row)}>
+        <button type="button" class="plain request mono" onClick={() => setOpened(row)}>
           {requestLine(row)}
         </button>
       ),
     },
-    { title: 'Outcome', cell: (row) => <Outcome row={row} /> },
-    { title: 'Object', cell: ({ object }) => <ObjectLink object={object} /> },
-    { title: 'Duration', shape: 'number', cell: ({ durationMs }) => duration(durationMs) },
+    { title: 'Outcome', phone: 'below', cell: (row) => <Outcome row={row} /> },
+    { title: 'Object', phone: 'hidden', cell: ({ object }) => <ObjectLink object={object} /> },
+    { title: 'Duration', phone: 'hidden', shape: 'number', cell: ({ durationMs }) => duration(durationMs) },
   ];
   return (
     <div class="card">

@@ -1,4 +1,5 @@
-import type { RouteRow } from '#operator/admin/console/api.ts';
+import type { RouteListing, RouteRow } from '#operator/admin/console/api.ts';
+import { duration, failureShare, rate, refusalRate, share, toneOf } from '../format.ts';
 import { linkTo } from '../state/address.ts';
 import { Badge, ObjectLink } from './basics.tsx';
 import { Table, type Column } from './table.tsx';
@@ -6,24 +7,53 @@ import { Table, type Column } from './table.tsx';
 const columns: readonly Column<RouteRow>[] = [
   {
     title: 'Path',
-    cell: ({ id, path, methods }) => (
+    cell: ({ id, hosts, path, methods }) => (
       <>
         <a class="mono" href={linkTo('traffic', { focus: id })}>
           {path}
         </a>{' '}
         <span class="muted">{methods.join(', ')}</span>
+        <div class="phone-only muted">
+          <Names names={hosts} none="any host" />
+        </div>
       </>
     ),
   },
-  { title: 'Host', cell: ({ hosts }) => <Names names={hosts} none="any host" /> },
-  { title: 'Listener', shape: 'narrow', cell: ({ listener }) => listener },
-  { title: 'Backend', cell: ({ backend }) => backend ?? <Badge tone="error">none: responds with 503</Badge> },
-  { title: 'Object', cell: ({ object }) => <ObjectLink object={object} /> },
-  { title: 'Why', shape: 'narrow', cell: (route) => <a href={whyLink(route)}>Explain</a> },
+  { title: 'Host', phone: 'hidden', cell: ({ hosts }) => <Names names={hosts} none="any host" /> },
+  { title: 'Rate', shape: 'number', cell: ({ traffic }) => (traffic === null ? '–' : rate(traffic.rate)) },
+  { title: 'P99', phone: 'hidden', shape: 'number', cell: ({ traffic }) => duration(traffic?.p99 ?? null) },
+  { title: 'Listener', phone: 'hidden', shape: 'narrow', cell: ({ listener }) => listener },
+  {
+    title: 'Backend',
+    phone: 'hidden',
+    cell: ({ backend }) => backend ?? <span class="muted">none: responds with 503</span>,
+  },
+  { title: 'Object', phone: 'hidden', cell: ({ object }) => <ObjectLink object={object} /> },
+  { title: 'Why', phone: 'hidden', shape: 'narrow', cell: (route) => <a href={whyLink(route)}>Explain</a> },
 ];
 
-export function RouteTable({ rows }: { readonly rows: readonly RouteRow[] }) {
-  return <Table title="Routes" columns={columns} rows={rows} keyOf={({ id, listener }) => `${listener} ${id}`} />;
+export function RouteTable({ listing: { rows, coverage } }: { readonly listing: RouteListing }) {
+  const isComplete = coverage.answered > 0 && coverage.missing.length === 0;
+  const health: Column<RouteRow> = { title: 'Health', shape: 'narrow', cell: (row) => healthOf(row, isComplete) };
+  return (
+    <Table
+      title="Routes"
+      columns={[health, ...columns]}
+      rows={rows}
+      keyOf={({ id, listener }) => `${listener} ${id}`}
+    />
+  );
+}
+
+/** A healthy route also gets some 4xx responses. */
+const notableRefusals = 0.2;
+
+function healthOf({ backend, traffic }: RouteRow, isComplete: boolean) {
+  if (backend === null) return <Badge tone="error">no backend</Badge>;
+  if (traffic === null) return <Badge tone="idle">{isComplete ? 'idle' : 'unknown'}</Badge>;
+  if (toneOf(traffic) !== 'ok') return <Badge tone={toneOf(traffic)}>{failureShare(traffic)} failed</Badge>;
+  if (refusalRate(traffic) < notableRefusals * traffic.rate) return <Badge tone="ok">healthy</Badge>;
+  return <Badge tone="refused">{share(refusalRate(traffic), traffic.rate)} refused</Badge>;
 }
 
 /** The first three of a list that can be long. */

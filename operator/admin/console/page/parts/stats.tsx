@@ -1,25 +1,36 @@
 // The stats of one node of the traffic graph, or of all traffic.
 
-import type { NodeStats, Percentile, WindowName } from '#operator/admin/console/api.ts';
+import type { HistoryPoint, NodeStats, Percentile, WindowName } from '#operator/admin/console/api.ts';
 import { bytes, clock, count, duration, failureShare, rate, refusalRate, toneOf } from '../format.ts';
 import { linkTo } from '../state/address.ts';
 import { Card, Facts } from './basics.tsx';
 import { Chart, type Line } from './chart.tsx';
 
-const rateLines: readonly Line[] = [
+const rateLines: readonly Line<HistoryPoint>[] = [
   { label: 'All', color: 'accent', of: (point) => point.rate },
-  { label: 'Refused', color: 'warning', of: refusalRate },
+  { label: 'Refused', color: 'refused', of: refusalRate },
   { label: 'Failed', color: 'error', of: (point) => point.failureRate },
 ];
-const latencyLines: readonly Line[] = [{ label: 'Mean', color: 'accent', of: (point) => point.meanMs }];
+const meanLines: readonly Line<HistoryPoint>[] = [{ label: 'Mean', color: 'accent', of: (point) => point.meanMs }];
+const percentileLines: readonly Line<NodeStats['percentiles'][number]>[] = [
+  { label: 'P50', color: 'accent', of: ({ latency }) => latency?.p50 ?? null },
+  { label: 'P95', color: 'ok', of: ({ latency }) => latency?.p95 ?? null },
+  { label: 'P99', color: 'muted', of: ({ latency }) => latency?.p99 ?? null },
+];
 
-const leastPoints = 8;
+const leastPoints = 9;
 
 export function StatsSummary({ stats, window }: { readonly stats: NodeStats; readonly window: WindowName }) {
   const { windows, latency, requests } = stats;
   // The charts begin with the first request, so that new traffic does not end up in a corner.
   const first = stats.history.findIndex((point) => point.rate > 0);
   const history = stats.history.slice(Math.max(0, Math.min(first, stats.history.length - leastPoints)));
+  const minutes = stats.percentiles.filter(
+    ({ time, latency: known }) => known !== null || time >= (history[0]?.time ?? 0),
+  );
+  // The current minute may have only just begun.
+  if (minutes.at(-1)?.latency === null) minutes.pop();
+  const note = first < 0 && 'Waiting for requests';
   const rates = windows[window];
   return (
     <div class="summary">
@@ -29,8 +40,12 @@ export function StatsSummary({ stats, window }: { readonly stats: NodeStats; rea
         <Tile name="Median" value={duration(latency?.p50 ?? null)} note={`P75 ${duration(latency?.p75 ?? null)}`} />
         <Tile name="P99" value={duration(latency?.p99 ?? null)} note={`P99.9 ${duration(latency?.p999 ?? null)}`} />
       </dl>
-      <Chart title="Rate" lines={rateLines} format={rate} history={history} />
-      <Chart title="Latency" lines={latencyLines} format={duration} history={history} />
+      <Chart title="Rate" lines={rateLines} format={rate} history={history} note={note} />
+      {minutes.length > 0 ? (
+        <Chart title="Latency" lines={percentileLines} format={duration} history={minutes} note={note} />
+      ) : (
+        <Chart title="Latency" lines={meanLines} format={duration} history={history} note={note} />
+      )}
     </div>
   );
 }
@@ -74,7 +89,7 @@ export function StatsDetails({ stats }: { readonly stats: NodeStats }) {
   const statuses = Object.entries(codes).map(([name, value]) => ({
     name,
     value,
-    tone: Number(name) >= 500 ? 'error' : Number(name) >= 400 ? 'warning' : 'ok',
+    tone: Number(name) >= 500 ? 'error' : Number(name) >= 400 ? 'refused' : 'ok',
     link: linkTo('live', { filter: `status == ${name}` }),
   }));
   return (

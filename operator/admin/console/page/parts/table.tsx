@@ -6,6 +6,8 @@ export interface Column<Row> {
   readonly cell: (row: Row) => ComponentChildren;
   /** `number` is aligned to the right, and `narrow` is as wide as its content. */
   readonly shape?: 'number' | 'narrow';
+  /** On a narrow screen, the column is left out, or gets a line of its own below the others. */
+  readonly phone?: 'hidden' | 'below';
 }
 
 export function Table<Row>(props: {
@@ -20,8 +22,8 @@ export function Table<Row>(props: {
       <table>
         <thead>
           <tr>
-            {props.columns.map(({ title, shape }) => (
-              <th scope="col" class={shape}>
+            {props.columns.map(({ title, shape, phone }) => (
+              <th scope="col" class={shape} data-phone={phone}>
                 {title}
               </th>
             ))}
@@ -30,8 +32,10 @@ export function Table<Row>(props: {
         <tbody>
           {props.rows.map((row) => (
             <tr key={props.keyOf(row)}>
-              {props.columns.map(({ cell, shape }) => (
-                <td class={shape}>{cell(row)}</td>
+              {props.columns.map(({ cell, shape, phone }) => (
+                <td class={shape} data-phone={phone}>
+                  {cell(row)}
+                </td>
               ))}
             </tr>
           ))}

@@ -11,6 +11,7 @@ const columns: readonly Column<CertificateRow>[] = [
   { title: 'Names', cell: ({ id, names, renewal }) => <Names names={names} none={renewal?.host ?? id} /> },
   {
     title: 'Issuer',
+    phone: 'below',
     cell: ({ issuer, renewal }) => (
       <>
         {issuer}
@@ -20,12 +21,14 @@ const columns: readonly Column<CertificateRow>[] = [
   },
   {
     title: 'Valid',
+    phone: 'hidden',
     shape: 'narrow',
     cell: ({ notBefore, notAfter }) =>
       notBefore === null || notAfter === null ? '–' : `${day(notBefore)} to ${day(notAfter)}`,
   },
   {
     title: 'Objects',
+    phone: 'hidden',
     cell: ({ objects }) =>
       objects.map((object) => (
         <p>

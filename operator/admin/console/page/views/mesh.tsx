@@ -1,6 +1,8 @@
 import type { MeshRow } from '#operator/admin/console/api.ts';
 import { count } from '../format.ts';
-import { Badge, Empty, Heading, Loaded, Notice, ObjectLink } from '../parts/basics.tsx';
+import { CallGraphView } from '../graph/call-graph.tsx';
+import { EdgeLegend } from '../graph/edge-stats.tsx';
+import { Badge, Card, Empty, Heading, Loaded, Notice, ObjectLink } from '../parts/basics.tsx';
 import { Pager, Search, useListQuery } from '../parts/controls.tsx';
 import { Table, type Column } from '../parts/table.tsx';
 import { useRead } from '../state/use-read.ts';
@@ -16,10 +18,10 @@ const columns: readonly Column<MeshRow>[] = [
       </>
     ),
   },
-  { title: 'Object', cell: ({ object }) => <ObjectLink object={object} /> },
-  { title: 'Versions of sidecars', cell: ({ versions }) => versions.join(', ') || '–' },
-  { title: 'Sidecars', shape: 'number', cell: ({ sidecars }) => count(sidecars) },
-  { title: 'Ready instances', shape: 'number', cell: ({ instances }) => (instances === null ? '–' : count(instances)) },
+  { title: 'Object', phone: 'hidden', cell: ({ object }) => <ObjectLink object={object} /> },
+  { title: 'Versions of sidecars', phone: 'hidden', cell: ({ versions }) => versions.join(', ') || '–' },
+  { title: 'Sidecars', phone: 'hidden', shape: 'number', cell: ({ sidecars }) => count(sidecars) },
+  { title: 'Ready', shape: 'number', cell: ({ instances }) => (instances === null ? '–' : count(instances)) },
 ];
 
 export function MeshView() {
@@ -27,7 +29,7 @@ export function MeshView() {
   const services = useRead('/api/mesh', query, 3000);
   return (
     <>
-      <Heading title="Mesh" about="The services and their sidecars. Calls between services are counted in Prometheus.">
+      <Heading title="Mesh" about="Which services call each other, and the state of their sidecars.">
         <Search label="Search services" />
       </Heading>
       <Loaded reading={services}>
@@ -39,6 +41,7 @@ export function MeshView() {
                   A replica of the operator did not answer, so its sidecars are not counted.
                 </Notice>
               )}
+              <Calls q={query.q} />
               <div class="card">
                 <Table title="Services" columns={columns} rows={listing.rows} keyOf={({ name }) => name} />
                 <Pager listing={listing} />
@@ -52,6 +55,22 @@ export function MeshView() {
         }
       </Loaded>
     </>
+  );
+}
+
+function Calls({ q }: { readonly q: string }) {
+  return (
+    <Loaded reading={useRead('/api/calls', { q }, 3000)}>
+      {({ rows, total, isPartial }) => (
+        <Card title="Calls in the last minute" aside={<EdgeLegend latency="mean latency" />}>
+          {total > 0 ? <CallGraphView rows={rows} /> : <p class="padded muted">No calls were reported.</p>}
+          {total > rows.length && (
+            <p class="pager">{`${rows.length} of ${count(total)} edges are drawn. Search for a service to see its calls.`}</p>
+          )}
+          {isPartial && <p class="pager">Some calls are missing: a proxy or an operator did not report all of them.</p>}
+        </Card>
+      )}
+    </Loaded>
   );
 }
 

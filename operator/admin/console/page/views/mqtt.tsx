@@ -1,23 +1,58 @@
-import type { BrokerRow } from '#operator/admin/console/api.ts';
-import { Badge, Empty, Heading, Loaded, ObjectLink, Prose } from '../parts/basics.tsx';
+import type { BrokerHistory, BrokerRow } from '#operator/admin/console/api.ts';
+import { count, qualifiedName, rate } from '../format.ts';
+import { Badge, CoverageNotice, Empty, Heading, Loaded, ObjectLink, Prose } from '../parts/basics.tsx';
+import { Chart, type Line } from '../parts/chart.tsx';
 import { Table, type Column } from '../parts/table.tsx';
+import { linkWith, replaceAddress, useParam } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
 
 const columns: readonly Column<BrokerRow>[] = [
   { title: 'State', shape: 'narrow', cell: State },
   { title: 'Object', cell: ({ object }) => <ObjectLink object={object} /> },
-  { title: 'Listeners', cell: ({ listeners }) => listeners.join(', ') },
-  { title: 'On each proxy', cell: Reports },
+  { title: 'Listeners', phone: 'hidden', shape: 'narrow', cell: ({ listeners }) => listeners.join(', ') },
+  { title: 'On each proxy', phone: 'below', cell: Reports },
+];
+
+type Lines = readonly Line<BrokerHistory['points'][number]>[];
+
+const clientLines: Lines = [
+  { label: 'Connected', color: 'accent', of: ({ connections }) => connections },
+  { label: 'Sessions', color: 'ok', of: ({ sessions }) => sessions },
+];
+const messageLines: Lines = [
+  { label: 'In', color: 'accent', of: ({ received }) => received },
+  { label: 'Out', color: 'ok', of: ({ sent }) => sent },
+  { label: 'Dropped', color: 'error', of: ({ dropped }) => dropped },
+];
+const storeLines: Lines = [
+  { label: 'Queued', color: 'accent', of: ({ queued }) => queued },
+  { label: 'Retained', color: 'ok', of: ({ retained }) => retained },
 ];
 
 export function MqttView() {
   const brokers = useRead('/api/brokers', { limit: 500 }, 3000);
+  const all = brokers.value?.rows ?? [];
+  const wanted = useParam('broker');
+  const chosen = (all.find(({ id }) => id === wanted) ?? all[0])?.id;
   return (
     <>
       <Heading
         title="MQTT"
         about="The brokers with their clients and messages. Totals are counted since each broker started."
-      />
+      >
+        {all.length > 1 && (
+          <select
+            aria-label="Broker in the charts"
+            value={chosen}
+            onChange={({ currentTarget }) => replaceAddress(linkWith({ broker: currentTarget.value }))}
+          >
+            {all.map(({ id, object }) => (
+              <option value={id}>{object === null ? id : qualifiedName(object)}</option>
+            ))}
+          </select>
+        )}
+      </Heading>
+      {chosen !== undefined && <Charts key={chosen} id={chosen} />}
       <Loaded reading={brokers}>
         {({ rows }) =>
           rows.length > 0 ? (
@@ -32,6 +67,26 @@ export function MqttView() {
         }
       </Loaded>
     </>
+  );
+}
+
+function Charts({ id }: { readonly id: string }) {
+  const reading = useRead('/api/broker', { id }, 3000);
+  const history = reading.value?.points ?? [];
+  const note = history.length < 2 && 'Waiting for the first values';
+  return (
+    <Loaded reading={reading}>
+      {({ coverage }) => (
+        <>
+          <CoverageNotice coverage={coverage} />
+          <div class="columns">
+            <Chart title="Clients" lines={clientLines} format={count} history={history} note={note} />
+            <Chart title="Messages" lines={messageLines} format={rate} history={history} note={note} />
+            <Chart title="Stored messages" lines={storeLines} format={count} history={history} note={note} />
+          </div>
+        </>
+      )}
+    </Loaded>
   );
 }
 

@@ -52,7 +52,7 @@ function Detail({ detail }: { readonly detail: ObjectDetail }) {
       <Findings title="Findings" findings={findings} />
       {routes.total > 0 && (
         <Card title="Routes" aside={routes.total > routes.rows.length && allRoutes}>
-          <RouteTable rows={routes.rows} />
+          <RouteTable listing={routes} />
         </Card>
       )}
       {flows.map((flow) => (

@@ -16,6 +16,7 @@ const columns: readonly Column<ObjectRow>[] = [
   { title: 'Namespace', shape: 'narrow', cell: ({ namespace }) => namespace },
   {
     title: 'Findings',
+    phone: 'below',
     cell: ({ summary, findings }) => (
       <>
         <Prose text={summary} /> {findings > 1 && <span class="muted">(+{findings - 1} more)</span>}

@@ -22,8 +22,8 @@ export function ProxiesView() {
         </>
       ),
     },
-    { title: 'Push protocol', cell: ({ protocol }) => protocol || 'unknown' },
-    { title: 'Rejected configuration', cell: Rejected },
+    { title: 'Push protocol', phone: 'hidden', cell: ({ protocol }) => protocol || 'unknown' },
+    { title: 'Rejected configuration', phone: 'below', cell: Rejected },
   ];
   return (
     <>
@@ -54,7 +54,7 @@ export function ProxiesView() {
 }
 
 function Rejected({ rejected }: ProxyRow) {
-  if (rejected.length === 0) return <span class="muted">none</span>;
+  if (rejected.length === 0) return <span class="muted">nothing rejected</span>;
   return rejected.map(({ unit, message }) => (
     <p>
       <code>{unit}</code> <Prose text={message} />

@@ -1,4 +1,4 @@
-import { Empty, Heading, Loaded } from '../parts/basics.tsx';
+import { CoverageNotice, Empty, Heading, Loaded } from '../parts/basics.tsx';
 import { Pager, Search, useListQuery } from '../parts/controls.tsx';
 import { RouteTable } from '../parts/route-table.tsx';
 import { linkTo } from '../state/address.ts';
@@ -9,14 +9,15 @@ export function RoutesView() {
   const routes = useRead('/api/routes', query, 5000);
   return (
     <>
-      <Heading title="Routes" about="Every path that the gateway serves. Open one to see its traffic.">
+      <Heading title="Routes" about="Every path that the gateway serves, with its traffic of the last minute.">
         <Search label="Search hosts, paths and objects" />
       </Heading>
+      {routes.value !== null && routes.value.rows.length > 0 && <CoverageNotice coverage={routes.value.coverage} />}
       <Loaded reading={routes}>
         {(listing) =>
           listing.total > 0 ? (
             <div class="card">
-              <RouteTable rows={listing.rows} />
+              <RouteTable listing={listing} />
               <Pager listing={listing} />
             </div>
           ) : query.q === '' ? (

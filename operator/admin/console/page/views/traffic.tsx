@@ -1,13 +1,13 @@
 // The start page: how much traffic there is, where it goes, and where it fails. With `focus`, the same for one node.
 
 import type { GraphNode, Overview, WindowName } from '#operator/admin/console/api.ts';
-import { clock, plural } from '../format.ts';
+import { plural } from '../format.ts';
+import { EdgeLegend } from '../graph/edge-stats.tsx';
 import { kindNames, TrafficGraphView } from '../graph/traffic-graph.tsx';
-import { Card, CoverageNotice, Empty, Heading, Loaded, Notice, ObjectLink } from '../parts/basics.tsx';
+import { Card, CoverageNotice, Empty, Heading, Loaded, ObjectLink } from '../parts/basics.tsx';
 import { Choices } from '../parts/controls.tsx';
 import { StatsDetails, StatsSummary } from '../parts/stats.tsx';
 import { Problems } from '../parts/problems.tsx';
-import { Troubles } from '../parts/troubles.tsx';
 import { linkTo, linkWith, useParam } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
 
@@ -44,21 +44,15 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
         {(value) =>
           value.nodes.length === 0 && focus === '' ? (
             <>
-              <Warnings overview={overview} />
-              <Troubles />
+              <Problems overview={overview} />
               <NoRoutes overview={overview} />
             </>
           ) : (
             <>
               <CoverageNotice coverage={value.coverage} />
-              {focus === '' && <Problems />}
-              {focus === '' && <Warnings overview={overview} />}
-              {focus === '' && <Troubles />}
+              {focus === '' && <Problems overview={overview} />}
               {stats !== null && <StatsSummary stats={stats} window={window} />}
-              <Card
-                title="From listener to server"
-                aside="Edges show the rate and P99 · ✕ failed (5xx) · ⊘ refused (4xx)"
-              >
+              <Card title="From listener to server" aside={<EdgeLegend latency="P99" />}>
                 <TrafficGraphView graph={value} focus={focus} slowFirst={order === 'latency'} />
                 {value.omittedRoutes > 0 && value.nodes.filter(({ kind }) => kind === 'route').length >= limit && (
                   <div class="pager">
@@ -103,30 +97,6 @@ function Origin({ node }: { readonly node: GraphNode | undefined }) {
       {node?.object && <ObjectLink object={node.object} />}
       {filter !== '' && <a href={linkTo('live', { filter })}>Watch its requests</a>}
     </span>
-  );
-}
-
-function Warnings({ overview }: { readonly overview: Overview | null }) {
-  const broken = overview?.objects.error ?? 0;
-  const unread = overview?.fileFindings.length ?? 0;
-  const gone = overview?.gone ?? null;
-  if (broken + unread === 0 && gone === null) return null;
-  return (
-    <Notice tone="warning">
-      {gone !== null && (
-        <>
-          <a href={linkTo('proxies')}>{plural(gone.count, 'proxy has', 'proxies have')} disconnected</a>
-          {gone.count > 1 && ', the last'} at {clock(gone.time)}.{' '}
-        </>
-      )}
-      {broken > 0 && (
-        <>
-          <a href={linkTo('objects', { health: 'error' })}>{plural(broken, 'object has', 'objects have')} errors</a>
-          .{' '}
-        </>
-      )}
-      {unread > 0 && <a href={linkTo('objects')}>The files have {plural(unread, 'problem')}.</a>}
-    </Notice>
   );
 }
 

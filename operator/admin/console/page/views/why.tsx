@@ -101,8 +101,8 @@ const columns: readonly Column<Rule>[] = [
     cell: ({ taken }) => <Badge tone={taken ? 'ok' : 'idle'}>{taken ? 'Takes it' : 'No'}</Badge>,
   },
   { title: 'Rule', cell: ({ label }) => <span class="mono">{label}</span> },
-  { title: 'Reason', cell: ({ reason }) => <Prose text={reason} /> },
-  { title: 'Object', cell: ({ object }) => <ObjectLink object={object} /> },
+  { title: 'Reason', phone: 'below', cell: ({ reason }) => <Prose text={reason} /> },
+  { title: 'Object', phone: 'hidden', cell: ({ object }) => <ObjectLink object={object} /> },
 ];
 
 function Explanation({ result: { answer, status, rules, steps, findings } }: { readonly result: ExplainResult }) {

@@ -1,0 +1,41 @@
+// The topic `calls`: which services a sidecar has called in the last minute. The console draws the mesh from it.
+
+import { z } from 'zod';
+import { rateOf } from './traffic-merge.ts';
+import { column, type TrafficRow } from './traffic.ts';
+
+export const callsTopic = 'calls';
+export const maxCallees = 64;
+
+/** Tenants control their sidecars. The maximum keeps sums finite. */
+const perSecond = z.number().min(0).max(1e12);
+/** `to` is `namespace/name`. */
+const call = z.object({
+  to: z.string().regex(/^[\w./-]{1,127}$/),
+  requests: perSecond,
+  errors: perSecond,
+  failures: perSecond,
+  durationMs: perSecond,
+});
+export type Call = z.infer<typeof call>;
+export const callsReport = z.array(call).max(maxCallees);
+
+/** Undefined unless the pipeline calls a service of the mesh. */
+export function calledService(pipeline: string): string | undefined {
+  return /^pipeline\/ServiceMesh\/([^/]+\/[^/]+)\/outgoing(?:\/|$)/.exec(pipeline)?.[1];
+}
+
+export function callsOf(pipelines: readonly TrafficRow[]): Call[] {
+  return pipelines.flatMap(({ unit, rates }) => {
+    const to = calledService(unit);
+    const of = (name: keyof typeof column): number => rateOf(rates, 'm1', column[name]);
+    if (to === undefined || of('requests') === 0) return [];
+    return {
+      to,
+      requests: of('requests'),
+      errors: of('errors'),
+      failures: of('failures'),
+      durationMs: of('durationMs'),
+    };
+  });
+}
