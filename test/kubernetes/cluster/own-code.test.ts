@@ -24,7 +24,8 @@ it('serves Hono with zod and PostgreSQL, and then code that fills a ConfigMap', 
   await using postgres = await startPostgres(undefined, node);
   await postgres.psql('create role postgres login superuser; create table orders (id serial, item text)');
   const manifest = first('yaml').replaceAll('localhost', node).replaceAll('5432', String(postgres.port));
-  await expect(space.apply(manifest)).rejects.toThrow('easegress bundle');
+  const tried = () => command('kubectl', ['apply', '-n', space.name, '--dry-run=server', '-f', '-'], manifest);
+  await expect.poll(() => tried().catch(String)).toMatch(/^Error.*easegress bundle/s);
 
   using folder = mkdtempDisposableSync(join(tmpdir(), 'orders-'));
   symlinkSync(join(root, 'node_modules'), join(folder.path, 'node_modules'));

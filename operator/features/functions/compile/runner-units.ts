@@ -13,6 +13,7 @@ import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { digest, emit, type Output, type Source } from '#operator/compile/engine/emit.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find, namedFiles } from '#operator/compile/engine/inputs.ts';
+import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { isStrict } from '#operator/compile/tenancy/hosts.ts';
 import { isTooLarge, sizeFinding } from '#operator/compile/engine/unit-size.ts';
@@ -124,7 +125,9 @@ function sourceFindings(read: Reader, { kind, namespace, name, spec }: InlineFun
   const { file, configMapRef: reference } = spec.source ?? {};
   const origin = { kind, namespace, name };
   if (file !== undefined) {
-    const source = fileSource(file, read.get(namedFiles, keyOf(namedFileKey(keyOf(origin), file))));
+    // After a failed look-up, the webhook would admit the function in case the file appears.
+    const isFolder = read.get(fleetInput, '') === null;
+    const source = fileSource(file, isFolder ? read.get(namedFiles, keyOf(namedFileKey(keyOf(origin), file))) : null);
     return typeof source === 'string' ? [diagnostic('InvalidSource', origin, 'spec.source.file', source)] : [];
   }
   if (reference === undefined) return [];
