@@ -23,6 +23,7 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   validate: async (argv) => (await import('./commands/validate.ts')).validate(argv, terminal),
   test: runTests,
   compile: async (argv) => (await import('./commands/compile.ts')).compileCommand(argv, terminal),
+  diff: async (argv) => (await import('./commands/diff/diff.ts')).diffCommand(argv, terminal),
   status: async (argv) => (await import('#operator/commands/status/status.ts')).statusCommand(argv, terminal),
   top: showTop,
   explain: explainRequest,

@@ -57,6 +57,7 @@ export const joinBothHalves = [
   'operator/cli.ts',
   'operator/commands/run',
   'operator/commands/test',
+  'operator/commands/diff',
   'operator/commands/new/library-build.ts',
 ];
 

@@ -11,7 +11,7 @@ import { kinds } from '#operator/startup/extensions.ts';
 import { maxBundleBytes } from '#proxy/common/contract/bundled-code.ts';
 import { diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
-import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, setMember } from '#proxy/common/primitives/mapping.ts';
 import type { SourceUse } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { PlacedFinding } from '../input/placed-finding.ts';
 
@@ -42,8 +42,7 @@ export function attachFiles(object: RawObject, store: Pick<Store, 'get'>, namesp
     if (value !== undefined && 'data' in value && fault === '') {
       const { reference, manifests } = holderOf(object, { ...use, file, data: value.data }, namespaces);
       holders.set(JSON.stringify(reference), manifests);
-      const parent = use.path.slice(0, -1).reduce<object>((at, step) => Reflect.get(at, step) as object, spec);
-      Reflect.set(parent, use.path.at(-1) ?? '', reference);
+      setMember(spec, use.path, reference);
     } else {
       const field = formatPath(['spec', ...use.path]);
       const location = locationOf(store.get(keyOf(object)) ?? object, field);

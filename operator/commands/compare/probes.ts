@@ -1,14 +1,8 @@
 // Selects the requests that `easegress compare` sends, and counts those that it leaves out.
 
-import { createReadStream } from 'node:fs';
-import { buffer } from 'node:stream/consumers';
-import { decodeText } from '#operator/resources/yaml/text.ts';
-import { sizeText } from '#proxy/common/primitives/text/wording.ts';
-import { SettingsError } from '#proxy/common/process/flags.ts';
 import type { Terminal } from '../terminal.ts';
 import type { IngressPaths } from './ingress-paths.ts';
-import type { LoggedRequest } from './request-lines.ts';
-import { readRequestList } from './request-list.ts';
+import { readRequests } from './request-list.ts';
 import type { Probe } from './send.ts';
 
 interface Selection {
@@ -22,8 +16,6 @@ export interface GroupedProbe extends Probe {
   /** The Ingress, or the host if no Ingress has the path. */
   readonly group: string;
 }
-
-const maxLogBytes = 64 * 1024 * 1024;
 
 export async function selectProbes(
   selection: Selection,
@@ -63,20 +55,4 @@ export async function selectProbes(
     .slice(0, limit)
     .map(({ probe }) => probe);
   return { probes, notes: [...notes, ...[...skipped].map(([why, count]) => `skipped (${count}): ${why}`)] };
-}
-
-async function readRequests(file: string, { stdin }: Terminal, notes: string[]): Promise<(LoggedRequest | null)[]> {
-  const whole = await (file === '-' ? stdin() : buffer(createReadStream(file, { end: maxLogBytes }))).catch(
-    (error: NodeJS.ErrnoException) => {
-      throw new SettingsError(`--requests: ${file} cannot be read (${error.code}); correct the path`, { cause: error });
-    },
-  );
-  const bytes = whole.subarray(0, maxLogBytes);
-  const decoded = decodeText(bytes);
-  const all = ('text' in decoded ? decoded.text : bytes.toString()).split(/\r\n?|\n/);
-  if (whole.length > maxLogBytes) {
-    all.pop();
-    notes.push(`only the first ${sizeText(maxLogBytes)} of --requests were read`);
-  }
-  return readRequestList(all, notes);
 }

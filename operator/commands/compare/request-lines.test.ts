@@ -12,7 +12,7 @@ const samples = [
 ];
 
 it.each(samples)('reads %s', (line) => {
-  expect(readRequestLine(line)).toEqual({ method: 'GET', host: 'a.test', target: '/b?c', upstream: '' });
+  expect(readRequestLine(line)).toMatchObject({ method: 'GET', host: 'a.test', target: '/b?c', upstream: '' });
 });
 
 it('reads a damaged line as a well-formed request or not at all', () => {

@@ -9,6 +9,9 @@ export interface LoggedRequest {
   readonly host: string;
   /** `$proxy_upstream_name`, or ``. */
   readonly upstream: string;
+  /** The client's address and the gateway's port, if the line has them. */
+  readonly ip?: string | undefined;
+  readonly port?: string | undefined;
 }
 
 type Parts = Readonly<Partial<Record<keyof LoggedRequest, string | undefined>>>;
@@ -18,7 +21,7 @@ const formats = [
   // A list: `[METHOD] [https://]host/path`.
   /^(?:(?<method>[A-Z]+|[Gg]et|[Hh]ead)\s+)?(?:(?:[Hh]ttps?|HTTPS?):\/\/)?(?<host>[\p{L}\w][\p{L}\p{M}\w.-]*(?::\d+)?)?(?<target>[/?#]\S*)?$/u,
   // Our text format.
-  / (?<method>[A-Z]+) (?<target>\/\S*) HTTP\/[\d.]+ \d+\] \[[^\]]*\] \[(?<host>[^\s"]*) "/,
+  /(?: (?<ip>[\da-f.:]{2,45}))? (?<method>[A-Z]+) (?<target>\/\S*) HTTP\/[\d.]+ \d+\] \[[^\]]*\] \[(?<host>[^\s"]*) "/,
   // The combined format, and the fields that ingress-nginx appends.
   /"(?<method>[A-Z]+) (?<target>\/\S*) HTTP\/[\d.]+"(?: \d+ \d+ "[^"]*" "[^"]*" \d+ [\d.]+ \[(?<upstream>[\w.-]*)\])?/,
 ];
@@ -38,6 +41,8 @@ export function readRequestLine(line: string): LoggedRequest | null {
     target: target.replaceAll(/\\x([\da-f]{2})/gi, '%$1').replace(/#.*/, ''),
     host: host.toLowerCase(),
     upstream: parts.upstream ?? '',
+    ip: parts.ip ?? /^[\da-f.:]+(?= - )/.exec(line)?.[0],
+    port: parts.port,
   };
 }
 
@@ -73,5 +78,7 @@ function fromJson(line: string): Parts | undefined {
     target: query === undefined || path.includes('?') ? path : `${path}?${query}`,
     host: first('server.address', 'vhost', 'http_host', 'host'),
     upstream: first('proxy_upstream_name'),
+    ip: first('client.address', 'remote_addr'),
+    port: /"server[._]port": ?"?(\d+)/.exec(line)?.[1],
   };
 }

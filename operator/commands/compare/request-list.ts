@@ -1,6 +1,12 @@
 // Reads the text of `--requests`: a list, an access log, or a table as spreadsheets and crawlers export it. Commas and
 // semicolons are valid in URLs, so they only separate columns below a header row. Cells with line breaks are not supported.
 
+import { createReadStream } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
+import { decodeText } from '#operator/resources/yaml/text.ts';
+import { sizeText } from '#proxy/common/primitives/text/wording.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
+import type { Terminal } from '../terminal.ts';
 import { type LoggedRequest, maxLineLength, readRequestLine } from './request-lines.ts';
 
 interface Columns {
@@ -18,6 +24,28 @@ const urlTitles = [
   /^((request|url|page) ?)?paths?$/,
   /^(address|(top )?pages?)$/,
 ];
+
+const maxLogBytes = 64 * 1024 * 1024;
+
+export async function readRequests(
+  file: string,
+  { stdin }: Terminal,
+  notes: string[],
+): Promise<(LoggedRequest | null)[]> {
+  const whole = await (file === '-' ? stdin() : buffer(createReadStream(file, { end: maxLogBytes }))).catch(
+    (error: NodeJS.ErrnoException) => {
+      throw new SettingsError(`--requests: ${file} cannot be read (${error.code}); correct the path`, { cause: error });
+    },
+  );
+  const bytes = whole.subarray(0, maxLogBytes);
+  const decoded = decodeText(bytes);
+  const all = ('text' in decoded ? decoded.text : bytes.toString()).split(/\r\n?|\n/);
+  if (whole.length > maxLogBytes) {
+    all.pop();
+    notes.push(`only the first ${sizeText(maxLogBytes)} of --requests were read`);
+  }
+  return readRequestList(all, notes);
+}
 
 /** Null stands for a line without a request. */
 export function readRequestList(all: readonly string[], notes: string[]): (LoggedRequest | null)[] {

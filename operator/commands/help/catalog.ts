@@ -6,6 +6,7 @@ import { bundleSettings } from '../bundle/bundle.ts';
 import { compareFields } from '../compare/compare.ts';
 import { consoleSettings } from '../console.ts';
 import { convertFields } from '../convert/convert.ts';
+import { diffFields } from '../diff/diff.ts';
 import { explainFields } from '../explain/explain.ts';
 import { hostsSettings } from '../hosts.ts';
 import { commandFields } from '../input/arguments.ts';
@@ -97,6 +98,18 @@ servers, and no outside connection is made. Exit code 1 if a test fails, an obje
 are errors. ${reads}`,
     examples: ['compile manifests -o json'],
     flags: [places, ...of(commandFields)],
+  },
+  diff: {
+    usage: ['diff [--from OLD] PATH … [flags]'],
+    about: `Shows what a change does to requests, with lost protections first. OLD is a folder, a file or a git revision.
+Without --from, it compares the cluster with what applying the files would make of it. Exit code 0 if nothing changes,
+1 if something does or may, and 2 for an error.`,
+    examples: [
+      'diff --from HEAD manifests',
+      'diff manifests --requests access.log',
+      'diff --from origin/main manifests --fail-on less-protected -o markdown',
+    ],
+    flags: [places, ...of(diffFields)],
   },
   bundle: {
     usage: ['bundle PATH [flags]'],

@@ -14,6 +14,7 @@ export const usage = `easegress: a service gateway
   easegress validate -f PATH        list all problems with objects
   easegress test PATH               send test requests through the gateway, to stand-in servers
   easegress compile -f PATH         print the units that proxies would receive
+  easegress diff --from OLD -f NEW  show what a change does to requests
   easegress bundle PATH             print a folder for a cluster, with its code in ConfigMaps
   easegress status                  show which objects are served, and which proxies are behind
   easegress top                     show what fails and what is slow, since when, and why

@@ -73,7 +73,7 @@ interface Grammar {
   readonly words?: number;
 }
 
-export function readArguments<F extends typeof commandFields>(
+export function readArguments<F extends Omit<typeof commandFields, 'output'>>(
   fields: F,
   argv: readonly string[],
   { env }: Pick<Terminal, 'env'>,

@@ -35,11 +35,11 @@ export async function openClient(
   return createApiClient(await openCluster(kubeconfig, env, now, context));
 }
 
-/** `named`: the namespaces that the user typed, which must exist. */
+/** `named`: the namespaces that the user typed, which must exist. `applied`: further objects whose references are read. */
 export async function readCluster(
   client: ApiClient,
   options: ReadOptions,
-  named: readonly string[] = [],
+  { named, applied }: { readonly named: readonly string[]; readonly applied: readonly RawObject[] },
 ): Promise<ClusterReading> {
   const { namespaces = [] } = options;
   const read = await Promise.all(
@@ -58,7 +58,7 @@ export async function readCluster(
   const empty = named.filter((name) => !kept.some(({ raw }) => raw.namespace === name));
   await Promise.all(empty.map((name) => existing(client, name)));
   const raws = kept.map(({ raw }) => raw);
-  const keys = [...raws.flatMap((raw) => referencesOf(raw, options)), ...(options.alwaysRead ?? [])];
+  const keys = [...[...raws, ...applied].flatMap((raw) => referencesOf(raw, options)), ...(options.alwaysRead ?? [])];
   const referenced = await readReferenced(client, keys, namespaces);
   return {
     objects: [...raws, ...referenced.objects],

@@ -25,6 +25,8 @@ import type { Terminal } from '../terminal.ts';
 export interface Input {
   /** Ordered by key. */
   readonly objects: readonly RawObject[];
+  /** The objects of the cluster, before the files were applied. */
+  readonly stored?: readonly RawObject[];
   readonly keys: readonly string[];
   /** Keys of the objects that the command reports on. */
   readonly checked: ReadonlySet<string>;
@@ -39,12 +41,12 @@ export interface Input {
 export async function readInput(asked: CommandArguments, terminal: Terminal): Promise<Input> {
   const { files, cluster } = asked;
   const store = createStore();
-  const known = cluster ? await readClusterOrSay(asked, terminal) : null;
+  const events = await readPlaces(files, terminal);
+  const known = cluster ? await readClusterOrSay(asked, terminal, events) : null;
   const { compiler, settings } = known ?? asked.adopt([]);
   store.apply((known?.objects ?? []).map((object) => ({ type: 'upsert', object })));
   store.takeChanges();
   const before = store.list();
-  const events = await readPlaces(files, terminal);
   const stated = events.flatMap((event) => (event.type === 'upsert' && !isFile(event) ? [keyOf(event.object)] : []));
   const applied = (event: ObjectEvent): ObjectEvent => asApplied(event, store, terminal.now());
   // With a cluster, the objects are treated as if applied there, where file paths cannot be resolved.
@@ -54,6 +56,7 @@ export async function readInput(asked: CommandArguments, terminal: Terminal): Pr
   const objects = store.list();
   return {
     objects,
+    stored: before,
     keys: objects.map(keyOf),
     checked: new Set(checked),
     places: placeFindings(store),
@@ -77,14 +80,19 @@ function isFile(event: ObjectEvent): boolean {
 
 type Known = ClusterReading & ReturnType<CommandArguments['adopt']>;
 
-async function readClusterOrSay(asked: CommandArguments, terminal: Terminal): Promise<Known> {
+async function readClusterOrSay(
+  asked: CommandArguments,
+  terminal: Terminal,
+  events: readonly ObjectEvent[],
+): Promise<Known> {
   using client = await openClientOrSay(asked, terminal);
   const { flags, note, place } = await readOperatorFlags(client, asked.settings.release);
   const tell = (text: string): void => terminal.err(lines([`note: ${text}`]));
   if (note !== '') tell(note);
   const adopted = asked.adopt(flags, place);
   const { namespace: named } = asked.settings;
-  const reading = await readCluster(client, adopted.compiler, named);
+  const applied = events.flatMap((event) => (event.type === 'upsert' ? [event.object] : []));
+  const reading = await readCluster(client, adopted.compiler, { named, applied });
   const watched = namespacesIn(flags);
   const unread = named.filter((name) => watched.length > 0 && !watched.includes(name));
   if (unread.length > 0)

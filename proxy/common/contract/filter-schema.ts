@@ -69,6 +69,10 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly changesPath?: (spec: z.infer<S>) => boolean;
   /** Whether its result is never empty, so that the flow only continues by `jumpIf`. */
   readonly neverPasses?: (spec: z.infer<S>) => boolean;
+  /** For `diff`, if the filter is no guard by its role: the parts of its spec that answer 401 or 403. */
+  readonly refusals?: (spec: z.infer<S>) => readonly unknown[];
+  /** For `diff`: whether the new spec certainly admits requests that the old one refused. */
+  readonly isWeaker?: (before: z.infer<S>, after: z.infer<S>) => boolean;
   /** The only requests that it limits. */
   readonly selectors?: (spec: z.infer<S>) => readonly RequestSelector[];
   /** `planned`: known, but refused because nothing runs it. */

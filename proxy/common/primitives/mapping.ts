@@ -49,3 +49,9 @@ export function deepFreeze<T>(value: T): T {
   }
   return value;
 }
+
+/** Replaces a nested member. Its parents must exist. */
+export function setMember(holder: object, path: readonly (string | number)[], value: unknown): void {
+  const parent = path.slice(0, -1).reduce(memberOf, holder as unknown);
+  Reflect.set(parent ?? {}, path.at(-1) ?? '', value);
+}

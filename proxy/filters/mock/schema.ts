@@ -40,6 +40,7 @@ export const mockSchema = defineFilterSchema({
   results: ['mocked'],
   answers: ['mocked'],
   role: 'responder',
+  refusals: ({ rules }) => rules.filter(({ code }) => code === 401 || code === 403),
   neverPasses: ({ rules }) =>
     rules.some(({ match }) => !match.path && !match.pathPrefix && Object.keys(match.headers).length === 0),
   status: 'stable',

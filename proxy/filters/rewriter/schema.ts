@@ -12,6 +12,8 @@ import {
   statusCode,
   text,
 } from '#proxy/common/primitives/schema/fields.ts';
+import { boundaryAddresses } from '#proxy/common/primitives/net/boundaries.ts';
+import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import { headerName, headerToken } from '#proxy/toolkit/fields/header-schema.ts';
 
 const maxTextLength = 16_384;
@@ -152,7 +154,25 @@ export const rewriterSchema = defineFilterSchema({
   results: ['responded', ...ownResults],
   answers: ['responded'],
   decorates: 'reached',
+  refusals: ({ steps }) => steps.filter(refuses),
+  isWeaker(before, after) {
+    const [old, now] = [addressRules(before.steps), addressRules(after.steps)];
+    const blocks = (rules: typeof old, ip: string): boolean => rules.some(({ set, not }) => set.has(ip) !== not);
+    return boundaryAddresses([...old, ...now].flatMap(({ within }) => within)).some(
+      (ip) => blocks(old, ip) && !blocks(now, ip),
+    );
+  },
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
 });
+
+function refuses(one: z.infer<typeof step>): boolean {
+  return one.do.some(({ respond }) => respond?.status === 401 || respond?.status === 403);
+}
+
+function addressRules(steps: readonly z.infer<typeof step>[]) {
+  return steps
+    .flatMap((one) => (refuses(one) && one.when?.length === 1 ? one.when : []))
+    .flatMap(({ within, not = false }) => (within === undefined ? [] : [{ within, not, set: new CidrSet(within) }]));
+}

@@ -2,36 +2,33 @@
 // certificates of deleted Secrets that proxies still serve.
 
 import type { ExplainedCertificate } from '#proxy/common/contract/reports/explanation.ts';
-import type { CertificateContent, ListenerContent, OwnerContent } from '#proxy/common/contract/units/units.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import type { HostOwner } from '#proxy/listeners/tls/sni-table.ts';
 import { isFor } from '#proxy/listeners/tls/tls-missing-hosts.ts';
 import { Certificates } from '#proxy/runtime/worker/certificates.ts';
+import { contentOf, ofKind, type Units } from './dry-run.ts';
 
-interface Asked {
-  /** Without port. */
-  readonly host: string;
-  readonly owner: HostOwner | null;
-  readonly listener: { readonly name: string; readonly content: ListenerContent };
-  readonly owners: readonly { readonly name: string; readonly content: OwnerContent }[];
-  readonly certificate: (name: string) => CertificateContent | null;
-}
-
-/** Null if the listener has no TLS. */
-export function explainCertificate(asked: Asked): ExplainedCertificate | null {
-  const { listener, owners, owner } = asked;
-  const { tls } = listener.content;
-  if (tls === undefined) return null;
-  const certificates = new Certificates(() => owner);
+/** The result takes a host without port. It returns null if the listener has no TLS. */
+export function certificateFinder(
+  units: Units,
+  listener: string,
+  ownerOf: (host: string) => HostOwner | null,
+): (host: string) => ExplainedCertificate | null {
+  const tls = contentOf(units.get(listener), 'listener')?.tls;
+  if (tls === undefined) return () => null;
+  const owners = ofKind(units, 'owner').filter(({ content }) => content.listener === listener);
+  const certificates = new Certificates((_, host) => ownerOf(host));
   for (const name of new Set(owners.flatMap(({ content }) => content.certificates ?? []))) {
-    const content = asked.certificate(name);
+    const content = contentOf(units.get(name), 'certificate');
     if (content !== null && content.certificate !== '') certificates.set(name, content);
   }
-  for (const { name, content } of owners) certificates.setOwner({ name, content });
-  const host = unbracketed(asked.host);
-  const selected = certificates.source(listener.name).select(host);
-  if (selected !== null) return { name: selected.name, fits: isFor(selected.content, host) };
-  const standard = tls.defaultCertificate === null ? null : asked.certificate(tls.defaultCertificate);
-  if (standard === null || standard.certificate === '') return { name: null, fits: false };
-  return { name: tls.defaultCertificate, fits: isFor(standard, host) };
+  for (const { unit, content } of owners) certificates.setOwner({ name: unit.name, content });
+  const standard = contentOf(units.get(tls.defaultCertificate ?? ''), 'certificate');
+  return (asked) => {
+    const host = unbracketed(asked);
+    const selected = certificates.source(listener).select(host);
+    if (selected !== null) return { name: selected.name, fits: isFor(selected.content, host) };
+    if (standard === null || standard.certificate === '') return { name: null, fits: false };
+    return { name: tls.defaultCertificate, fits: isFor(standard, host) };
+  };
 }

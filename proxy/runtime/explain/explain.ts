@@ -10,52 +10,37 @@ import type {
   Question,
 } from '#proxy/common/contract/reports/explanation.ts';
 import { streamProtocolOf } from '#proxy/common/contract/units/stream-unit.ts';
-import type {
-  EndpointsContent,
-  Origin,
-  OwnerContent,
-  PipelineContent,
-  RuleContent,
-  UnitContent,
-  UnitKind,
-} from '#proxy/common/contract/units/units.ts';
+import type { EndpointsContent, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
-import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import { leavesPrefix } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
 import { rawPathOf, targetOfUrl } from '#proxy/common/primitives/paths/request-path.ts';
-import { applyRoute } from '#proxy/router/apply.ts';
-import { RouterBuildError } from '#proxy/router/build-error.ts';
 import type { HostOwner } from '#proxy/listeners/tls/sni-table.ts';
 import { type CompiledHost, hostOf } from '#proxy/router/hosts/host.ts';
 import { HostTable } from '#proxy/router/hosts/host-table.ts';
-import { compileOwner, type OwnerRouter } from '#proxy/router/owner.ts';
-import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
-import { preflightRoute } from '#proxy/router/preflight-route.ts';
-import { RouteMatch } from '#proxy/router/route-match.ts';
-import { closedRule, compileRule, type CompiledRule } from '#proxy/router/rule.ts';
-import { explainCertificate } from './explain-certificate.ts';
-import { considerRoutes, mayHaveHost, maxLines, refusalTexts, withoutShare } from './explain-routes.ts';
-import { isAcmeChallenge, isPlainChallenge } from '#proxy/runtime/request/request-rules.ts';
+import type { RouteMatch } from '#proxy/router/route-match.ts';
+import {
+  applied,
+  contentOf,
+  headOf,
+  ofKind,
+  routeHead,
+  type Router,
+  routersOf,
+  type Slot,
+  slotOf,
+  streamOwnerOf,
+  type Units,
+} from './dry-run.ts';
+import { certificateFinder } from './explain-certificate.ts';
+import { considerRoutes, maxLines, refusalTexts } from './explain-routes.ts';
+import { isAcmeChallenge } from '#proxy/runtime/request/request-rules.ts';
 import { statedServers } from '#proxy/upstream/balancing/endpoint-servers.ts';
 import { hostOwnerOf } from '#proxy/runtime/worker/routes.ts';
-
-/** A unit as accepted from the operator or as returned by compile. */
-interface ReadUnit {
-  readonly kind: string;
-  readonly name: string;
-  readonly origins: readonly Origin[];
-  readonly content: unknown;
-}
-
-type Units = ReadonlyMap<string, ReadUnit>;
-type Slot = PipelineSlot<PipelineContent>;
-type Rule = CompiledRule<PipelineContent>;
-type Router = OwnerRouter<PipelineContent>;
 
 /** `query` is the query of the page, `portOffset` the number that the proxy adds to all ports. */
 export function explainRequest(
@@ -103,30 +88,16 @@ function explainServing(units: Units, listener: string, question: Question): Exp
   const routers = routersOf(units, listener, question.authority);
   const table = new HostTable<PipelineContent>();
   for (const router of routers) table.set(router);
-  const asked = { units, routers, listener, head, ip: question.ip, scheme: question.scheme };
+  const asked = { units, routers, listener, head, ip: question.ip };
   const streams = contentOf(units.get(listener), 'listener')?.streams;
-  const name = streams === 'tcp' || streams === 'udp' ? '' : (hostOf(head.authority) ?? '');
-  const relayed = question.scheme === 'https' || streams !== undefined ? table.chooseStream(name) : null;
+  const relayed = streamOwnerOf(table, streams, head);
   if (relayed !== null) return { ...explainStream(units, relayed, question.ip), listener };
   if (streams !== undefined)
     return { ...nothing('no route takes the connection, so it is closed'), status: 404, listener };
   const refused = refusedAlways(question);
   if (refused !== null) return { ...nothing(refused.answer), status: refused.status, listener };
-  const match = new RouteMatch<PipelineContent>();
-  const solver = isPlainChallenge(head.target) ? table.chooseSolver(head, question.ip, match) : null;
-  const solved = solver !== null;
-  let refusal = solved
-    ? solver.route(head, question.ip, match)
-    : table.route(table.choose(head.authority), head, question.ip, match);
-  const preflight = preflightRoute(head, match, {
-    route: (announced, out) => table.route(table.choose(head.authority), announced, question.ip, out),
-    pipeline: (name) => contentOf(units.get(name), 'pipeline'),
-    answersPreflights: ({ filters, flow }) =>
-      filters.some(
-        ({ name, kind }) => kind === 'CORSAdaptor' && (flow.length === 0 || flow.some(({ filter }) => filter === name)),
-      ),
-  });
-  if (preflight !== null && !solved) {
+  const { match, refusal, solved, isPreflight } = routeHead(units, table, head, question.ip);
+  if (isPreflight) {
     const method = head.headers.get('access-control-request-method') ?? '';
     const announced = explainServing(units, listener, { ...question, method });
     return { ...announced, answer: `preflight for ${method}, for which only CORS filters run: ${announced.answer}` };
@@ -139,8 +110,6 @@ function explainServing(units: Units, listener: string, question: Question): Exp
     const answer = `${status}: no object on ${listener} has the host ${JSON.stringify(question.authority)}`;
     return { ...nothing(answer), status, listener };
   }
-  // No encoding of a challenge path reaches the rules of an HTTPServer.
-  if (isAcmeChallenge(match.text) && owner.content.semantics !== 'longest') refusal = 'RouteUnavailable';
   const certifier = hostOwnerOf(table, head.authority);
   const competing = new Set([owner, solved ? owner : (table.choose(head.authority) ?? owner), ...sharing]);
   return explained({ ...asked, owner, certifier, competing: [...competing], match, refusal });
@@ -190,7 +159,6 @@ interface Found {
   readonly listener: string;
   readonly head: RequestHead;
   readonly ip: string;
-  readonly scheme: 'http' | 'https';
   readonly owner: Router;
   readonly certifier: HostOwner | null;
   /** The owners whose paths count for the host. */
@@ -202,11 +170,7 @@ interface Found {
 function explained(found: Found): Explanation {
   const { units, owner, match, ip, listener } = found;
   const slot = match.slot;
-  const sent = { ...found.head, headers: found.head.headers.clone() };
-  const isInside = applyRoute(match, sent, ip, { version: '1.1', peer: {} });
-  const redirected = found.refusal === null && found.scheme !== 'https' && !isPlainChallenge(found.head.target);
-  const redirect = redirected ? (match.path?.redirect ?? null) : null;
-  const leaves = !isInside && found.refusal === null && redirect === null;
+  const { target, redirect, leaves } = applied(found, found.head, ip);
   const refusal = leaves ? 'BadRequest' : found.refusal;
   const answer = leaves ? `400: ${leavesPrefix}` : answerOf(refusal, slot?.name ?? null);
   const form = match.target === null ? '' : `; the path is normalised to ${rawPathOf(match.target)}`;
@@ -225,7 +189,7 @@ function explained(found: Found): Explanation {
     pipeline: slot === null ? null : pipelineOf(units, slot, match.path?.through ?? []),
     before: owner.content.before,
     after: owner.content.after,
-    target: match.path === null || !isInside ? null : sent.target,
+    target,
     ...considerRoutes({ ...found, rule: (name) => contentOf(units.get(name), 'rule'), slot: slotOf(units) }),
     others: someOf(rivals.map(losing), maxLines),
     rivals: rivals.slice(0, maxLines),
@@ -233,17 +197,7 @@ function explained(found: Found): Explanation {
 }
 
 function certificateOf({ units, certifier, head, listener }: Found): ExplainedCertificate | null {
-  const content = contentOf(units.get(listener), 'listener');
-  if (content === null) return null;
-  return explainCertificate({
-    host: hostName(head.authority),
-    owner: certifier,
-    listener: { name: listener, content },
-    owners: ofKind(units, 'owner')
-      .filter((each) => each.content.listener === listener)
-      .map((each) => ({ name: each.unit.name, content: each.content })),
-    certificate: (name) => contentOf(units.get(name), 'certificate'),
-  });
+  return certificateFinder(units, listener, () => certifier)(hostName(head.authority));
 }
 
 function originsOf(units: Units, name: string): string[] {
@@ -314,66 +268,6 @@ function rivalsOf({ routers, competing, head }: Found): string[] {
     return alone.choose(head.authority) !== null;
   });
   return rivals.map(({ name }) => name).toSorted();
-}
-
-/** Uses only rules that may match the host, so that a question stays cheap with thousands of hosts. */
-function routersOf(units: Units, listener: string, authority: string): Router[] {
-  const slot = slotOf(units);
-  return ofKind(units, 'owner').flatMap(({ unit, content }) => {
-    if (content.listener !== listener) return [];
-    const names = content.rules.filter((name) => {
-      const rule = contentOf(units.get(name), 'rule');
-      return rule === null || mayHaveHost(rule, authority);
-    });
-    if (names.length === 0 && content.serverNames === undefined) return [];
-    const rules = names.map((name) => ruleOf(units, name, { slot, semantics: content.semantics }));
-    return [compileOwner(unit.name, content, rules)];
-  });
-}
-
-interface RuleDeps {
-  readonly slot: (name: string) => PipelineSlot<PipelineContent>;
-  readonly semantics: OwnerContent['semantics'];
-}
-
-/** As for traffic, a missing rule answers 503 for its hosts. */
-function ruleOf(units: Units, name: string, { slot, semantics }: RuleDeps): Rule {
-  const content: RuleContent | null = contentOf(units.get(name), 'rule');
-  if (content === null) return closedRule(name, { hosts: [], ipFilter: null, paths: [] });
-  try {
-    return compileRule(name, { ...content, paths: content.paths.map(withoutShare) }, slot, semantics);
-  } catch (error) {
-    if (error instanceof RouterBuildError) return closedRule(name, content);
-    throw error;
-  }
-}
-
-function slotOf(units: Units): (name: string) => PipelineSlot<PipelineContent> {
-  return (name) => ({ name, current: contentOf(units.get(name), 'pipeline') ?? endpointOf(units, name) });
-}
-
-/** A broker serves its WebSocket routes like a pipeline without filters. */
-function endpointOf(units: Units, name: string): PipelineContent | null {
-  const service = contentOf(units.get(name), 'broker')?.service ?? null;
-  return service === null ? null : { title: name, flow: [], filters: [], data: {} };
-}
-
-function ofKind<K extends UnitKind>(units: Units, kind: K): { unit: ReadUnit; content: UnitContent<K> }[] {
-  return [...units.values()].flatMap((unit) => {
-    const content = contentOf(unit, kind);
-    return content === null ? [] : [{ unit, content }];
-  });
-}
-
-function contentOf<K extends UnitKind>(unit: ReadUnit | undefined, kind: K): UnitContent<K> | null {
-  // Type-safe because compile made the unit, or the proxy checked it against the schema of its kind.
-  return unit?.kind === kind ? (unit.content as UnitContent<K>) : null;
-}
-
-function headOf({ method, target, authority, scheme, headers }: Question): RequestHead {
-  const list = HeaderList.of(['Host', authority]);
-  for (const [name, value] of headers) list.append(name, value);
-  return { method, target, authority, scheme, headers: list };
 }
 
 function nothing(answer: string): Explanation {

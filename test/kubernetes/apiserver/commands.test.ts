@@ -38,6 +38,29 @@ const server = (port: number, backend: string) => ({
   rules: [{ paths: [{ pathPrefix: '/', backend }] }],
 });
 
+it('diff compares the cluster with what applying a file would make of it', async () => {
+  await using gateway = await Gateway.create();
+  const { namespace } = gateway;
+  const reply = { name: 'reply', kind: 'Mock', rules: [{ match: {}, code: 200 }] };
+  const login = { name: 'login', kind: 'Validator', headers: { 'X-Key': { values: ['k'] } } };
+  await namespace.put('Pipeline', 'hello', { filters: [login, reply] });
+  await namespace.put('HTTPServer', 'web', { port: 80, rules: [{ paths: [{ pathPrefix: '/', backend: 'hello' }] }] });
+  await using _edge = await deployOperator(namespace, 'edge', [`--namespace=${namespace.name}`]);
+  const diff = (...filters: object[]) => {
+    const stdin = JSON.stringify({
+      kind: 'Pipeline',
+      metadata: { name: 'hello', namespace: namespace.name },
+      spec: { filters },
+    });
+    return easegress(['diff', '-f', '-', '--release', `${namespace.name}/edge`], { stdin });
+  };
+  expect(await diff(login, reply)).toMatchObject({ code: 0, out: 'No changes for requests\n' });
+  expect(await diff(reply)).toMatchObject({
+    code: 1,
+    out: expect.stringContaining('lost: login (Validator)') as string,
+  });
+});
+
 describe('explain', () => {
   it('answers as the operator of the cluster would, and shows what a file would change', async () => {
     await using gateway = await Gateway.create();

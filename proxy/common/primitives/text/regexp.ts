@@ -405,7 +405,7 @@ function classCost(piece: string, folds: boolean): number {
   return cost;
 }
 
-function compileRe2(pattern: string): RE2JS {
+export function compileRe2(pattern: string): RE2JS {
   try {
     return RE2JS.compile(pattern, RE2JS.DOTALL);
   } catch (error) {

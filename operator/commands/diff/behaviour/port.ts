@@ -1,0 +1,294 @@
+// One port in one state: its real routing table, and what becomes of a request there.
+
+import { keyOf } from '#operator/resources/object.ts';
+import { hostText } from '#proxy/common/contract/units/host-text.ts';
+import type { ListenerContent, PathContent, PipelineContent, RuleContent } from '#proxy/common/contract/units/units.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { boundaryAddresses } from '#proxy/common/primitives/net/boundaries.ts';
+import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
+import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
+import { someOf } from '#proxy/common/primitives/text/wording.ts';
+import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import { type CompiledHost, compileHost } from '#proxy/router/hosts/host.ts';
+import { HostIndex } from '#proxy/router/hosts/host-index.ts';
+import { HostTable } from '#proxy/router/hosts/host-table.ts';
+import { comparePrecedence } from '#proxy/router/owner.ts';
+import { applied, headOf, routeHead, type Router, routersOf, streamOwnerOf } from '#proxy/runtime/explain/dry-run.ts';
+import { certificateFinder } from '#proxy/runtime/explain/explain-certificate.ts';
+import { hostOwnerOf } from '#proxy/runtime/worker/routes.ts';
+import type { Probe } from '../requests/classes.ts';
+import type { Difference, Settings } from './settings.ts';
+import type { State } from './state.ts';
+import { differencesOf, Treatment } from './treatment.ts';
+
+export interface Rule {
+  readonly owner: Router;
+  readonly name: string;
+  readonly content: RuleContent;
+  readonly order: number;
+}
+
+export interface Outcome {
+  /** Equal for requests that take the same route, or get the same refusal. */
+  readonly id: string;
+  readonly title: string;
+  /** Null if the gateway refuses or redirects the request. */
+  readonly treatment: Treatment | null;
+  /** The protection that refuses or redirects it. */
+  readonly stoppedBy?: string;
+  /** The route has an address list of its own, so others fall through to later routes. */
+  readonly isListed?: boolean;
+  /** After the rewrite. */
+  readonly path?: string;
+}
+
+const refusal = (title: string): Outcome => ({ id: title, title, treatment: null });
+const refusals: Partial<Record<ProxyErrorCode, Outcome>> = {
+  IpDenied: { ...refusal('403'), stoppedBy: 'the address list' },
+  RouteUnavailable: refusal('503, because of an error that `easegress validate` shows'),
+};
+
+export class Port {
+  /** Null if the state has no such port. */
+  readonly listener: ListenerContent | null;
+  /** By precedence. */
+  readonly rules: Rule[] = [];
+  /** All that routing or certificates tell apart. */
+  readonly hosts: CompiledHost[] = [];
+  private readonly state: State;
+  private readonly table = new HostTable<PipelineContent>();
+  private readonly index = new HostIndex<Rule>((a, b) => a.order - b.order);
+  private readonly byName = new Map<string, Rule>();
+  private readonly routes = new Map<string, Outcome>();
+  private readonly certificates: ReturnType<typeof certificateFinder>;
+
+  constructor(state: State, name: string) {
+    this.state = state;
+    this.listener = state.content(name, 'listener');
+    const owners = this.listener === null ? [] : routersOf(state.units, name);
+    for (const owner of owners.toSorted((a, b) => comparePrecedence(a.precedence, b.precedence))) this.add(owner);
+    this.certificates = certificateFinder(state.units, name, (host) => hostOwnerOf(this.table, host));
+  }
+
+  private add(owner: Router): void {
+    this.table.set(owner);
+    for (const { name, hosts, exceptHosts } of owner.rules) {
+      const content = this.state.content(name, 'rule') ?? { hosts: [], ipFilter: null, paths: [] };
+      const rule = { owner, name, content, order: this.rules.length };
+      this.rules.push(rule);
+      this.byName.set(`${owner.name} ${name}`, rule);
+      for (const host of hosts) this.index.add(host, rule);
+      this.hosts.push(...hosts, ...exceptHosts);
+    }
+    const { certificates = [], serverNames = [], stream } = this.state.content(owner.name, 'owner') ?? {};
+    const certified = certificates.flatMap((name) => this.state.content(name, 'certificate')?.names ?? []);
+    for (const name of [...certified, ...serverNames, ...(stream?.exceptHosts ?? [])].filter(Boolean))
+      this.hosts.push(
+        compileHost(name.startsWith('*') ? { kind: 'suffix', value: name.slice(1) } : { kind: 'exact', value: name }),
+      );
+  }
+
+  /** The rules that can get requests for the host. */
+  rulesFor(host: string): Rule[] {
+    const found: Rule[] = [];
+    this.index.collect(host, found);
+    const chosen = this.table.choose(host);
+    const competing = found.filter(
+      ({ owner }) => owner === chosen || (owner.content.merged ?? owner.content.challenges),
+    );
+    return [...new Set(competing)].toSorted((a, b) => a.order - b.order);
+  }
+
+  /** Equal in two states only if the rules treat all requests alike. */
+  versionOf(rules: readonly Rule[]): string {
+    const versions = rules.map(({ name, owner: { content } }) => {
+      const backends = content.stream?.backends.map(({ endpoints }) => endpoints) ?? [content.tls?.passthrough];
+      return [content, [name, content.before, content.after, ...backends].map((unit) => this.state.versionOf(unit))];
+    });
+    return JSON.stringify([this.listener?.protocol, this.listener?.streams, versions]);
+  }
+
+  outcomeOf({ host, ip = '203.0.113.1', caller, ...probe }: Probe): Outcome {
+    if (this.listener === null) return refusal('no listener');
+    const { protocol, streams, mqtt } = this.listener;
+    if (mqtt !== undefined) return getOrInsert(this.routes, '', () => this.broker(mqtt.broker));
+    const head = {
+      ...headOf({ ...probe, authority: host, scheme: protocol, ip }),
+      ...(caller === undefined ? {} : { caller }),
+    };
+    const refused = (code: ProxyErrorCode): Outcome => refusals[code] ?? refusal(String(proxyErrors[code].status));
+    try {
+      const relay = streamOwnerOf(this.table, streams, head);
+      if (relay !== null)
+        return relay.allows(ip) ? getOrInsert(this.routes, relay.name, () => this.stream(relay)) : refused('IpDenied');
+      if (streams !== undefined) return refusal('no route');
+      const { match, refusal: code } = routeHead(this.state.units, this.table, head, ip);
+      const rule = this.byName.get(`${match.owner?.name} ${match.rule?.name}`);
+      const index = match.path?.index ?? -1;
+      const isSplit = rule?.content.paths[index]?.share !== undefined;
+      if (rule === undefined || (code !== null && !isSplit)) return refused(code ?? 'NoRoute');
+      const { redirect, target } = applied({ match, refusal: code }, head, ip);
+      if (redirect !== null)
+        return {
+          ...refusal(`${redirect.status} to HTTPS on port ${redirect.port}`),
+          stoppedBy: 'the redirect to HTTPS',
+        };
+      return target === null ? refused('BadRequest') : { ...this.route(rule, index), path: rawPathOf(target) };
+    } catch (error) {
+      if (!(error instanceof EffortError)) throw error;
+      return refused('UriTooLong');
+    }
+  }
+
+  route(rule: Rule, index: number): Outcome {
+    const id = `${rule.order} ${index}`;
+    return getOrInsert(this.routes, id, () => {
+      const { hosts, ipFilter, paths } = rule.content;
+      const treatment = new Treatment(this.state);
+      const path = paths[index];
+      // The backends of a split are later paths with the same conditions.
+      const split =
+        path?.share === undefined
+          ? paths.slice(index, index + 1)
+          : paths.slice(index).filter((one) => conditionsOf(one) === conditionsOf(path));
+      let rest = 1;
+      for (const one of split) {
+        const fraction = rest * (one.share === undefined ? 1 : one.share.weight / (one.share.weight + one.share.rest));
+        if (fraction > 0) addPath(treatment, { owner: rule.owner.content, path: one, fraction });
+        rest -= fraction;
+      }
+      const text = path?.path || (path?.pathRegexp ? ` ~${path.pathRegexp}` : `${path?.pathPrefix || '/'}*`);
+      const title = `${someOf(hosts.map(hostText), 2).join(', ')}${text} of ${this.originOf(rule.name)}`.trim();
+      return { id, title, treatment, isListed: (ipFilter ?? path?.ipFilter ?? null) !== null };
+    });
+  }
+
+  private stream({ name, content: { stream, tls } }: Router): Outcome {
+    const treatment = new Treatment(this.state);
+    const { backends = [{ endpoints: tls?.passthrough, weight: 1 }], exceptHosts: _, ...rest } = stream ?? {};
+    const total = backends.reduce((sum, { weight }) => sum + weight, 0);
+    for (const { endpoints, weight } of backends) {
+      treatment.begin(weight / total);
+      treatment.addBackend(this.state.service(endpoints));
+    }
+    treatment.add('other-settings', { mode: 'passthrough', ...rest });
+    return { id: name, title: this.originOf(name), treatment };
+  }
+
+  private broker(name: string): Outcome {
+    if (this.state.content(name, 'broker')?.service === null) return refusal('a broker with errors');
+    const treatment = new Treatment(this.state);
+    treatment.begin(1);
+    treatment.addPipeline(name, 'main');
+    return { id: name, title: this.originOf(name), treatment };
+  }
+
+  private originOf(unit: string): string {
+    const [origin] = this.state.units.get(unit)?.origins ?? [];
+    return origin === undefined ? unit : keyOf(origin).replace('/', ' ');
+  }
+
+  certificateFor(host: string): Settings {
+    const names = this.listener?.mqtt?.certificates ?? [this.certificates(host)?.name];
+    const all = names.flatMap((name) => this.state.content(name, 'certificate') ?? []);
+    const titles = all.map(
+      (one) => `${someOf(one.names, 3).join(', ')} until ${new Date(one.notAfter).toISOString().slice(0, 10)}`,
+    );
+    const value = all.map(({ certificate }) => certificate.replaceAll(/\s/g, '')).join();
+    return new Map([['certificate', { kind: 'other-certificate', value, shown: titles.join('; ') }]]);
+  }
+
+  /** How the settings of the port itself differ. */
+  differencesTo(after: Port): Difference[] {
+    if (this.listener === null || after.listener === null) return [];
+    const [old, now] = [this.listener, after.listener];
+    const widened = (['trustedPeers', 'proxyProtocolFrom'] as const).filter((field) => {
+      const [from, to] = [new CidrSet(old[field] ?? []), new CidrSet(now[field] ?? [])];
+      return boundaryAddresses([...(old[field] ?? []), ...(now[field] ?? [])]).some(
+        (ip) => to.has(ip) && !from.has(ip),
+      );
+    });
+    return [
+      ...widened.map((field) => ({
+        kind: 'less-protected' as const,
+        text: `${field} lets more peers state a client's address`,
+      })),
+      ...differencesOf(this.ownSettings(old), after.ownSettings(now)),
+    ];
+  }
+
+  private ownSettings({ tls, meshTls, mqtt: _, gateway: __, ...rest }: ListenerContent): Treatment {
+    const treatment = new Treatment(this.state);
+    treatment.add('other-settings', rest);
+    treatment.add('other-protection', { tls: { ...tls, defaultCertificate: null }, meshTls });
+    const protections = {
+      TLS: tls !== undefined,
+      'TLS 1.3 as the minimum': tls?.minVersion === 'TLSv1.3',
+      'the need for a client certificate': tls?.clientAuth === 'required',
+      'the list of revoked certificates': Boolean(tls?.crl),
+      'the binding to one address': !['', '0.0.0.0', '::'].includes(rest.address),
+    };
+    for (const [name, holds] of Object.entries(protections)) if (holds) treatment.protections.add(name);
+    return treatment;
+  }
+}
+
+/** The fields that decide whether a path takes a request. */
+export function conditionsOf(path: PathContent): string {
+  const { pathPrefix, pathRegexp, pathLength, ipFilter, methods, headers, queries, callers, yields } = path;
+  const modes = [path.matchAllHeader, path.matchAllQuery];
+  return JSON.stringify([
+    path.path,
+    pathPrefix,
+    pathRegexp,
+    pathLength,
+    ipFilter,
+    methods,
+    headers,
+    queries,
+    callers,
+    yields,
+    modes,
+  ]);
+}
+
+function addPath(
+  treatment: Treatment,
+  {
+    owner,
+    path,
+    fraction,
+  }: { readonly owner: Router['content']; readonly path: PathContent; readonly fraction: number },
+): void {
+  const { before, after, fallthrough, xForwardedFor, normalizesPaths, matchesAsSent, grpcNotFound, tls } = owner;
+  const { setHeaders, rewriteTarget } = path;
+  treatment.begin(fraction);
+  treatment.addPipeline(before, fallthrough.beforePipeline ? 'passive' : 'before');
+  for (const name of path.through ?? []) treatment.addPipeline(name, 'before');
+  treatment.addPipeline(path.pipeline ?? '', 'main');
+  treatment.addPipeline(after, 'passive');
+  // Examples show all that the rewrite of a prefix does, but not what is made of captures.
+  const pattern = owner.semantics === 'radix' ? path.path : path.pathRegexp;
+  const usesCaptures = pattern !== '' && (rewriteTarget !== '' || Object.keys(setHeaders).length > 0);
+  const backend = treatment.guards.length;
+  treatment.add(
+    'other-filters',
+    backend === 1
+      ? { setHeaders, rewrite: usesCaptures ? [pattern, rewriteTarget] : null }
+      : { [`backend#${backend}`]: { setHeaders, rewriteTarget } },
+  );
+  treatment.add('other-protection', { tls });
+  treatment.add('other-settings', {
+    clientMaxBodySize: path.clientMaxBodySize || owner.clientMaxBodySize || 4 * 1024 * 1024,
+    accessLog: { format: owner.accessLogFormat, ...owner.accessLog, ofPath: path.accessLog },
+    tracing: { ...owner.tracing, ofPath: path.tracing },
+    fallthrough: after === null ? null : fallthrough.pipeline,
+    xForwardedFor,
+    normalizesPaths,
+    matchesAsSent,
+    grpcNotFound,
+  });
+  if (tls?.clients !== undefined) treatment.protections.add('the check of client certificates');
+  if (matchesAsSent === true) treatment.weaknesses.add('other spellings of a path are no longer normalised');
+}

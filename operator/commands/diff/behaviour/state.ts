@@ -1,0 +1,99 @@
+// One of the two states that are compared: its units, and what they stand for apart from any names.
+
+import { createCompiler } from '#operator/compile/compile.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
+import { namedFileKey } from '#operator/resources/named-file.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { fileReferences, referencesOf } from '#operator/resources/references.ts';
+import { isBundle, unpack } from '#proxy/common/contract/bundled-code.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
+import type { AnyUnit, UnitContent, UnitKind } from '#proxy/common/contract/units/units.ts';
+import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
+import { mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
+import { contentOf } from '#proxy/runtime/explain/dry-run.ts';
+import { hasErrors } from '../../input/check-input.ts';
+import { asChanges } from '../../input/read-input.ts';
+
+/** Something that receives requests. Only `identity` is compared. */
+export interface Backend {
+  readonly identity: unknown;
+  readonly title: string;
+}
+
+export class State {
+  readonly units: ReadonlyMap<string, AnyUnit>;
+  readonly objects: ReadonlyMap<string, RawObject>;
+  /** The keys of objects with errors, which make routes answer 503. */
+  readonly invalid: readonly string[];
+  private readonly options: CompilerOptions;
+  private readonly versions = new Map<string, string>();
+
+  constructor(objects: readonly RawObject[], options: CompilerOptions) {
+    const compiler = createCompiler(options);
+    compiler.update(asChanges(objects));
+    this.units = new Map(Array.from(compiler.units(), ([name, { unit }]) => [name, unit]));
+    this.objects = new Map(objects.map((object) => [keyOf(object), object]));
+    this.invalid = [...compiler.diagnostics()].flatMap(([key, found]) => (hasErrors(found) ? [key] : []));
+    this.options = options;
+  }
+
+  content<K extends UnitKind>(name: string | null | undefined, kind: K): UnitContent<K> | null {
+    return contentOf(this.units.get(name ?? ''), kind);
+  }
+
+  /** Changes with the unit and with all that it leads to. */
+  versionOf(name: string | null | undefined): string {
+    const unit = this.units.get(name ?? '');
+    if (unit === undefined) return '';
+    return getOrInsert(this.versions, unit.name, () => {
+      if (unit.kind === 'endpoints') return canonicalJson(this.service(unit.name).identity);
+      const functions = unit.origins
+        .filter(({ kind }) => kind === 'FunctionSpec')
+        .map((one) => this.function(keyOf(one)));
+      const below = unitReferences(unit).map((inner) => this.versionOf(inner));
+      return shortDigest(unit.hash + below.join() + JSON.stringify(functions));
+    });
+  }
+
+  /** A Service is the Pods that it selects, or its addresses. Its name only counts if it has neither. */
+  service(endpoints: string | null | undefined): Backend {
+    const content = this.content(endpoints, 'endpoints');
+    if (content === null) return { identity: null, title: 'an invalid backend' };
+    const [, namespace = '', name = '', port] = (endpoints ?? '').split('/');
+    const { selector, ports } = this.objects.get(keyOf({ kind: 'Service', namespace, name }))?.spec ?? {};
+    const stated = mappingsIn(ports).find((one) => one['name'] === port || one['port'] === Number(port));
+    const pods = selector === undefined ? null : [namespace, selector, stated?.['targetPort'] ?? stated?.['port']];
+    const addresses = content.addresses.map(canonicalJson).toSorted();
+    const discovered = content.discovery?.map(({ registry, service }) => `${service} of ${registry}`).join(', ');
+    return {
+      identity: [
+        { ...content, addresses },
+        pods ?? (addresses.length === 0 ? [namespace, name, stated?.['port']] : null),
+      ],
+      title: discovered ?? `${namespace}/${name}:${port}`,
+    };
+  }
+
+  /** Units only have a function's code once the operator has made a revision of it, so this reads the objects. */
+  function(key: string): Backend {
+    const object = this.objects.get(key);
+    if (object === undefined) return { identity: null, title: key };
+    const specOf = (other: string) => this.objects.get(other)?.spec;
+    const files = fileReferences(object, this.options.kinds).map(({ file }) =>
+      contentDigest(textOf(specOf(keyOf(namedFileKey(key, file)))?.['data'])),
+    );
+    const { route: _, source, ...spec } = object.spec;
+    const values = referencesOf(object, { ...this.options, configMaps: true }).map(specOf);
+    const identity = shortDigest(canonicalJson([spec, files.length === 0 ? source : files, values]));
+    return { identity, title: `function ${object.namespace}/${object.name}` };
+  }
+}
+
+/** Bundled code mentions the paths of its files, which differ between two copies of a folder. */
+export function contentDigest(base64: string, isCode = true): string {
+  const bytes = Buffer.from(base64, 'base64');
+  if (!isCode || !isBundle(bytes)) return shortDigest(base64);
+  return shortDigest(unpack(bytes).code.replaceAll(/^\/\/ .+\.\w+$|(?<=^ {2}").*(?=node_modules\/)/gm, ''));
+}

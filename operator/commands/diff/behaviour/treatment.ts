@@ -1,0 +1,173 @@
+// What happens to a request once it is routed, in a form without the names of objects and filters.
+
+import { type FlowContent, nameOf } from '#operator/compile/pipelines/flow.ts';
+import { type KnownFilter, walkFlow } from '#operator/compile/pipelines/flow-walk.ts';
+import { type PipelineContent, upstreamContent } from '#proxy/common/contract/units/units.ts';
+import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { setMember, textOf } from '#proxy/common/primitives/mapping.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import { redact, redactedText } from '#proxy/common/primitives/schema/redact.ts';
+import { sourceId, sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { someOf } from '#proxy/common/primitives/text/wording.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { exposureOf, type Guard, guardDifferences, isGuard } from './guards.ts';
+import { addSettings, type ChangeKind, type Difference, settingDifferences, type Settings } from './settings.ts';
+import { type Backend, contentDigest, type State } from './state.ts';
+
+type Filter = KnownFilter & Pick<PipelineContent['filters'][number], 'upstreams' | 'retry'>;
+
+/** `before`: further pipelines follow. `passive`: its refusals stop nothing. */
+type Stage = 'before' | 'main' | 'passive';
+
+export class Treatment {
+  readonly settings: Settings = new Map();
+  /** The guards of each backend of a weighted split. */
+  readonly guards: Guard[][] = [];
+  /** Protections outside of filters, and what counts as the loss of one. */
+  readonly protections = new Set<string>();
+  readonly weaknesses = new Set<string>();
+  private readonly state: State;
+  private readonly counts = new Map<string, number>();
+  private share = '';
+
+  constructor(state: State) {
+    this.state = state;
+  }
+
+  add(kind: ChangeKind, value: object, redacted: unknown = value): void {
+    addSettings(this.settings, { kind, name: '' }, value, redacted);
+  }
+
+  /** What is added from here on concerns this fraction of the requests. */
+  begin(fraction: number): void {
+    this.guards.push([]);
+    this.share = fraction === 1 ? '' : ` (${Number((fraction * 100).toPrecision(6))} %)`;
+  }
+
+  addBackend({ identity, title }: Backend): void {
+    this.append('backend', 'other-backend', { identity: [identity, this.share], title: title + this.share });
+  }
+
+  addPipeline(name: string | null | undefined, stage: Stage): void {
+    if (name === null || name === undefined) return;
+    if (this.state.content(name, 'broker') !== null) return this.addBroker(name);
+    const content = this.state.content(name, 'pipeline');
+    if (content === null) return this.addBackend({ identity: 503, title: 'none, so 503' });
+    const filters = new Map(content.filters.flatMap((filter) => this.resolved(filter)));
+    const { flow, data } = content;
+    const reached = new Set(walkFlow(flow, filters, 0).map((visit) => visit.name));
+    const namespace = this.state.units.get(name)?.origins[0]?.namespace ?? '';
+    for (const each of reached) {
+      const filter = filters.get(each);
+      if (filter === undefined) continue;
+      this.addFilter(filter, namespace);
+      if (stage === 'passive' || !isGuard(filter)) continue;
+      const exposure = exposureOf(each, { flow, filters, serverFollows: stage === 'before' });
+      this.guards.at(-1)?.push({ ...filter, name: each, exposure });
+    }
+    const title = Array.from(reached, (each) => filters.get(each)?.schema.kind).join(', ');
+    this.append('filters', 'other-filters', {
+      identity: [stage, this.share, shapeOf(flow, [...reached]), title],
+      title,
+    });
+    if (Object.keys(data).length > 0)
+      addSettings(this.settings, { kind: 'other-filters', name: this.numbered('data') }, data, redactedText);
+  }
+
+  private addBroker(name: string): void {
+    const { pipelines = {}, redis, ...service } = this.state.content(name, 'broker')?.service ?? { anonymous: false };
+    if (service.anonymous) this.weaknesses.add('MQTT clients need no login');
+    this.addBackend({ identity: redis ?? null, title: 'the MQTT broker' });
+    this.add('other-settings', { mqtt: { ...service, pipelines: Object.keys(pipelines).toSorted() } });
+    for (const [, pipeline] of Object.entries(pipelines).toSorted(([a], [b]) => a.localeCompare(b)))
+      this.addPipeline(pipeline, 'before');
+  }
+
+  /** Replaces references to Secrets, ConfigMaps and files by a digest of their values. */
+  private resolved(filter: PipelineContent['filters'][number]): [string, Filter][] {
+    const schema = filterSchemas.get(filter.kind);
+    if (schema === undefined) return [];
+    const uses = sourcesIn((schema.expandsTo ?? schema).spec, filter.spec);
+    const spec = uses.length === 0 ? filter.spec : structuredClone(filter.spec);
+    for (const { path, source } of uses) {
+      const id = sourceId(source);
+      const base64 = filter.values?.[id] ?? this.state.content(filter.sharedValues?.[id], 'value')?.base64 ?? '';
+      setMember(spec, path, contentDigest(base64, schema.runsModule === true));
+    }
+    return [[filter.name, { ...filter, schema, spec }]];
+  }
+
+  private addFilter(filter: Filter, namespace: string): void {
+    const { schema, upstreams, retry } = filter;
+    const name = this.numbered(schema.kind);
+    const kind = schema.selectors === undefined ? 'other-filters' : 'other-limits';
+    const { function: called, ...spec } = filter.spec;
+    if (called !== undefined) this.addBackend(this.state.function(`FunctionSpec/${namespace}/${textOf(called)}`));
+    const own = { ...spec, kind: schema.kind, retryPolicy: retry };
+    addSettings(this.settings, { kind, name }, own, redact((schema.expandsTo ?? schema).spec, own));
+    for (const [pool, unit] of Object.entries(upstreams)) {
+      const content = this.state.content(unit, 'upstream');
+      if (content === null) continue;
+      const { title: _, servers, endpoints, ...rest } = content;
+      const service = endpoints === null ? [] : [this.state.service(endpoints)];
+      const urls = servers.map(({ scheme, host, port }) => `${scheme}://${joinHostPort(host, port)}`);
+      const backend = {
+        identity: [servers, service[0]?.identity],
+        title: someOf([...service.map(({ title }) => title), ...urls], 4).join(' + '),
+      };
+      if (schema.role === 'forwarder') this.addBackend(backend);
+      else this.append(`${name}.${pool}.servers`, isGuard(filter) ? 'other-protection' : 'other-backend', backend);
+      const scheme = rest.endpointScheme ?? this.state.content(endpoints, 'endpoints')?.scheme ?? servers[0]?.scheme;
+      if (scheme === 'https' && rest.tls.verify) this.protections.add('verified TLS to the server');
+      if (rest.rate !== undefined) this.protections.add('the rate limit of the pool');
+      addSettings(
+        this.settings,
+        { kind: 'other-settings', name: `${name}.${pool}` },
+        rest,
+        redact(upstreamContent, rest),
+      );
+    }
+  }
+
+  private numbered(name: string): string {
+    const count = (this.counts.get(name) ?? 0) + 1;
+    this.counts.set(name, count);
+    return count === 1 ? name : `${name}#${count}`;
+  }
+
+  private append(name: string, kind: ChangeKind, { identity, title }: Backend): void {
+    const { value = '', shown = null } = this.settings.get(name) ?? {};
+    this.settings.set(name, {
+      kind,
+      value: value + canonicalJson(identity),
+      shown: shown === null ? title : `${shown}; ${title}`,
+    });
+  }
+}
+
+export function differencesOf(before: Treatment, after: Treatment): Difference[] {
+  const settings = settingDifferences(before.settings, after.settings);
+  if (settings.length === 0) return [];
+  const lost = [...before.protections].filter((one) => !after.protections.has(one)).map((one) => `lost: ${one}`);
+  const gained = [...after.weaknesses].filter((one) => !before.weaknesses.has(one));
+  return [
+    ...[...lost, ...gained].map((text) => ({ kind: 'less-protected' as const, text })),
+    ...guardDifferences(before.guards, after.guards),
+    ...settings,
+  ];
+}
+
+/** The flow with numbers in place of names. */
+function shapeOf(flow: FlowContent, names: readonly string[]): unknown {
+  return flow.map(({ filter, namespace, jumpIf, parallel }, index) => {
+    const placeOf = (target: string): number => flow.findIndex((node, at) => at > index && nameOf(node) === target);
+    const jumps = Object.fromEntries(Object.entries(jumpIf).map(([result, target]) => [result, placeOf(target)]));
+    return [
+      names.indexOf(filter),
+      namespace,
+      jumps,
+      parallel?.timeout,
+      parallel?.branches.map((one) => shapeOf(one, names)),
+    ];
+  });
+}

@@ -1,0 +1,67 @@
+// Compares two states port by port, and counts which changes logged requests meet.
+
+import { schemeOfListener } from '#proxy/common/contract/units/stream-unit.ts';
+import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
+import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { hostOf } from '#proxy/router/hosts/host.ts';
+import { ofKind } from '#proxy/runtime/explain/dry-run.ts';
+import type { LoggedRequest } from '../compare/request-lines.ts';
+import { Port } from './behaviour/port.ts';
+import type { State } from './behaviour/state.ts';
+import { PortDiff } from './port-diff.ts';
+
+export function comparePorts(before: State, after: State): PortDiff[] {
+  const numberOf = ({ audience, port, streams }: ListenerContent): string => `${audience} ${port} ${streams === 'udp'}`;
+  const gone = new Set(ofKind(before.units, 'listener').filter(({ unit }) => !after.units.has(unit.name)));
+  const diffs = ofKind(after.units, 'listener').map(({ unit: { name }, content }) => {
+    // With another address, a port has another name.
+    const moved = before.units.has(name)
+      ? undefined
+      : [...gone].find((old) => numberOf(old.content) === numberOf(content) && gone.delete(old));
+    return new PortDiff(content, new Port(before, moved?.unit.name ?? name), new Port(after, name));
+  });
+  for (const { unit, content } of gone)
+    diffs.push(new PortDiff(content, new Port(before, unit.name), new Port(after, '')));
+  return diffs.toSorted((a, b) => a.listener.port - b.listener.port);
+}
+
+/** Edits of objects that only act through a running operator, or whose errors hide what they did. */
+export function unseenEdits(before: State, after: State): string[] {
+  const live = ['AutoCertManager', 'ServiceRegistry', 'ServiceMesh'];
+  const specsOf = ({ objects }: State, wanted: string): string =>
+    [...objects.values()]
+      .flatMap(({ kind, spec }) => (kind === wanted ? [canonicalJson(spec)] : []))
+      .toSorted()
+      .join();
+  const contentOf = ({ objects }: State, key: string): string =>
+    canonicalJson([objects.get(key)?.spec, objects.get(key)?.annotations]);
+  const hidden = before.invalid.filter(
+    (key) => after.objects.has(key) && contentOf(before, key) !== contentOf(after, key),
+  );
+  return live
+    .filter((kind) => specsOf(before, kind) !== specsOf(after, kind))
+    .map((kind) => `an object of kind ${kind} changes, and part of its effect only shows when it runs`)
+    .concat(
+      hidden.map((key) => `${key.replace('/', ' ')} had errors, so it may lose a protection that was not in effect`),
+    );
+}
+
+/** Returns how many of the requests meet any change. */
+export function countRequests(ports: readonly PortDiff[], requests: readonly LoggedRequest[]): number {
+  const usual = ports
+    .filter(({ listener }) => schemeOfListener(listener).startsWith('http') && listener.meshTls === undefined)
+    .toSorted((a, b) => Number(a.listener.tls === undefined) - Number(b.listener.tls === undefined));
+  let touched = 0;
+  for (const { method, target, host, ip, port = /:(\d+)$/.exec(host)?.[1] } of requests) {
+    const probe = { method, target, host: hostOf(host) ?? '', headers: [], ip };
+    const diff =
+      usual.find(({ listener }) => listener.port === Number(port)) ??
+      usual.find((one) => one.serves(probe)) ??
+      usual[0];
+    const changes = diff?.changesOf(probe, { ...probe, target: rawPathOf(target), ip: undefined }) ?? [];
+    for (const change of changes) change.requests++;
+    if (changes.length > 0) touched++;
+  }
+  return touched;
+}

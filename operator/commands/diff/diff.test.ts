@@ -1,0 +1,298 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { hostRule, ingress, service, tlsSecret } from '#test/support/fixtures/ingress-manifests.ts';
+import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
+import { testAuthority } from '#test/support/fixtures/tls.ts';
+import { runCommand } from '#test/support/gateway/run-command.ts';
+import { diffCommand } from './diff.ts';
+import type { Report } from './report.ts';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+async function diff(before: readonly Fields[], after: readonly Fields[], flags: string[] = [], stdin = '') {
+  using folder = mkdtempDisposableSync(path.join(tmpdir(), 'diff-'));
+  const [old, now] = [path.join(folder.path, 'old.yaml'), path.join(folder.path, 'new.yaml')];
+  writeFileSync(old, manifest(...before));
+  writeFileSync(now, manifest(...after));
+  return await runCommand(diffCommand, ['--from', old, '-f', now, '--nginx-class=nginx', ...flags], stdin);
+}
+
+const reportOf = async (before: readonly Fields[], after: readonly Fields[]) =>
+  JSON.parse((await diff(before, after, ['-o', 'json'])).out) as Report;
+
+const proxy = (pool: Fields = {}) => ({
+  name: 'proxy',
+  kind: 'Proxy',
+  pools: [{ servers: [{ url: 'http://app:80' }], ...pool }],
+});
+const login = (more: Fields = {}, secret = 'keys') => ({
+  name: 'login',
+  kind: 'Validator',
+  jwt: { algorithm: 'HS256', secret: { valueFrom: { secretKeyRef: { name: secret, key: 'jwt' } } }, ...more },
+});
+const web = (...paths: Fields[]) => [
+  server('web', 80, paths),
+  pipeline('closed', [login(), proxy()]),
+  pipeline('open', [proxy()]),
+  pipeline('other', [proxy({ servers: [{ url: 'http://other:80' }] })]),
+];
+const through = (filters: Fields[], more: Fields = {}, port: Fields = {}) => [
+  server('web', 80, [route('/', 'p')], port),
+  pipeline('p', filters, more),
+];
+const listed = (...allowIPs: string[]) => route('/admin', 'open', { ipFilter: { allowIPs } });
+const nginx = (stated: Record<string, string>, name = 'shop') => {
+  const annotations = Object.fromEntries(
+    Object.entries(stated).map(([key, value]) => [`nginx.ingress.kubernetes.io/${key}`, value]),
+  );
+  return [ingress(name, { ingressClassName: 'nginx', rules: [hostRule('a.test', { '/': 'app' })] }, { annotations })];
+};
+const shop = (namespace: string, more: Fields = {}) =>
+  ingress(
+    'shop',
+    { ingressClassName: 'easegress', rules: [hostRule('a.test', { '/': 'app' })], ...more },
+    { namespace },
+  );
+const secured = () => [
+  shop('default', { tls: [{ hosts: ['a.test'], secretName: 'tls' }] }),
+  tlsSecret('tls', testAuthority('diff').server('a.test')),
+];
+const ofGateway = (kind: string, spec: Fields, name = 'a') => ({
+  apiVersion: 'gateway.networking.k8s.io/v1',
+  kind,
+  metadata: { name },
+  spec,
+});
+const split = (protocol: string, weight: number, name = 'a') => [
+  ofGateway('Gateway', { gatewayClassName: 'easegress', listeners: [{ name, protocol, port: 9000 }] }, name),
+  ofGateway(
+    `${protocol}Route`,
+    {
+      parentRefs: [{ name }],
+      rules: [
+        {
+          backendRefs: [
+            { name: 'old', port: 80, weight },
+            { name: 'new', port: 80 },
+          ],
+        },
+      ],
+    },
+    name,
+  ),
+];
+const global = (filters: Fields[], fallthrough = {}) => [
+  ...through([proxy()], {}, { globalFilter: 'all' }),
+  object('GlobalFilter', 'all', { beforePipeline: { filters }, fallthrough }),
+];
+const inline = (text: string, name = 'f') => [
+  object('FunctionSpec', name, {
+    runtime: 'inline',
+    route: { path: '/f', pathType: 'Exact' },
+    source: { inline: `export default () => new Response('${text}')` },
+  }),
+];
+const broker = (more: Fields) => [
+  object('MQTTProxy', 'm', { port: 1883, ...more }),
+  pipeline('bans', [{ name: 'bans', kind: 'ConnectControl', bannedClients: ['x'] }]),
+];
+const limit = (limitForPeriod: number) => ({
+  name: 'limit',
+  kind: 'RateLimiter',
+  policies: [{ name: 'a', limitForPeriod, limitRefreshPeriod: '1s' }],
+  urls: [{ url: { prefix: '/' }, policyRef: 'a' }],
+});
+const guarded = through([login(), proxy()]);
+const hidden = [
+  web(route('/admin', 'closed')),
+  web(route('/admin/export', 'open'), route('/admin', 'closed')),
+] as const;
+
+it('shows the login that a new prefix hides', async () => {
+  const { code, out } = await diff(...hidden);
+  expect(code).toBe(1);
+  expect(out).toBe(`Less protected
+  GET http://any.invalid/admin/export
+    lost: login (Validator)
+    filters: Validator, Proxy → Proxy
+    was: /admin* of HTTPServer default/web
+    now: /admin/export* of HTTPServer default/web
+
+1 change, 1 less protected
+`);
+});
+
+it.each<[string, Fields[], Fields[]]>([
+  ['requests can get past login', guarded, through([proxy(), login()])],
+  [
+    'requests can get past login',
+    guarded,
+    through([login(), proxy()], { flow: [{ filter: 'login', jumpIf: { invalid: 'proxy' } }, { filter: 'proxy' }] }),
+  ],
+  ['lost: login', guarded, through([login(), proxy()], { flow: [{ filter: 'proxy' }] })],
+  ['lost: jwt.audiences of login', through([login({ audiences: ['shop'] }), proxy()]), guarded],
+  ['lost: login', global([login()]), global([login()], { beforePipeline: true })],
+  [
+    'POST http',
+    web(route('/', 'closed'), route('/', 'open')),
+    web(route('/', 'closed', { methods: ['GET'] }), route('/', 'open')),
+  ],
+  [
+    'with x-debug: 1',
+    web(route('/', 'closed')),
+    web(route('/', 'open', { headers: [{ key: 'X-Debug', values: ['1'] }] }), route('/', 'closed')),
+  ],
+  [
+    '/admin.*\\.png',
+    web(route('/admin', 'closed')),
+    web({ pathRegexp: '\\.png$', backend: 'open' }, route('/admin', 'closed')),
+  ],
+  ['from 10.0.1.0', web(listed('10.0.0.0/24')), web(listed('10.0.0.0/16'))],
+  [
+    'lost: the address list',
+    web(listed('10.0.0.0/24'), route('/', 'other')),
+    web(route('/admin', 'open'), route('/', 'other')),
+  ],
+  [
+    'refuses fewer',
+    nginx({ 'whitelist-source-range': '10.0.0.0/24' }),
+    nginx({ 'whitelist-source-range': '10.0.0.0/8' }),
+  ],
+  ['lost: ', nginx({ 'auth-type': 'basic', 'auth-secret': 'users' }), nginx({})],
+  ['lost: the redirect to HTTPS', secured(), [shop('default')]],
+  ['lost: the binding', guarded, through([login(), proxy()], {}, { address: '' })],
+  ['lost: bans', broker({ rules: [{ when: { packetType: 'Connect' }, pipeline: 'bans' }] }), broker({})],
+])('%#: less protected in one direction only: %s', async (text, before, after) => {
+  expect(JSON.stringify((await reportOf(before, after)).changes[0])).toMatch(new RegExp(`less-protected.*${text}`));
+  expect((await diff(before, after, ['--fail-on', 'less-protected'])).code).toBe(1);
+  expect(await diff(after, before, ['--fail-on', 'less-protected'])).toMatchObject({ code: 0 });
+});
+
+it.each<[string, string, Fields[], Fields[]]>([
+  ['now-served', 'backend: http://app:80', web(route('/a', 'open')), web(route('/', 'open'))],
+  ['no-longer-served', '503', web(route('/', 'open')), web(route('/', 'missing'))],
+  ['other-backend', 'b/app:http → a/app:http', [shop('b')], [shop('a'), shop('b')]],
+  ['other-backend', 'default/new:80 (25 %)', split('HTTP', 9), split('HTTP', 3)],
+  ['other-backend', 'udp://', [...split('UDP', 9), ...udp()], [...split('UDP', 3), ...udp()]],
+  ['other-backend', 'function default/f', inline('a'), inline('b')],
+  [
+    'other-filters',
+    "server's path: /a → /b",
+    web(route('/a', 'open')),
+    web(route('/a', 'open', { rewriteTarget: '/b' })),
+  ],
+  ['other-filters', 'Cache, Proxy', through([proxy()]), through([{ name: 'cache', kind: 'Cache' }, proxy()])],
+  ['other-protection', 'Validator.jwt.secret changes', guarded, through([login({}, 'new'), proxy()])],
+  ['other-certificate', 'a.test until', secured(), secured()],
+  ['other-limits', 'limitForPeriod: 5 → 9', through([limit(5), proxy()]), through([limit(9), proxy()])],
+  ['other-limits', '1000ms → 2000ms', through([proxy({ timeout: '1s' })]), through([proxy({ timeout: '2s' })])],
+])('%s: %s', async (kind, text, before, after) => {
+  const { changes, undecided } = await reportOf(before, after);
+  expect([changes.map(({ kinds }) => kinds[0]), undecided]).toEqual([[kind], []]);
+  expect(JSON.stringify(changes)).toContain(text);
+});
+
+function udp(): Fields[] {
+  const spec = { ports: [{ port: 80, protocol: 'UDP' }] };
+  return ['old', 'new'].map((name) => ({ apiVersion: 'v1', kind: 'Service', metadata: { name }, spec }));
+}
+
+it('shows nothing for other names of objects and filters', async () => {
+  const named = (name: string) => [
+    server(
+      name,
+      80,
+      ['^/a.*x', '^/a.*y'].map((pathRegexp) => ({ pathRegexp, backend: name })),
+    ),
+    pipeline(name, [{ ...login({}, name), name }, proxy({ servers: [], service: { name, port: 'http' } })]),
+    { apiVersion: 'v1', kind: 'Secret', metadata: { name }, stringData: { jwt: 'ab'.repeat(32) } },
+    ...service(name, 81),
+    ...nginx({ 'limit-rps': '5', 'auth-url': 'http://auth/' }, name),
+    ...split('HTTP', 2, name),
+    ...inline('same', name),
+  ];
+  expect(await diff(named('one'), named('two').toReversed())).toMatchObject({
+    code: 0,
+    out: 'No changes for requests\n',
+  });
+});
+
+it('says that it cannot decide about overlapping expressions', async () => {
+  const paths = [
+    { pathRegexp: '^/.*admin', backend: 'closed' },
+    { pathRegexp: '^/.*public', backend: 'open' },
+  ];
+  const { code, out } = await diff(web(...paths), web(...paths.toReversed()));
+  expect(code).toBe(1);
+  expect(out).toContain('the paths ^/.*admin and ^/.*public may overlap');
+});
+
+it.each(['text', 'json', 'markdown'])('prints no secret as %s', async (form) => {
+  const state = (secret: string) => [
+    server('web', 80, [
+      route('/a', 'p', {
+        headers: [{ key: 'X-Api-Key', values: [secret] }],
+        queries: [{ key: 'token', values: [secret] }],
+      }),
+      route('/b', 'p', { setHeaders: { 'X-Mode': secret } }),
+    ]),
+    pipeline(
+      'p',
+      [
+        login({ secret: secret.repeat(8) }),
+        { name: 'add', kind: 'RequestAdaptor', header: { set: { Authorization: secret } } },
+        proxy({ servers: [{ url: `http://app/${secret}` }] }),
+      ],
+      { data: { pin: Number(secret) } },
+    ),
+  ];
+  const { out, err } = await diff(state('77777771'), state('77777772'), ['-o', form]);
+  expect(out).toContain('Authorization changes');
+  expect(out + err).not.toContain('7777777');
+});
+
+it('says what share of logged requests a change touches', async () => {
+  const log = [
+    '{"http.request.method":"GET","url.path":"/admin/export/7","server.address":"a.test","server.port":80}',
+    '[2026-01-01T00:00:00Z] [10.0.0.1:4 10.0.0.1 GET /admin HTTP/1.1 200] [1ms rx:1B tx:2B] [a.test "curl"] []',
+    'a.test/admin/users',
+    'POST a.test/',
+  ].join('\r\n');
+  const { out } = await diff(...hidden, ['--requests', '-'], log);
+  expect(out).toMatch(/export {2}\(25 % of requests\)[^]*25 % of 4 logged requests/);
+  expect((await diff(web(listed('10.0.0.0/8')), web(listed('11.0.0.0/8')), ['--requests', '-'], log)).out).toContain(
+    'from 10.0.0.0  (25 %',
+  );
+});
+
+describe('--from', () => {
+  it('takes a git revision, and leaves the repository alone', async () => {
+    using top = mkdtempDisposableSync(path.join(tmpdir(), 'diff-'));
+    const git = (...args: string[]) =>
+      execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@a.test', ...args], {
+        cwd: top.path,
+        encoding: 'utf8',
+        stdio: 'pipe',
+      });
+    const folder = path.join(top.path, 'my gateway');
+    const file = path.join(folder, 'web.yaml');
+    const from = (revision: string, place = folder) => runCommand(diffCommand, ['--from', revision, place]);
+    git('init');
+    git('commit', '--allow-empty', '-m', 'empty');
+    mkdirSync(folder);
+    writeFileSync(file, manifest(...hidden[0]));
+    git('add', '.');
+    git('commit', '-m', 'first');
+    expect((await from('HEAD')).code).toBe(0);
+    expect((await from('HEAD~')).out).toContain('Now served');
+    writeFileSync(file, `\ufeff${manifest(...hidden[1])}`, 'utf16le');
+    for (const place of [top.path, folder, file]) expect((await from('HEAD', place)).out).toContain('lost: login');
+    await expect(from('mian')).rejects.toThrow('mian is neither a path nor a git revision');
+    writeFileSync(file, '{');
+    expect(await from('HEAD')).toMatchObject({ code: 2, out: '' });
+    expect(git('status', '--short')).toBe(' M "my gateway/web.yaml"\n');
+  });
+});

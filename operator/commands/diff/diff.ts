@@ -1,0 +1,120 @@
+// `easegress diff`: shows what a change does to requests. Exit codes are those of `kubectl diff`.
+//
+//   old objects ─▶ compile ─▶ real router ─┐                               ┌─▶ differences, lost protections first
+//                                          ├─ one request of each class ───┤
+//   new objects ─▶ compile ─▶ real router ─┘  (requests/)     (behaviour/) └─▶ what examples cannot decide
+
+import { existsSync, mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { z } from 'zod';
+import { fileKind } from '#operator/resources/named-file.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { counted, someOf } from '#proxy/common/primitives/text/wording.ts';
+import { oneOf, SettingsError } from '#proxy/common/process/flags.ts';
+import type { LoggedRequest } from '../compare/request-lines.ts';
+import { readRequests } from '../compare/request-list.ts';
+import { type CommandArguments, commandFields, readArguments } from '../input/arguments.ts';
+import { placeholdersFor } from '../input/placeholders.ts';
+import { type Input, readInput } from '../input/read-input.ts';
+import { lines, printed, tellUnread } from '../print.ts';
+import type { Terminal } from '../terminal.ts';
+import { changeKinds } from './behaviour/settings.ts';
+import { State } from './behaviour/state.ts';
+import { comparePorts, countRequests, unseenEdits } from './compare-states.ts';
+import type { Change } from './port-diff.ts';
+import { asMarkdown, asText } from './report.ts';
+import { checkOut } from './revision.ts';
+
+const failures: readonly string[] = [...changeKinds, 'undecided'];
+
+export const diffFields = {
+  from: z.string().default('').describe('the old state: a folder, a file or a git revision; default: the cluster'),
+  requests: z
+    .string()
+    .default('')
+    .describe('access log, list of URLs or CSV table, to show what share each change touches'),
+  host: z.string().default('').describe('host of logged requests that have none'),
+  failOn: z
+    .string()
+    .transform((text) => text.toLowerCase().split(/[, ]+/).filter(Boolean))
+    .refine((names) => names.every((name) => failures.includes(name)), `some of ${failures.join(', ')}`)
+    .prefault('')
+    .describe('exit with 1 only for these kinds of changes, such as less-protected,undecided; default: all'),
+  ...commandFields,
+  output: oneOf('text', 'json', 'yaml', 'markdown')
+    .prefault('text')
+    .describe('output format: text, json, yaml or markdown'),
+};
+
+type Settings = z.infer<z.ZodObject<typeof diffFields>>;
+
+export async function diffCommand(argv: readonly string[], terminal: Terminal): Promise<number> {
+  try {
+    return await diff(readArguments(diffFields, argv, terminal), terminal);
+  } catch (error) {
+    // Other commands exit with 1, which here means that there are changes.
+    throw error instanceof SettingsError ? error : new SettingsError(messageOf(error), { cause: error });
+  }
+}
+
+async function diff(asked: CommandArguments<Settings>, terminal: Terminal): Promise<number> {
+  const { from, output, failOn } = asked.settings;
+  if (asked.files.length === 0)
+    throw new SettingsError('name the new manifests, as in: easegress diff --from HEAD -f .');
+  if (asked.settings.requests === '-' && asked.files.includes('-'))
+    throw new SettingsError('only one of -f and --requests can read standard input');
+  const logged = await loggedRequests(asked.settings, terminal);
+  const input = await readInput(from === '' ? { ...asked, cluster: true, clusterNamed: true } : asked, terminal);
+  if (tellUnread(input, terminal) > 0) return 2;
+  const old = from === '' ? storedIn(input) : await readOld(asked, terminal);
+  const assumed =
+    from === '' || asked.cluster ? [] : placeholdersFor([...old.objects, ...input.objects], input.compiler);
+  if (assumed.length > 0)
+    terminal.err(lines([`note: assuming that these exist: ${someOf(assumed.map(keyOf), 5).join(', ')}`]));
+  const before = new State([...old.objects, ...assumed], input.compiler);
+  const after = new State([...input.objects, ...assumed], input.compiler);
+  const ports = comparePorts(before, after);
+  const counts = logged === null ? {} : { requests: { total: logged.length, touched: countRequests(ports, logged) } };
+  const rankOf = ({ kinds }: Change): number => changeKinds.findIndex((kind) => kinds.includes(kind));
+  const changes = ports
+    .flatMap((port) => port.changes)
+    .toSorted((a, b) => rankOf(a) - rankOf(b) || b.requests - a.requests);
+  const undecided = [...ports.flatMap((port) => [...port.undecided]), ...unseenEdits(before, after)];
+  if (tellUnread(old, terminal) > 0) undecided.push('some of the old manifests cannot be read');
+  const report = { changes, undecided, ...counts };
+  terminal.out(output === 'markdown' ? asMarkdown(report) : printed(output, report, () => asText(report)));
+  const found = [...changes.flatMap(({ kinds }) => kinds), ...undecided.map(() => 'undecided')];
+  return found.some((kind) => failOn.length === 0 || failOn.includes(kind)) ? 1 : 0;
+}
+
+/** File objects hold the compiled policies. */
+function storedIn({ stored = [], objects }: Input): Pick<Input, 'objects' | 'places'> {
+  return { objects: [...stored, ...objects.filter(({ kind }) => kind === fileKind)], places: [] };
+}
+
+async function readOld(asked: CommandArguments<Settings>, terminal: Terminal): Promise<Input> {
+  const { from } = asked.settings;
+  if (existsSync(from)) return readInput({ ...asked, files: [from] }, terminal);
+  using copies = mkdtempDisposableSync(path.join(tmpdir(), 'easegress-diff-'));
+  const files = asked.files.flatMap((place, index) =>
+    checkOut(from, place, { into: path.join(copies.path, String(index)), env: terminal.env }),
+  );
+  return await readInput({ ...asked, files }, terminal);
+}
+
+async function loggedRequests({ requests: file, host }: Settings, terminal: Terminal): Promise<LoggedRequest[] | null> {
+  if (file === '') return null;
+  const notes: string[] = [];
+  const all = await readRequests(file, terminal, notes);
+  const requests = all.flatMap((one) =>
+    one === null || (one.host || host) === '' ? [] : [{ ...one, host: one.host || host }],
+  );
+  if (requests.length === 0)
+    throw new SettingsError(`--requests: ${file} has no request with a host; name an access log, or set --host`);
+  if (requests.length < all.length)
+    notes.push(`--requests has ${counted(all.length - requests.length, 'line')} without a request or a host`);
+  terminal.err(lines(notes.map((note) => `note: ${note}`)));
+  return requests;
+}

@@ -1,0 +1,223 @@
+// Compares one port in two states: routes a member of each class of requests in both, and collects what differs.
+
+import { hostText } from '#proxy/common/contract/units/host-text.ts';
+import { schemeOfListener } from '#proxy/common/contract/units/stream-unit.ts';
+import type { IpFilterContent, ListenerContent } from '#proxy/common/contract/units/units.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import { escapePath, headerText, rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { redactedText } from '#proxy/common/primitives/schema/redact.ts';
+import { conditionsOf, type Outcome, type Port, type Rule } from './behaviour/port.ts';
+import { type ChangeKind, changeKinds, type Difference, settingDifferences } from './behaviour/settings.ts';
+import { differencesOf } from './behaviour/treatment.ts';
+import {
+  addressClasses,
+  hostClasses,
+  type Matcher,
+  matchersOf,
+  maxVariants,
+  pathClasses,
+  type Probe,
+  variantsOf,
+} from './requests/classes.ts';
+import { changedAmong, type Fingerprinted, pathDoubts, usesExpression } from './requests/doubts.ts';
+
+export interface Change {
+  /** In the order of the report. The first is the one that it is listed under. */
+  readonly kinds: readonly ChangeKind[];
+  readonly example: string;
+  /** The route or the refusal that the example meets. Empty for changes of a port or a certificate. */
+  readonly before: string;
+  readonly after: string;
+  readonly details: readonly string[];
+  /** How many of the logged requests it touches. */
+  requests: number;
+}
+
+export const maxProbes = 2_000_000;
+
+export class PortDiff {
+  readonly listener: ListenerContent;
+  readonly undecided = new Set<string>();
+  private readonly before: Port;
+  private readonly after: Port;
+  /** Null for a pair of outcomes that do not differ. */
+  private readonly found = new Map<string, Change | null>();
+  private readonly ofHosts = new Map<string, readonly Change[]>();
+  private readonly addresses = new Map<string, readonly string[]>();
+  private probes = 0;
+
+  constructor(listener: ListenerContent, before: Port, after: Port) {
+    this.listener = listener;
+    this.before = before;
+    this.after = after;
+    for (const host of hostClasses([...before.hosts, ...after.hosts])) this.compareHost(host);
+    this.doubtHosts();
+  }
+
+  get changes(): Change[] {
+    return [...this.found.values()].filter((change) => change !== null);
+  }
+
+  serves(probe: Probe): boolean {
+    return [this.before, this.after].some((port) => port.outcomeOf(probe).treatment !== null);
+  }
+
+  /** The changes that touch a request. One that is not known yet is added, with `example`. */
+  changesOf(probe: Probe, example = probe): Change[] {
+    const [old, now] = [this.before.outcomeOf(probe), this.after.outcomeOf(probe)];
+    const key = `${old.id}\n${now.id}\n${old.path === now.path}`;
+    const ofRoute = this.record(key, example, () => [this.routeDifferences(probe, old, now), old.title, now.title]);
+    return [...this.hostChanges(probe.host), ...ofRoute];
+  }
+
+  private hostChanges(host: string): readonly Change[] {
+    const { before, after } = this;
+    return getOrInsert(this.ofHosts, host, () => {
+      const probe = { method: 'GET', host, target: '/', headers: [] };
+      const ofPort = this.record('', probe, () => [before.differencesTo(after)]);
+      const isSecure = (port: Port): boolean =>
+        port.listener?.tls !== undefined && (port.listener.mqtt !== undefined || port.rulesFor(host).length > 0);
+      if (!isSecure(before) || !isSecure(after)) return ofPort;
+      const differences = settingDifferences(before.certificateFor(host), after.certificateFor(host));
+      return [...ofPort, ...this.record(JSON.stringify(differences), probe, () => [differences])];
+    });
+  }
+
+  private record(key: string, probe: Probe, compare: () => [Difference[], string?, string?]): Change[] {
+    if (!this.found.has(key)) {
+      const [differences, before = '', after = ''] = compare();
+      const kinds = changeKinds.filter((wanted) => differences.some(({ kind }) => kind === wanted));
+      const texts = kinds.flatMap((wanted) =>
+        differences.filter(({ kind }) => kind === wanted).map(({ text }) => text),
+      );
+      const details = [...new Set(texts)].filter(Boolean);
+      this.found.set(
+        key,
+        kinds.length === 0 ? null : { kinds, example: this.exampleOf(probe), before, after, details, requests: 0 },
+      );
+    }
+    const change = this.found.get(key) ?? null;
+    return change === null ? [] : [change];
+  }
+
+  private routeDifferences(probe: Probe, old: Outcome, now: Outcome): Difference[] {
+    if (now.treatment === null) {
+      return old.id === now.id
+        ? []
+        : [{ kind: old.treatment === null ? 'other-refusal' : 'no-longer-served', text: '' }];
+    }
+    const lost = (what: string): Difference => ({ kind: 'less-protected', text: `lost: ${what}` });
+    const backend = now.treatment.settings.get('backend');
+    if (old.treatment === null) {
+      const lines = ['backend', 'filters'].map(
+        (name) => `${name}: ${now.treatment?.settings.get(name)?.shown ?? 'none'}`,
+      );
+      return [
+        ...(old.stoppedBy === undefined ? [] : [lost(old.stoppedBy)]),
+        ...lines.map((text) => ({ kind: 'now-served' as const, text })),
+      ];
+    }
+    const differences = differencesOf(old.treatment, now.treatment);
+    if (old.path !== now.path)
+      differences.push({ kind: 'other-filters', text: `the server's path: ${old.path} → ${now.path}` });
+    // The client used to fall through to another route, and now gets what only listed addresses got.
+    const wasListed = (ip: string): boolean => {
+      const { id, isListed, treatment } = this.before.outcomeOf({ ...probe, ip });
+      return isListed === true && id !== old.id && treatment?.settings.get('backend')?.value === backend?.value;
+    };
+    if (differences.length > 0 && now.title !== old.title && this.addresses.get(probe.host)?.some(wasListed) === true)
+      differences.push(lost('the address list'));
+    return differences;
+  }
+
+  private compareHost(host: string): void {
+    this.hostChanges(host);
+    const [old, now] = [this.before.rulesFor(host), this.after.rulesFor(host)];
+    const rules = [...old, ...now];
+    if (rules.length > 0 && this.before.versionOf(old) === this.after.versionOf(now)) return;
+    const place = this.placeOf(host);
+    const matchers = rules.flatMap(({ owner, content }) =>
+      content.paths.flatMap((path) => matchersOf(path, owner.content.semantics === 'radix')),
+    );
+    if (matchers.some(usesExpression)) {
+      const changed = changedAmong(entriesOf(this.before, old), entriesOf(this.after, now));
+      for (const doubt of pathDoubts(changed, matchers)) this.undecided.add(`${place}: ${doubt}`);
+    }
+    const outer = rules.flatMap(({ owner, content }) => [owner.content.ipFilter, content.ipFilter]);
+    const listsOf = (some: readonly Matcher[]): IpFilterContent[] =>
+      [...new Set([...outer, ...some.map(({ path }) => path.ipFilter)])].filter((list) => list !== null);
+    this.addresses.set(host, addressClasses(listsOf(matchers)));
+    const byStart = Map.groupBy(matchers, ({ start }) => start);
+    for (const text of pathClasses(matchers)) {
+      if (this.probes > maxProbes)
+        return void this.undecided.add(`port ${this.listener.port}: only ${maxProbes} kinds of requests were tried`);
+      const lower = text.toLowerCase();
+      const near = Array.from({ length: lower.length + 1 }, (_, end) => byStart.get(lower.slice(0, end)) ?? [])
+        .flat()
+        .filter((one) => one.kind !== 'exact' || one.text === text);
+      const variants = variantsOf(
+        { method: 'GET', host, target: escapePath(text), headers: [] },
+        near.map(({ path }) => path),
+      );
+      if (variants.length > maxVariants)
+        this.undecided.add(
+          `${place}: only ${maxVariants} combinations of methods, headers and queries were tried for a path`,
+        );
+      const addresses = addressClasses(listsOf(near));
+      this.probes += variants.length * addresses.length;
+      for (const probe of variants)
+        for (const ip of addresses) this.changesOf(addresses.length === 1 ? probe : { ...probe, ip });
+    }
+  }
+
+  private doubtHosts(): void {
+    const isWide = ({ content: { hosts } }: Rule): boolean =>
+      hosts.length === 0 || hosts.some(({ kind }) => kind !== 'exact');
+    const [old, now] = [this.before.rules.filter(isWide), this.after.rules.filter(isWide)];
+    const patterns = [...old, ...now].flatMap(({ content }) => content.hosts.filter(({ kind }) => kind !== 'exact'));
+    const texts = [...new Set(patterns.map(hostText))];
+    if (texts.length < 2 || !patterns.some(({ kind }) => kind === 'regexp')) return;
+    if (changedAmong(entriesOf(this.before, old), entriesOf(this.after, now)).length > 0)
+      this.undecided.add(`port ${this.listener.port}: the hosts ${texts.slice(0, 8).join(', ')} may overlap`);
+  }
+
+  private placeOf(host: string): string {
+    const { port, gateway, audience } = this.listener;
+    const isUsual = gateway !== undefined || port === (this.listener.tls === undefined ? 80 : 443);
+    const where = gateway === undefined ? (audience === 'default' ? '' : `[${audience}] `) : `[Gateway ${gateway}] `;
+    return `${where}${schemeOfListener(this.listener)}://${isUsual ? host : joinHostPort(host, port)}`;
+  }
+
+  /** Routes that compare a credential are common, so the values of such names are hidden. */
+  private exampleOf({ method, host, target, headers, ip, caller }: Probe): string {
+    const shown = (name: string, value: string): string =>
+      /auth|key|token|secret|pass|cookie|sig|session|cred/i.test(name) || value.length > 16 ? redactedText : value;
+    const query = target
+      .slice(rawPathOf(target).length)
+      .replaceAll(/([^?&=]+)=([^&]*)/g, (_, name: string, value: string) => `${name}=${shown(name, value)}`);
+    const isHttp = schemeOfListener(this.listener).startsWith('http');
+    return [
+      isHttp ? `${method} ${this.placeOf(host)}${rawPathOf(target)}${query}` : this.placeOf(host),
+      ...headers.map(([name, value]) => `with ${name}: ${shown(name, headerText(value))}`),
+      ...[ip, caller].flatMap((client) => (client === undefined ? [] : [`from ${client}`])),
+    ].join(' ');
+  }
+}
+
+function entriesOf(port: Port, rules: readonly Rule[]): (Matcher & Fingerprinted)[] {
+  return rules.flatMap((rule) => {
+    const { semantics, merged, ipFilter } = rule.owner.content;
+    const { paths, ...own } = rule.content;
+    return paths.flatMap((path, index) => {
+      const settings = Array.from(
+        port.route(rule, index).treatment?.settings ?? [],
+        ([name, { value }]) => name + value,
+      ).toSorted();
+      const parts = [semantics, merged, ipFilter, own, conditionsOf(path), path.rewriteTarget, path.redirect, settings];
+      const fingerprint = shortDigest(JSON.stringify(parts));
+      return matchersOf(path, semantics === 'radix').map((matcher) => ({ ...matcher, fingerprint }));
+    });
+  });
+}

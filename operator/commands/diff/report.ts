@@ -1,0 +1,80 @@
+// The output of `easegress diff` for people. Changes with the same effect are listed together.
+
+import { counted, someOf } from '#proxy/common/primitives/text/wording.ts';
+import { lines } from '../print.ts';
+import { changeKinds, changeTitles } from './behaviour/settings.ts';
+import type { Change } from './port-diff.ts';
+
+export interface Report {
+  readonly changes: readonly Change[];
+  readonly undecided: readonly string[];
+  /** With `--requests`. */
+  readonly requests?: { readonly total: number; readonly touched: number };
+}
+
+/** A comment on a pull request may have 65,536 characters. */
+const maxMarkdownLength = 60_000;
+
+export function asText(report: Report): string {
+  const sections = sectionsOf(report).flatMap(([title, body]) => [title, ...body.map((line) => `  ${line}`), '']);
+  return lines([...sections, summaryOf(report)]);
+}
+
+/** Users' text only appears in indented code blocks, which it cannot end. */
+export function asMarkdown(report: Report): string {
+  const sections = sectionsOf(report).flatMap(([title, body]) => [
+    '',
+    `### ${title}`,
+    '',
+    ...body.map((line) => `    ${line}`),
+  ]);
+  const text = lines([`**${summaryOf(report)}**`, ...sections]);
+  if (text.length <= maxMarkdownLength) return text;
+  return `${text.slice(0, text.lastIndexOf('\n', maxMarkdownLength))}\n\nThe rest is left out; \`-o json\` has all changes.\n`;
+}
+
+function sectionsOf({ changes, undecided, requests }: Report): [title: string, body: readonly string[]][] {
+  const sections = changeKinds.map((kind): [string, readonly string[]] => {
+    const own = changes.filter(({ kinds }) => kinds[0] === kind);
+    const groups = Map.groupBy(own, ({ details }) => details.join('\n'));
+    return [changeTitles[kind], [...groups.values()].flatMap((group) => groupLines(group, requests?.total))];
+  });
+  sections.push(['Cannot decide, so there may be more', undecided]);
+  return sections.filter(([, body]) => body.length > 0);
+}
+
+function groupLines(group: readonly Change[], total: number | undefined): string[] {
+  const shareOf = (some: readonly Change[]): string =>
+    total === undefined
+      ? ''
+      : `  (${percent(
+          some.reduce((sum, { requests }) => sum + requests, 0),
+          total,
+        )} of requests)`;
+  const listed = group.slice(0, 20).flatMap((change, index) => {
+    const { example, before, after, details } = change;
+    const routes = before === after ? [`route: ${after}`] : [`was: ${before}`, `now: ${after}`];
+    const effect = index > 0 && details.length > 1 ? ['the same effect'] : someOf(details, 8);
+    return [example + shareOf([change]), ...[...effect, ...(after === '' ? [] : routes)].map((line) => `  ${line}`)];
+  });
+  const rest = group.slice(20);
+  return rest.length === 0
+    ? listed
+    : [...listed, `and ${counted(rest.length, 'more route')} like these${shareOf(rest)}`];
+}
+
+function summaryOf({ changes, undecided, requests }: Report): string {
+  const weaker = changes.filter(({ kinds }) => kinds.includes('less-protected')).length;
+  return [
+    changes.length === 0 ? 'No changes for requests' : counted(changes.length, 'change'),
+    ...(weaker === 0 ? [] : [`${weaker} less protected`]),
+    ...(undecided.length === 0 ? [] : [`${undecided.length} undecided`]),
+    ...(requests === undefined
+      ? []
+      : [`${percent(requests.touched, requests.total)} of ${counted(requests.total, 'logged request')} touched`]),
+  ].join(', ');
+}
+
+function percent(part: number, total: number): string {
+  return `${Number(((part / total) * 100).toPrecision(3))} %`;
+}

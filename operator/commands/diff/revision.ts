@@ -1,0 +1,44 @@
+// Copies paths as a git revision has them. It uses an index of its own, so the repository is not changed.
+
+import { execFileSync } from 'node:child_process';
+import { existsSync, realpathSync, statSync, symlinkSync } from 'node:fs';
+import path from 'node:path';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
+import type { Terminal } from '../terminal.ts';
+
+/** Returns the copy of `place` in the new folder `into`, or nothing if the revision lacks it. */
+export function checkOut(
+  revision: string,
+  place: string,
+  { into, env }: { readonly into: string } & Pick<Terminal, 'env'>,
+): string[] {
+  if (place === '-')
+    throw new SettingsError(`--from: there is no folder ${revision}, and standard input has no git revisions`);
+  const real = realpathSync(place);
+  const folder = statSync(real).isDirectory() ? real : path.dirname(real);
+  const git = (cwd: string, ...args: string[]): string =>
+    execFileSync('git', args, {
+      cwd,
+      env: { ...env, GIT_INDEX_FILE: `${into}.index` },
+      encoding: 'utf8',
+      stdio: 'pipe',
+    }).trim();
+  try {
+    const top = git(folder, 'rev-parse', '--show-toplevel');
+    const tree = git(top, 'rev-parse', '--verify', '--end-of-options', `${revision}^{tree}`);
+    const inner = path.relative(top, folder);
+    if (inner !== '' && git(top, 'ls-tree', tree, '--', inner) === '') return [];
+    git(top, 'read-tree', `${tree}:${inner}`);
+    git(top, 'checkout-index', '--all', `--prefix=${into}/`);
+  } catch (error) {
+    const reason = messageOf(error).trim().split('\n').at(-1);
+    const message = `--from: ${revision} is neither a path nor a git revision of ${place} (${reason}); correct or fetch it`;
+    throw new SettingsError(message, { cause: error });
+  }
+  const copy = path.join(into, path.relative(folder, real));
+  if (!existsSync(copy)) return [];
+  if (!existsSync(path.join(into, 'node_modules')))
+    symlinkSync(path.join(folder, 'node_modules'), path.join(into, 'node_modules'));
+  return [copy];
+}
