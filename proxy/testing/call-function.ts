@@ -4,7 +4,7 @@
 import { randomUUID } from 'node:crypto';
 import type { runnerFailures } from '#proxy/common/contract/units/function-unit.ts';
 import { Bodies } from '#proxy/features/functions/worker/bodies.ts';
-import { Calls, handlerOf } from '#proxy/features/functions/worker/calls.ts';
+import { Calls, type Handler, handlerOf } from '#proxy/features/functions/worker/calls.ts';
 import { writeStructured } from '#proxy/features/functions/worker/cloud-events.ts';
 import type { BodyMessage, Post, WorkerData } from '#proxy/features/functions/worker/messages.ts';
 import { Output } from '#proxy/features/functions/worker/output.ts';

@@ -35,7 +35,7 @@ export interface Change {
   requests: number;
 }
 
-export const maxProbes = 2_000_000;
+const maxProbes = 2_000_000;
 
 export class PortDiff {
   readonly listener: ListenerContent;

@@ -45,7 +45,7 @@ export const commandFields = {
 
 type CommandSettings = z.infer<z.ZodObject<typeof commandFields>>;
 
-export interface CommandArguments<S = CommandSettings> {
+export interface CommandArguments<S = Omit<CommandSettings, 'output'>> {
   /** Files, folders, and `-` for standard input. */
   readonly files: readonly string[];
   readonly words: readonly string[];

@@ -218,7 +218,8 @@ export class Port {
     ];
   }
 
-  private ownSettings({ tls, meshTls, mqtt: _, gateway: __, ...rest }: ListenerContent): Treatment {
+  private ownSettings(listener: ListenerContent): Treatment {
+    const { tls, meshTls, mqtt: _mqtt, gateway: _gateway, ...rest } = listener;
     const treatment = new Treatment(this.state);
     treatment.add('other-settings', rest);
     treatment.add('other-protection', { tls: { ...tls, defaultCertificate: null }, meshTls });

@@ -55,6 +55,8 @@ function doubtOf(a: Matcher, b: Matcher): string {
 
 /** An exact path is tried as it is, and a shorter prefix has examples both inside and outside the expression. */
 function cuts(expression: Matcher, other: Matcher): boolean {
-  if (expression.kind !== 'regexp' || other.kind === 'exact') return false;
-  return other.kind === 'regexp' ? other.text !== expression.text : other.start.length + 1 >= expression.start.length;
+  // The class nginx writes prefixes as expressions too.
+  const isOpen = ({ kind, text }: Matcher): boolean => kind === 'regexp' && !/^(?:\(\?i\))?\^[\w/-]*$/.test(text);
+  if (!isOpen(expression) || other.kind === 'exact') return false;
+  return isOpen(other) ? other.text !== expression.text : other.start.length + 1 >= expression.start.length;
 }
