@@ -22,7 +22,11 @@ export function measureDiff({ dir, short, rounds }: Settings): Figure[] {
   }
   const time = (expected: string, ...argv: string[]): number => {
     const began = performance.now();
-    const { stdout, stderr } = spawnSync(process.execPath, [cli, ...argv], { cwd: dir, encoding: 'utf8' });
+    const { stdout, stderr } = spawnSync(process.execPath, [cli, ...argv], {
+      cwd: dir,
+      encoding: 'utf8',
+      maxBuffer: 2 ** 26,
+    });
     if (!stdout.replaceAll(',', '').includes(expected))
       throw new Error(`${argv.join(' ')}: ${stderr}${stdout.slice(-500)}`);
     return performance.now() - began;

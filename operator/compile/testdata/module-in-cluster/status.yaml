@@ -7,4 +7,4 @@ Pipeline/default/own:
   findings:
     - >-
       error ValueNotFound spec.filters[0].module: files can only be named in a folder of manifests, so the pipeline
-      answers 503; use `valueFrom` with a ConfigMap in the operator's namespace
+      answers 503; apply the output of `easegress bundle` instead

@@ -35,7 +35,7 @@ describe('a text that may come from an external source', () => {
     };
     expect(sourcesIn(schema, value)).toEqual([
       { path: ['secret'], source: fromSecret.valueFrom },
-      { path: ['pages', 1, 'body'], source: fromFile.valueFrom },
+      { path: ['pages', 1, 'body'], holder: 'ConfigMap', source: fromFile.valueFrom },
       { path: ['byName', 'a.b'], source: fromSecret.valueFrom },
     ]);
     expect(sourcesIn(z.strictObject({ title: text('') }), value)).toEqual([]);
