@@ -86,6 +86,9 @@ acme:
   # Read AutoCertManagers, which get certificates from Let's Encrypt or another CA. The operator may then change all Secrets in
   # its own namespace. See docs/guides/acme.md.
   enabled: false
+aiGateway:
+  # Read AIGatewayControllers, for the filter AIGatewayProxy. See docs/guides/ai-gateway.md.
+  enabled: false
 registries:
   # Read ServiceRegistries, so that pools can use instances in Consul, etcd, Eureka, Nacos and ZooKeeper.
   enabled: false

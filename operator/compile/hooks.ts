@@ -4,6 +4,8 @@ import type { PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin, HostMatch } from '#proxy/common/contract/units/units.ts';
 import type { Pool, ExpandedFunction } from '#proxy/filters/schemas.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import type { ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { Source, Output } from './engine/emit.ts';
 import type { Hook, Reader } from './engine/graph.ts';
@@ -44,6 +46,35 @@ export const functionTargets: Hook<FunctionLookup> = { name: 'function-targets' 
 
 export const functionNamed: FunctionLookup = (read, name, place) =>
   read.provided(functionTargets)[0]?.(read, name, place) ?? { missing: unsupported(place) };
+
+/** For a kind of filter with `expandsTo`: finds the object that its spec names. */
+export interface FilterExpansion {
+  readonly kind: string;
+  /** `policies` replace those of the pipeline. */
+  expand(
+    read: Reader,
+    spec: Mapping,
+    place: Place,
+  ):
+    | { readonly spec: Mapping; readonly source: Source; readonly policies?: readonly ResiliencePolicy[] }
+    | { readonly missing: Diagnostic };
+}
+
+export const filterExpansions: Hook<FilterExpansion> = { name: 'filter-expansions' };
+
+export function expandFilter(
+  read: Reader,
+  kind: string,
+  spec: Mapping,
+  place: Place,
+): ReturnType<FilterExpansion['expand']> {
+  return (
+    read
+      .provided(filterExpansions)
+      .find((each) => each.kind === kind)
+      ?.expand(read, spec, place) ?? { missing: unsupported(place) }
+  );
+}
 
 export interface Discovery {
   /** Name of the endpoints unit. Null if the pool names no usable registry. */

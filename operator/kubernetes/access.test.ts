@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { gatewayApiRules } from '#operator/dialects/gateway-api/rbac.ts';
 import { meshRules } from '#operator/features/mesh/rbac.ts';
 import { kinds } from '#operator/startup/extensions.ts';
-import { accessRules, acmeRules, knativeRules, mqttRules, registryRules } from '#test/support/extensions.ts';
+import { accessRules, acmeRules, aiRules, knativeRules, mqttRules, registryRules } from '#test/support/extensions.ts';
 import type { AccessRule } from './access.ts';
 import { functionRules } from '#operator/features/functions/rbac.ts';
 
@@ -16,6 +16,7 @@ const verbsOn = (group: string, resource: string): string[] =>
     ...registryRules,
     ...mqttRules,
     ...acmeRules,
+    ...aiRules,
   ]
     .filter((rule) => rule.group === group && rule.resources.includes(resource))
     .flatMap(({ verbs }) => verbs)

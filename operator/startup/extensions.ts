@@ -5,6 +5,7 @@ import { gatewayApi } from '#operator/dialects/gateway-api/extension.ts';
 import { ingress } from '#operator/dialects/ingress/extension.ts';
 import { knative } from '#operator/dialects/knative/extension.ts';
 import type { Extension } from '#operator/extension.ts';
+import { aiGateway } from '#operator/features/ai-gateway/extension.ts';
 import { acme } from '#operator/features/acme/extension.ts';
 import { functions } from '#operator/features/functions/extension.ts';
 import { http3 } from '#operator/features/http3/extension.ts';
@@ -22,6 +23,7 @@ export const extensions: readonly Extension[] = [
   mesh,
   registries,
   acme,
+  aiGateway,
   mqtt,
   purge,
   http3,

@@ -8,6 +8,7 @@ import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
 import { functionMetrics } from './function/metrics.ts';
 
 const loaders: Readonly<Record<string, () => Promise<FilterDefinition>>> = {
+  AIGatewayProxy: async () => (await import('./ai-gateway-proxy/filter.ts')).aiGatewayProxy,
   BandwidthLimiter: async () => (await import('./bandwidth-limiter/filter.ts')).bandwidthLimiter,
   BodyReplacer: async () => (await import('./body-replacer/filter.ts')).bodyReplacer,
   Cache: async () => (await import('./cache/filter.ts')).cache,

@@ -48,6 +48,8 @@ export { cacheWarnings } from '#proxy/toolkit/cache/schema.ts';
 export { asHttp, poolSchema, type Pool } from '#proxy/toolkit/pools/pool-schema.ts';
 export { balancingPolicies } from '#proxy/toolkit/pools/load-balance-schema.ts';
 export { requestAdaptorSchema, requestChangesSchema } from './request-adaptor/schema.ts';
+export { aiControllerFields } from './ai-gateway-proxy/fields.ts';
+export { aiGatewayProxySchema };
 export { splitAuthUrl } from './forward-auth/schema.ts';
 export { asyncSchema, coldStartSchema, functionRetrySchema } from './function/fields.ts';
 export { expandedFunctionSchema, functionSchema, tagHeader, type ExpandedFunction } from './function/schema.ts';

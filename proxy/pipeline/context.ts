@@ -433,7 +433,8 @@ function allOf<T>(first: T | null, named: ReadonlyMap<string, T> | null): Readon
 
 /** Only the original request can be upgraded. */
 function copyOfRequest(request: PipelineRequest): PipelineRequest {
-  const { method, target, authority, scheme, headers, version, deadline, verifiedToken, finalize } = request;
+  const { method, target, authority, scheme, headers, version, deadline, verifiedToken, verifiedUser, finalize } =
+    request;
   const body = shareBody(request, 'PayloadTooLarge');
   return {
     method,
@@ -446,6 +447,7 @@ function copyOfRequest(request: PipelineRequest): PipelineRequest {
     tunnel: null,
     deadline,
     verifiedToken,
+    verifiedUser,
     finalize,
   };
 }

@@ -31,6 +31,8 @@ export interface PipelineRequest extends RequestHead {
   deadline?: number | undefined;
   /** The JSON Web Token of this request, once a filter has verified it. */
   verifiedToken?: string | undefined;
+  /** The name of the user, once a filter has verified a password or an opaque token. */
+  verifiedUser?: string | undefined;
   finalize?: UpstreamRequest['finalize'];
 }
 
@@ -247,6 +249,8 @@ export interface FilterInstance extends HasStates {
   dispose?(): void;
   /** Accepts CONNECT requests, which never reach a pipeline without such a filter. */
   readonly connects?: true;
+  /** Replaces the default of `clientMaxBodySize` for routes to its pipeline. */
+  readonly maxBodySize?: number;
   /** It caches responses, and needs `ctx.arrival`. */
   readonly caches?: boolean;
   /** It `answers` CORS preflights or `edits` their response. No other filter runs if OPTIONS has no route. */

@@ -53,6 +53,8 @@ export class PipelineInstance implements RunningFlow {
   readonly hash: string;
   readonly identifies: boolean;
   readonly caches: boolean;
+  /** As in FilterInstance; 0 = the usual default. */
+  readonly maxBodySize: number;
   /** Exposed so that the next instance can reuse them. */
   readonly filters: readonly HeldFilter[];
   readonly nodes: readonly FlowNode[];
@@ -67,6 +69,7 @@ export class PipelineInstance implements RunningFlow {
     this.hash = parts.hash ?? '';
     this.identifies = parts.identifies ?? false;
     this.caches = parts.filters.some(({ instance }) => instance.caches === true);
+    this.maxBodySize = Math.max(0, ...parts.filters.map(({ instance }) => instance.maxBodySize ?? 0));
     this.nodes = parts.nodes;
     this.now = parts.now;
   }

@@ -79,4 +79,5 @@ export const accessRules = accessRulesOf(kinds, rulesOf());
 export const knativeRules = rulesOf('knative');
 export const registryRules = rulesOf('registries');
 export const mqttRules = rulesOf('mqtt');
+export const aiRules = rulesOf('aiGateway');
 export const acmeRules = rulesOf('acme');

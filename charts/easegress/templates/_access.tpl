@@ -221,6 +221,18 @@
   resources: [autocertmanagers/status]
   verbs: [patch]
 {{- end }}
+{{- if (.Values.aiGateway).enabled }}
+# Without this rule, pipelines with an AIGatewayProxy are refused.
+- apiGroups: [easegress.megaease.com]
+  resources: [aigatewaycontrollers]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.aiGateway).enabled }}
+# Without this rule, AIGatewayControllers get no conditions.
+- apiGroups: [easegress.megaease.com]
+  resources: [aigatewaycontrollers/status]
+  verbs: [patch]
+{{- end }}
 {{- if (.Values.mqtt).enabled }}
 # Without this rule, MQTT is not served.
 - apiGroups: [easegress.megaease.com]
@@ -417,7 +429,7 @@
 {{- define "easegress.admitted" -}}
 - apiGroups: [easegress.megaease.com]
   apiVersions: [v1alpha1]
-  resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries, autocertmanagers, mqttproxies]
+  resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries, autocertmanagers, aigatewaycontrollers, mqttproxies]
   operations: [CREATE, UPDATE]
   scope: Namespaced
 - apiGroups: [networking.k8s.io]

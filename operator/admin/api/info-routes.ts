@@ -29,6 +29,7 @@ const categories: Readonly<Record<string, string>> = {
 /** The smallest valid fields, where a kind has required ones. */
 const templates: Readonly<Record<string, object>> = {
   HTTPServer: { port: 8080, rules: [] },
+  AIGatewayController: { providers: [{ name: 'local', providerType: 'ollama' }] },
   AutoCertManager: { email: 'admin@example.com' },
   Pipeline: { filters: [{ name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: 'http://127.0.0.1:3000' }] }] }] },
 };

@@ -51,7 +51,7 @@ const groups: readonly (readonly [title: string, names: RegExp])[] = [
   ['Admin ports and console', /^(admin|debug-port|console|api-addr|webhook)/],
   ['Ingress and certificates', /^(ingress|nginx|default-cert|class-name|external-names)/],
   ['Gateway API and Knative', /^(gateway|knative|private-|easegress-gateway)/],
-  ['Functions, mesh, MQTT, registries and ACME', /^(function|mesh|mqtt|registr|acme)/],
+  ['Functions, mesh, MQTT, registries, ACME and AI', /^(function|mesh|mqtt|registr|acme|ai-)/],
   ['Clients', /^(trusted-peers|request-ids|proxy-protocol|max-connections)/],
   ['What objects may reach', /^(tenancy|.*-upstreams|cluster-networks|file-roots|config-?map)/],
   ['Threads, memory and timeouts', /^(threads|memory|cache-size|.*-idle)/],

@@ -31,6 +31,7 @@ export interface OperatorFlags {
 /** The flags that determine which objects are compiled, and how. */
 const taken = [
   '--acme',
+  '--ai-gateway',
   '--class-name',
   '--config-maps',
   '--custom-filters-from',

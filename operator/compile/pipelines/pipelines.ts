@@ -14,7 +14,7 @@ import type { KnownFilter } from './flow-walk.ts';
 import { flowWarnings, type Stage } from './flow-warnings.ts';
 import { compileFlow } from './flow.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
-import { functionNamed } from '../hooks.ts';
+import { expandFilter } from '../hooks.ts';
 import { objects, type Parsed, type Place } from '../engine/inputs.ts';
 import { forwarderRetry } from '../upstreams/policies.ts';
 import { policyWarnings } from '../upstreams/policy-warnings.ts';
@@ -259,12 +259,13 @@ export function compilePipeline(read: Reader, input: PipelineInput): PipelineOut
     const filter = resolve(read, { ...entry, spec: entry.spec }, input, place);
     if ('missing' in filter) {
       diagnostics.push(filter.missing);
+      incomplete = true;
       results.set(entry.name, null);
       return;
     }
     known.set(entry.name, filter);
-    pools[index] = filter.schema.pools?.(filter.spec) ?? [];
-    if (filter.from !== null) sources.push(filter.from);
+    pools[index] = filter.policies === undefined ? (filter.schema.pools?.(filter.spec) ?? []) : [];
+    sources.push(...[filter.via ?? null, filter.from].filter((one) => one !== null));
     results.set(entry.name, filter.schema.runsModule === true ? null : filter.schema.results);
     const compiled = compileFilter(read, filter, input, { name: entry.name, place });
     diagnostics.push(...compiled.diagnostics);
@@ -310,7 +311,7 @@ function compileFilter(
   { name, place }: { readonly name: string; readonly place: Place },
 ): CompiledFilter {
   const { source } = input;
-  const policies = input.spec.resilience;
+  const { policies = input.spec.resilience } = filter;
   const resolved = takeValues(read, { ...filter, source: filter.from ?? source, place });
   const { values, missing, findings = [] } = resolved;
   const taken = takePools(read, {
@@ -367,8 +368,10 @@ type ResolvedFilter =
       readonly spec: Readonly<Record<string, unknown>>;
       readonly schema: NonNullable<ReturnType<typeof filterSchemas.get>>;
       readonly imported: boolean;
-      /** The Filter or FunctionSpec, if the entry refers to one. */
+      /** The object that has the fields, if the entry refers to one, and the Filter in between. */
       readonly from: Source | null;
+      readonly via?: Source | null;
+      readonly policies?: PipelineSpec['resilience'] | undefined;
     }
   | { readonly missing: Diagnostic };
 
@@ -392,9 +395,11 @@ function resolve(
   // Parsing refuses unknown kinds, so a missing schema is a bug.
   if (schema === undefined) throw new Error(`no schema for filter kind ${kind}`);
   if (schema.expandsTo === undefined) return { kind, spec, schema, imported, from };
-  const target = functionNamed(read, String(spec['function']), { ...place, path: `${place.path}.function` });
+  const target = expandFilter(read, kind, spec, place);
   if ('missing' in target) return target;
   // The pipeline behind the route of a function already has it as its source.
-  if (input.source.origin.kind !== target.source.origin.kind) from ??= target.source;
-  return { kind, spec: target.spec, schema: schema.expandsTo, imported: false, from };
+  const expanded = { kind, spec: target.spec, schema: schema.expandsTo, imported: false, policies: target.policies };
+  return input.source.origin.kind === target.source.origin.kind
+    ? { ...expanded, from }
+    : { ...expanded, from: target.source, via: from };
 }

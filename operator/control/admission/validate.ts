@@ -143,6 +143,7 @@ const notYet: ReadonlySet<DiagnosticCode> = new Set([
   'PortNotExposed',
   'UnsupportedRuntime',
   'ModuleNotAllowed',
+  'ControllerNotFound',
   'HostNotGranted',
 ]);
 

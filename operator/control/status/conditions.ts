@@ -80,6 +80,7 @@ export const aboutReferences: ReadonlySet<DiagnosticCode> = new Set([
   'PipelineInvalid',
   'GlobalFilterNotFound',
   'FunctionNotFound',
+  'ControllerNotFound',
   'MQTTProxyNotFound',
   'RevisionNotFound',
   'ValueNotFound',

@@ -2,13 +2,14 @@
 // the chart grants them per namespace and runtime.
 
 import { memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
+import { functionSchema } from '#proxy/filters/schemas.ts';
 import { functionCell } from './compile/functions.ts';
 import { functionMember } from './compile/member.ts';
 import { type FunctionOptions, allowedFunction, functionOptions } from './compile/options.ts';
 import { revisionClaim, functionRevisions } from './compile/revisions.ts';
 import { functionTarget } from './compile/target.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
-import { statedHosts, functionTargets } from '#operator/compile/hooks.ts';
+import { filterExpansions, statedHosts, functionTargets } from '#operator/compile/hooks.ts';
 import { hostMatches } from '#operator/dialects/ingress/compile/claims.ts';
 import type { CompileHooks } from '#operator/compile/options.ts';
 import { addMember } from '#operator/dialects/ingress/compile/compile.ts';
@@ -80,6 +81,11 @@ const compile: CompileHooks = {
   },
   provides: [
     provide(functionTargets, functionTarget),
+    provide(filterExpansions, {
+      kind: functionSchema.kind,
+      expand: (read, spec, place) =>
+        functionTarget(read, textOf(spec['function']), { ...place, path: `${place.path}.function` }),
+    }),
     provide(statedHosts, (object) =>
       (object.kind === 'FunctionSpec' ? functionMember(object).hosts : []).map(({ host, field }) => ({
         match: hostMatches(host)[0] ?? null,

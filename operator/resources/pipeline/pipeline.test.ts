@@ -42,12 +42,6 @@ describe('Pipeline says what is wrong:', () => {
       '`WAF`',
       '`Proxy`',
     ],
-    [
-      'a planned kind whose work another one does',
-      pipeline({ kind: 'AIGatewayProxy', providerName: 'a' }),
-      `FilterNotYetActive ${entry}.kind`,
-      'use `Proxy`, and set the API key of the provider with `RequestAdaptor`',
-    ],
     ['a field of another kind', pipeline({ kind: 'Mock', pools: [] }), `UnknownField ${entry}.pools`, '`pools`'],
     ['no pools', pipeline({ kind: 'Proxy' }), `InvalidField ${entry}.pools`, 'missing'],
     [

@@ -90,7 +90,7 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly forPackets?: true;
   /** Finds the pools of a valid spec. Compile turns each into an upstream unit and removes it from the spec. */
   readonly pools?: (spec: z.infer<S>) => PoolUse[];
-  /** The spec names a FunctionSpec. Compile replaces it with a spec of this schema, which is what proxies get. */
+  /** The spec names another object. Compile replaces it with a spec of this schema, which is what proxies get. */
   readonly expandsTo?: FilterSchema;
   /** The `backendPool` of a path and the backend of an Ingress become a filter of this kind. Exactly one kind sets it. */
   readonly servesBackendPools?: true;

@@ -1,11 +1,38 @@
-import { z } from 'zod';
-import { list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
-import { plannedFilter } from '#proxy/toolkit/fields/planned-filter.ts';
+// Fields of AIGatewayProxy. A pipeline only names a controller. Proxies get the expanded form, which has its fields.
 
-export const aiGatewayProxySchema = plannedFilter({
+import { z } from 'zod';
+import { defineFilterSchema, type FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { durationField } from '#proxy/common/primitives/schema/duration.ts';
+import { list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
+import { aiControllerFields } from './fields.ts';
+import { baseUrlOf } from './providers/presets.ts';
+
+const stated = z.strictObject({
+  controller: requiredText(
+    "`name` or `namespace/name` of an AIGatewayController. Default: the oldest in the pipeline's namespace, or else in the operator's.",
+    512,
+  ).optional(),
+  providerName: requiredText(
+    'Provider for all models that the controller does not list. Without it, they get 404.',
+  ).optional(),
+  keepAliveInterval: durationField(
+    'A stream gets a comment when it has been silent for this long; 0s disables it.',
+  ).default('15s'),
+  middlewares: list(text('Middleware.'), 32, "Refused, because Easegress's semantic cache is not supported.").default(
+    [],
+  ),
+});
+
+const expanded = stated
+  .omit({ middlewares: true })
+  .extend({ controller: requiredText('`namespace/name` of the controller.', 512), ...aiControllerFields });
+
+export type AiGatewaySpec = z.infer<typeof expanded>;
+
+const common = {
   kind: 'AIGatewayProxy',
-  description: 'Sends requests to a provider of language models.',
-  instead: '`Proxy`, and set the API key of the provider with `RequestAdaptor`',
+  description: 'Sends requests for language models to their providers, with fallback, keys and budgets.',
   results: [
     'internalError',
     'clientError',
@@ -15,8 +42,49 @@ export const aiGatewayProxySchema = plannedFilter({
     'middlewareError',
     'noAIGatewayControllerError',
   ],
-  spec: z.strictObject({
-    providerName: requiredText('Provider.'),
-    middlewares: list(text('Middleware.'), 32, 'What runs before it.').default([]),
-  }),
+  role: 'forwarder',
+  status: 'beta',
+  identifies: true,
+  untrusted: 'yes',
+  since: '0.3.0',
+} as const;
+
+export const expandedAiGatewaySchema = defineFilterSchema({
+  ...common,
+  spec: expanded,
+  events: ['fallback', 'rested'],
+  refusals: ({ consumers }) => (consumers === undefined ? [] : [consumers]),
+  pools: ({ providers }) =>
+    providers.map((provider, index) => {
+      const { name, service, timeout, idleTimeout, maxConcurrentRequests, retryPolicy, circuitBreakerPolicy } =
+        provider;
+      const servers = service === undefined ? [{ url: baseUrlOf(provider).origin }] : [];
+      const limits = { timeout, idleTimeout, maxConcurrentRequests, serverMaxBodySize: -1 };
+      const pool = poolSchema.parse({
+        servers,
+        service,
+        setUpstreamHost: true,
+        retryPolicy,
+        circuitBreakerPolicy,
+        ...limits,
+      });
+      return { path: `providers[${index}]`, id: name, role: name, pool, fromUrl: true, verifies: true };
+    }),
+});
+
+export const aiGatewayProxySchema = defineFilterSchema({
+  ...common,
+  spec: stated,
+  check: ({ middlewares }) =>
+    middlewares.length === 0
+      ? []
+      : [['middlewares', 'the only middleware, SemanticCache, is not supported; remove `middlewares`']],
+  unlikeEasegress: () => [
+    [
+      'providerName',
+      'BIG_MODEL, MIDDLE_MODEL and SMALL_MODEL are not read; map names such as `claude-*` in `models` of the controller',
+    ],
+  ],
+  // `pools` expects the output of the schema's own `spec`, which only compile can guarantee.
+  expandsTo: expandedAiGatewaySchema as unknown as FilterSchema,
 });

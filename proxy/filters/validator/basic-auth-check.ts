@@ -58,10 +58,11 @@ export class BasicAuthCheck implements Check {
     return known === undefined ? this.verdicts.find(digest, checked).then(decide) : decide(known);
   }
 
-  private admit({ headers }: PipelineRequest, user: string): Refusal | null {
+  private admit(request: PipelineRequest, user: string): Refusal | null {
     const name = headerValueOf(user);
     if (name === null) return this.wrong;
-    headers.set('X-AUTH-USER', name);
+    request.headers.set('X-AUTH-USER', name);
+    request.verifiedUser = user;
     return null;
   }
 }

@@ -43,13 +43,16 @@ export class IntrospectionCheck implements Check {
     this.unavailable = unavailable(scope, 'the token cannot be checked: the introspection request failed');
   }
 
-  check({ headers }: PipelineRequest): Refusal | null | Promise<Refusal | null> {
+  check(request: PipelineRequest): Refusal | null | Promise<Refusal | null> {
+    const { headers } = request;
     const token = credentialsOf(headers, 'bearer') ?? '';
     if (token === '') return this.missing;
     if (token.length > maxTokenLength) return this.inactive;
     const checkVerdict = (verdict: TokenVerdict | null): Refusal | null => {
       if (verdict === null) return this.unavailable;
-      return verdict.isGood && nameUser(headers, verdict) ? null : this.inactive;
+      if (!verdict.isGood || !nameUser(headers, verdict)) return this.inactive;
+      request.verifiedUser = verdict.subject;
+      return null;
     };
     const known = this.verdicts.known(token);
     return known === undefined

@@ -130,7 +130,7 @@ function serve(
   const request = prepareRequest(exchange, match, run, port.trustedPeers);
   if (request === null)
     return run.respondEarly({ code: 'BadRequest', message: leavesPrefix }, pipelinesOf(before, match));
-  run.start(request, match.clientMaxBodySize);
+  run.start(request, match.clientMaxBodySize || (match.slot?.current?.maxBodySize ?? 0));
 }
 
 function routePreflight(

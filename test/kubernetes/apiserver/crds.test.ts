@@ -60,6 +60,7 @@ describe('the CRDs', () => {
         name.startsWith('com.megaease') && !name.endsWith('List') && schema['properties'] !== undefined,
     );
     expect(kinds.map(([name]) => name.slice(name.lastIndexOf('.') + 1)).toSorted()).toEqual([
+      'AIGatewayController',
       'AutoCertManager',
       'Filter',
       'FunctionSpec',
@@ -81,6 +82,7 @@ describe('the CRDs', () => {
     const own = list.resources.filter(({ name }) => !name.includes('/'));
     const said = own.map(({ name, shortNames, categories }) => [name, shortNames, categories] as const);
     expect(said.toSorted(([a], [b]) => (a < b ? -1 : 1))).toEqual([
+      ['aigatewaycontrollers', ['egai'], ['easegress']],
       ['autocertmanagers', ['egacm'], ['easegress']],
       ['filters', ['egf'], ['easegress']],
       ['functionspecs', ['functions', 'function', 'egfn'], ['easegress']],

@@ -112,6 +112,7 @@ describe('CRDs', () => {
     const crds = (await render({ crds: { install: true } })).all('CustomResourceDefinition');
     expect(crds.map(({ metadata }) => metadata.name).toSorted()).toEqual(
       [
+        'aigatewaycontrollers',
         'autocertmanagers',
         'filters',
         'functionspecs',

@@ -54,6 +54,27 @@ spec:
             spec:
               type: object
               properties:
+                controller:
+                  type: string
+                  maxLength: 512
+                  description: '`name` or `namespace/name` of an AIGatewayController. Default: the oldest in the pipeline''s namespace, or else in the operator''s.'
+                providerName:
+                  type: string
+                  maxLength: 1024
+                  description: Provider for all models that the controller does not list. Without it, they get 404.
+                keepAliveInterval:
+                  type: string
+                  maxLength: 64
+                  description: A stream gets a comment when it has been silent for this long; 0s disables it.
+                middlewares:
+                  maxItems: 32
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 1024
+                    description: Middleware.
+                  description: Refused, because Easegress's semantic cache is not supported.
+                  x-kubernetes-list-type: atomic
                 bytesPerSecond:
                   type: integer
                   description: Speed of one response.

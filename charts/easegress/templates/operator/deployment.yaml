@@ -154,6 +154,9 @@ spec:
             {{- if (.Values.registries).enabled }}
             - --registries=true
             {{- end }}
+            {{- if (.Values.aiGateway).enabled }}
+            - --ai-gateway=true
+            {{- end }}
             {{- if (.Values.acme).enabled }}
             - --acme=true
             {{- end }}

@@ -85,9 +85,10 @@ export class Treatment {
 
   /** Replaces references to Secrets, ConfigMaps and files by a digest of their values. */
   private resolved(filter: PipelineContent['filters'][number]): [string, Filter][] {
-    const schema = filterSchemas.get(filter.kind);
+    const stated = filterSchemas.get(filter.kind);
+    const schema = stated?.expandsTo ?? stated;
     if (schema === undefined) return [];
-    const uses = sourcesIn((schema.expandsTo ?? schema).spec, filter.spec);
+    const uses = sourcesIn(schema.spec, filter.spec);
     const spec = uses.length === 0 ? filter.spec : structuredClone(filter.spec);
     for (const { path, source } of uses) {
       const id = sourceId(source);
@@ -104,7 +105,7 @@ export class Treatment {
     const { function: called, ...spec } = filter.spec;
     if (called !== undefined) this.addBackend(this.state.function(`FunctionSpec/${namespace}/${textOf(called)}`));
     const own = { ...spec, kind: schema.kind, retryPolicy: retry };
-    addSettings(this.settings, { kind, name }, own, redact((schema.expandsTo ?? schema).spec, own));
+    addSettings(this.settings, { kind, name }, own, redact(schema.spec, own));
     for (const [pool, unit] of Object.entries(upstreams)) {
       const content = this.state.content(unit, 'upstream');
       if (content === null) continue;

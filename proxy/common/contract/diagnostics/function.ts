@@ -1,4 +1,4 @@
-// The part of the catalogue (diagnostics.ts) about functions.
+// The part of the catalogue (diagnostics.ts) about functions and language models.
 
 export const functionDiagnostics = {
   InvalidSource: {
@@ -46,6 +46,13 @@ export const functionDiagnostics = {
     cause:
       'An older function or Ingress has the same host and path, or an HTTPServer has the host, and gets the requests.',
     remedy: 'Use another host, path or method. The function takes over as soon as the route is free.',
+  },
+  ControllerNotFound: {
+    severity: 'error',
+    title: 'No usable AIGatewayController',
+    cause:
+      'The controller of an AIGatewayProxy is missing, has errors, or lacks the provider. The pipeline answers 503.',
+    remedy: 'Create or correct the controller. In a cluster, also set `aiGateway.enabled` in the chart.',
   },
   FunctionNotFound: {
     severity: 'error',

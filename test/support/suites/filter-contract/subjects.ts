@@ -66,7 +66,7 @@ export function sampleOf(kind: string): { filter: Fields; after: boolean; values
   const file = elsewhere[kind] ?? globSync('filters/*.yaml', { cwd: samples }).find(isOwn);
   if (file === undefined) return undefined;
   const objects = loadAll(readFileSync(path.join(samples, file), 'utf8')) as Fields[];
-  const values = objects.filter((one) => one['kind'] === 'Secret' || one['kind'] === 'ConfigMap');
+  const values = objects.filter((one) => ['Secret', 'ConfigMap', 'AIGatewayController'].includes(String(one['kind'])));
   for (const one of objects) {
     const { filters = [] } = (one['spec'] ?? one) as { filters?: Fields[] };
     const at = filters.findIndex((filter) => filter['kind'] === kind);
@@ -108,6 +108,13 @@ function traits({ http1, http2, companion }: Servers['ports'], closedPort: numbe
     readsRequest: true,
   } as const;
   return {
+    AIGatewayProxy: {
+      headers: { 'x-api-key': 'key-of-shop' },
+      answers: { status: 200, body: '{"id":"chat","object":"model","created":0,"owned_by":"easegress"}' },
+      upload: 405,
+      flow: [{ filter: 'fixed' }, { filter: 'it' }],
+      others: [{ ...fixed, path: { replace: '/v1/models/chat' } }],
+    },
     BandwidthLimiter: { fields: { bytesPerSecond: 1_000_000 } },
     BodyReplacer: { page: page.replace('href="/', 'href="/wiki/'), editsPlainOnly: true },
     CORSAdaptor: { headers: { origin: 'https://shop.example' }, fields: { allowedMethods: ['GET', 'HEAD', 'POST'] } },

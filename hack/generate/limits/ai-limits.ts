@@ -1,0 +1,13 @@
+// The rows of the limits page for the AI gateway.
+
+import { maxRequestBytes } from '#proxy/filters/ai-gateway-proxy/formats/client-request.ts';
+import { maxEventBytes } from '#proxy/filters/ai-gateway-proxy/formats/event-reader.ts';
+import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
+
+export function aiRows(size: (bytes: number) => string): (readonly [string, string, string, string])[] {
+  return [
+    ['a request', size(maxRequestBytes), '`clientMaxBodySize` can lower it', '413'],
+    ['one event of a stream; the text of a translated stream', size(maxEventBytes), 'none', 'an error event'],
+    ['a translated response that is not streamed', size(maxWholeBody), 'none', 'the next target, or 502'],
+  ];
+}

@@ -1,0 +1,110 @@
+// A controller has no units of its own. Each AIGatewayProxy that uses it gets its fields, and a pool for each provider.
+
+import { type Output, sameOutput } from '#operator/compile/engine/emit.ts';
+import { type CellKind, type InputKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
+import type { Group } from '#operator/compile/engine/group.ts';
+import { find, objects, type Parsed, type Place } from '#operator/compile/engine/inputs.ts';
+import type { FilterExpansion } from '#operator/compile/hooks.ts';
+import { fleetInput } from '#operator/compile/listeners/fleet.ts';
+import { takeValues } from '#operator/compile/pipelines/values.ts';
+import { refusal } from '#operator/compile/tenancy/grants.ts';
+import { operatorNamespace } from '#operator/compile/tenancy/options.ts';
+import { takePools } from '#operator/compile/upstreams/upstreams.ts';
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { textOf } from '#proxy/common/primitives/mapping.ts';
+import { aiGatewayProxySchema } from '#proxy/filters/schemas.ts';
+import { providerFault } from '../resources/controller.ts';
+
+const kind = 'AIGatewayController';
+
+/** Names, oldest first. Key: the namespace. */
+export const controllers: InputKind<Group<string> | null> = { name: 'ai-controllers', level: 0, absent: null };
+
+/** Only findings. Key: the object key. */
+export const controllerCell: CellKind<Output> = {
+  name: 'ai-controller',
+  level: levels.pipelines,
+  same: sameOutput,
+  compute(key, read) {
+    const parsed = read.get(objects, key) as Parsed<typeof kind> | null;
+    const schema = aiGatewayProxySchema.expandsTo;
+    if (parsed?.object == null || parsed.object.spec.providers.length === 0 || schema === undefined)
+      return { units: [], diagnostics: parsed?.diagnostics ?? [] };
+    const {
+      source,
+      object: { spec },
+    } = parsed;
+    const filter = { schema, spec, place: { object: source.origin, path: 'spec' } };
+    const { values, missing } = takeValues(read, { ...filter, source });
+    const pools = takePools(read, {
+      ...filter,
+      values,
+      name: '',
+      pipeline: key,
+      policies: spec.resilience,
+      sources: [source],
+      imported: false,
+    });
+    return { units: [], diagnostics: [...parsed.diagnostics, ...missing, ...pools.diagnostics] };
+  },
+};
+
+export const expansion: FilterExpansion = {
+  kind: aiGatewayProxySchema.kind,
+  expand(read, { controller: stated, middlewares: _, ...own }, place) {
+    const found = controllerFor(read, textOf(stated), { ...place, path: `${place.path}.controller` });
+    if ('code' in found) return { missing: found };
+    const { source, object } = found;
+    const controller = `${source.origin.namespace}/${source.origin.name}`;
+    const missing = (field: string, message: string) => ({
+      missing: diagnostic(
+        'ControllerNotFound',
+        place.object,
+        `${place.path}.${field}`,
+        `${kind} ${controller}${message}`,
+      ),
+    });
+    if (object === null || object.spec.providers.length === 0)
+      return missing('controller', ' has errors, so the pipeline answers 503; correct them');
+    const { providers, models, identityClaim, mtls, resilience } = object.spec;
+    const fault = own['providerName'] === undefined ? '' : providerFault(object.spec, textOf(own['providerName']));
+    if (fault !== '') return missing('providerName', `: ${fault}`);
+    if (own['providerName'] === undefined && models.length === 0)
+      return missing('providerName', ' has no `models`; add some, or set `providerName`');
+    // The Validator of another tenant could vouch for anyone.
+    const isOwn = object.namespace === place.object.namespace;
+    const consumers = isOwn ? object.spec.consumers : object.spec.consumers?.map((one) => ({ ...one, identities: [] }));
+    const spec = {
+      ...own,
+      controller,
+      providers,
+      models,
+      identityClaim,
+      ...(consumers && { consumers }),
+      ...(mtls && { mtls }),
+    };
+    return { spec, source, policies: resilience };
+  },
+};
+
+/** A controller serves its own namespace, and one in the operator's namespace serves all. Others need a ReferenceGrant. */
+function controllerFor(read: Reader, stated: string, place: Place): Parsed<typeof kind> | Diagnostic {
+  const { object, path } = place;
+  const shared = read.get(operatorNamespace, '');
+  const [name = '', namespace] = stated.split('/', 2).toReversed();
+  const refused =
+    namespace === undefined || namespace === shared ? null : refusal(read, object, { kind, namespace, name }, place);
+  if (refused !== null) return refused;
+  for (const each of namespace === undefined ? [object.namespace, shared] : [namespace]) {
+    const found = find(read, kind, each, name || (read.get(controllers, each)?.first()?.value ?? ''));
+    if (found !== null) return found;
+  }
+  const which = `${kind} ${stated || `in namespace ${object.namespace}`}`;
+  const chart = read.get(fleetInput, '') === null ? '' : ', and set `aiGateway.enabled` in the values of the chart';
+  return diagnostic(
+    'ControllerNotFound',
+    object,
+    path,
+    `there is no ${which}, so the pipeline answers 503; create one${chart}`,
+  );
+}

@@ -1,0 +1,280 @@
+// One request to one provider. It reads the answer and passes it to the client, and ends with exactly one call of its listener.
+//
+//   events            ─▶ passed on or translated as they come; the first one commits the attempt
+//   JSON up to 4 MiB  ─▶ read whole, so that a cut can still fall back
+//   larger JSON       ─▶ commits, and streams on
+
+import { mappingOf, tryJson } from '#proxy/common/primitives/mapping.ts';
+import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import type { RequestContext } from '#proxy/pipeline/filter.ts';
+import { noBody } from '#proxy/protocols/exchange/body-relay.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
+import type { Body, BodySink, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { HeldBytes } from '#proxy/protocols/exchange/memory-budget.ts';
+import { Pieces } from '#proxy/protocols/exchange/pieces.ts';
+import { decompressResponse } from '#proxy/toolkit/compression/gzip.ts';
+import type { FailedAttempt, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import { type Api, ApiError } from '../formats/apis.ts';
+import { EventReader, providerError } from '../formats/event-reader.ts';
+import { Tokens } from '../formats/tokens.ts';
+import type { Target } from '../providers/models.ts';
+import { messageText } from '../translation/response.ts';
+import { MessageStream } from '../translation/stream.ts';
+import type { Reply } from './reply.ts';
+
+export interface Failure {
+  readonly error: ApiError;
+  /** If the connection failed. */
+  readonly cause?: ProxyError;
+  /** The provider's own response, if the client can read it. */
+  readonly response?: { readonly headers: HeaderList; readonly body: Buffer };
+}
+
+export interface AttemptPlan {
+  readonly ctx: RequestContext;
+  readonly reply: Reply;
+  readonly target: Target;
+  /** The API that the provider is called with. */
+  readonly api: Api;
+  readonly translates: boolean;
+  readonly isStream: boolean;
+  readonly hidesUsage: boolean;
+  readonly estimatedInput: number;
+}
+
+export interface AttemptListener {
+  /** The client gets content, so no other target may be tried. */
+  committed(): void;
+  /** Called before the client gets the end of the answer. `error` is `` unless the answer itself reports one. */
+  succeeded(error: string): void;
+  failed(failure: Failure): void;
+}
+
+/** Others would tell of the provider's account. */
+const passedHeaders = ['content-type', 'retry-after', 'retry-after-ms', 'request-id', 'x-request-id'];
+const edgeBytes = 4096;
+
+export class Attempt implements UpstreamCallbacks, BodySink {
+  readonly plan: AttemptPlan;
+  readonly tokens = new Tokens();
+  readonly headers = new HeaderList();
+  /** 0 until the provider answers. */
+  status = 0;
+  isCommitted = false;
+  /** As performance.now(); 0 until a stream has generated text. */
+  firstTokenAt = 0;
+  spanId = '';
+  private readonly listener: AttemptListener;
+  private startedAt = performance.now();
+  private call: UpstreamCall | null = null;
+  private body = noBody;
+  private isOver = false;
+  private events: EventReader | null = null;
+  private translation: MessageStream | null = null;
+  /** All of a JSON response, or its start and its end once it is committed. */
+  private chunks: Buffer[] = [];
+  private readonly pieces = new Pieces();
+  private readonly held: HeldBytes;
+
+  constructor(plan: AttemptPlan, listener: AttemptListener) {
+    this.plan = plan;
+    this.listener = listener;
+    this.held = new HeldBytes(this.account);
+  }
+
+  get account() {
+    return this.plan.ctx.peer.memory ?? null;
+  }
+
+  send(request: UpstreamRequest): void {
+    this.spanId = this.plan.ctx.trace?.passOn(request.headers) ?? '';
+    const call = this.plan.target.provider.upstream.send(request, this);
+    if (this.status === 0) this.call = call;
+  }
+
+  cancel(cause: ProxyError | null): void {
+    if (this.isOver) return;
+    this.close();
+    if (this.status !== 0) return this.body.cancel(cause);
+    const reason = cause ?? new ProxyError('ClientAbort', 'the client has left');
+    this.note(0, reason);
+    this.call?.cancel(reason);
+  }
+
+  inform(): void {}
+
+  repeated({ endpoint, status, error, wait }: FailedAttempt): void {
+    this.note(status, error, { endpoint, spanId: '' });
+    this.startedAt = performance.now() + wait;
+  }
+
+  head(head: ResponseHead, body: Body | null): void {
+    const { api, translates, isStream, hidesUsage } = this.plan;
+    const response = { status: head.status, reason: '', headers: head.headers, body };
+    this.status = head.status;
+    this.note(head.status, null);
+    this.call = null;
+    if (head.headers.has('content-encoding')) decompressResponse(response);
+    for (const name of passedHeaders)
+      if (head.headers.has(name)) this.headers.appendValid(name, head.headers.joined(name));
+    if (isStream && head.status === 200 && isEventStream(head.headers)) {
+      this.translation = translates ? new MessageStream(this.tokens) : null;
+      this.events = new EventReader({
+        format: api.format,
+        tokens: this.tokens,
+        hidesUsage,
+        translate: this.translation?.translate,
+      });
+    }
+    if (response.body === null) return this.end();
+    this.body = response.body;
+    this.body.start(this);
+  }
+
+  chunk(data: Buffer): void {
+    if (this.isOver) return;
+    try {
+      if (this.events === null) this.collect(data);
+      else this.pass(this.events.read(data));
+    } catch (error) {
+      this.failWith(error);
+    }
+  }
+
+  end(): void {
+    if (this.isOver) return;
+    try {
+      if (this.events === null) this.endJson();
+      else this.endEvents(this.events);
+    } catch (error) {
+      this.failWith(error);
+    }
+  }
+
+  /** Of the call, or later of its body. */
+  error(cause: ProxyError): void {
+    if (this.isOver) return;
+    if (this.status === 0) this.note(0, cause);
+    this.close();
+    const what = this.status === 0 ? 'did not answer' : 'broke off its answer';
+    this.listener.failed({
+      error: new ApiError(cause.status, 'provider_unavailable', `the provider ${what} (${cause.code})`),
+      cause,
+    });
+  }
+
+  private pass(data: Buffer): void {
+    if (this.firstTokenAt === 0 && this.events !== null && this.tokens.estimatedOutput > 0)
+      this.firstTokenAt = performance.now();
+    if (data.length > 0 && !this.isCommitted) {
+      this.isCommitted = true;
+      this.listener.committed();
+      this.plan.reply.open(this.headers, this.body, this.events !== null);
+    }
+    if (data.length > 0) this.plan.reply.push(data);
+    if (this.events?.error != null) throw this.events.error;
+  }
+
+  private collect(data: Buffer): void {
+    const { api, translates, isStream } = this.plan;
+    if (api.name !== 'embeddings') this.tokens.estimatedOutput += data.length / 4;
+    if (this.isCommitted) {
+      this.chunks[1] = Buffer.concat([...this.chunks.slice(1), data.subarray(-edgeBytes)]).subarray(-edgeBytes);
+      return this.pass(data);
+    }
+    if (this.chunks.length === 0) this.chunks.push(data);
+    else this.pieces.add(this.chunks, data);
+    this.held.add(data.length);
+    if (this.held.bytes <= maxWholeBody) return;
+    if (this.status !== 200 || translates || isStream)
+      throw new ApiError(502, 'response_too_large', 'the response of the provider is too large');
+    const start = Buffer.concat(this.chunks);
+    this.chunks = [Buffer.from(start.subarray(0, edgeBytes)), start.subarray(-edgeBytes)];
+    this.held.release();
+    this.pass(start);
+  }
+
+  private endEvents(events: EventReader): void {
+    this.pass(events.end());
+    if (!events.isFinished) throw new ApiError(502, 'provider_unavailable', 'the provider broke off its answer');
+    this.tokens.complete(this.plan.estimatedInput, true);
+    this.pass(Buffer.from(this.translation?.end() ?? ''));
+    this.succeed(events.hasFailed ? 'provider_error' : '');
+    this.plan.reply.push(null);
+  }
+
+  private endJson(): void {
+    const { api, translates, isStream, reply, estimatedInput } = this.plan;
+    const bytes = (this.chunks.length === 1 ? this.chunks[0] : undefined) ?? Buffer.concat(this.chunks);
+    if (this.status >= 400) return this.refused(bytes);
+    const start = bytes.toString('latin1', 0, 64);
+    if (/^\s*\{\s*(?:"error":\s*[{"]|"type":\s*"error")/.test(start)) throw providerError(tryJson(bytes.toString()));
+    if (this.status !== 200 || isStream || !/^\s*(?:\{|\s$)/.test(start)) {
+      const wanted = isStream ? 'events' : 'JSON';
+      throw new ApiError(
+        502,
+        'invalid_response',
+        `the provider sent status ${this.status} without ${wanted}; check its \`baseURL\``,
+      );
+    }
+    this.tokens.takeFrom(bytes, api.format, !this.isCommitted);
+    this.tokens.complete(estimatedInput, true);
+    const body = translates ? Buffer.from(messageText(mappingOf(tryJson(bytes.toString())), this.tokens)) : bytes;
+    this.succeed('');
+    if (this.isCommitted) reply.push(null);
+    else reply.whole(200, this.headers, body);
+  }
+
+  private refused(bytes: Buffer): void {
+    const text = this.plan.target.provider.withoutKey(bytes.toString());
+    const json = tryJson(text);
+    const { status, code, message } = providerError(json, this.status);
+    const error = new ApiError(status, code, message, {
+      retryAfterMs: Number(this.headers.get('retry-after')) * 1000 || 0,
+    });
+    this.close();
+    const isReadable = json !== undefined && !this.plan.translates;
+    this.listener.failed(
+      isReadable ? { error, response: { headers: this.headers, body: Buffer.from(text) } } : { error },
+    );
+  }
+
+  private succeed(error: string): void {
+    if (this.isOver) return;
+    this.close();
+    this.listener.succeeded(error);
+  }
+
+  private failWith(thrown: unknown): void {
+    if (this.isOver) return;
+    // JSON that is nested too deeply to write throws a RangeError.
+    const error =
+      thrown instanceof ApiError
+        ? thrown
+        : new ApiError(502, 'invalid_response', 'the response of the provider cannot be read');
+    error.message = this.plan.target.provider.withoutKey(error.message);
+    this.cancel(null);
+    this.listener.failed({ error });
+  }
+
+  private close(): void {
+    this.isOver = true;
+    this.chunks = [];
+    this.held.release();
+  }
+
+  private note(
+    status: number,
+    error: ProxyError | null,
+    { endpoint = this.call?.endpoint ?? '', spanId = this.spanId } = {},
+  ): void {
+    const { name: upstream, title } = this.plan.target.provider.upstream;
+    const durationMs = Math.max(0, performance.now() - this.startedAt);
+    this.plan.ctx.noteUpstream(
+      { upstream, title, endpoint, status, durationMs, error: error?.code ?? null },
+      { spanId, spanName: '' },
+    );
+  }
+}

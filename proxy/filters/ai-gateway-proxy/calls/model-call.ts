@@ -1,0 +1,268 @@
+// One request of a client. However it ends, it passes through `finish` exactly once.
+//
+//   consumer ─▶ body ─▶ model ─▶ attempt ─┬─▶ answer ─────────────────┬─▶ finish
+//                                   ▲     └─▶ failure ─┬─▶ error ─────┘
+//                                   └──── next target ◀┘ (only before any content)
+
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import { textOf } from '#proxy/common/primitives/mapping.ts';
+import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { sizeText } from '#proxy/common/primitives/text/wording.ts';
+import { rejection } from '#proxy/pipeline/answers.ts';
+import { wholeRequest } from '#proxy/pipeline/bodies/whole-body.ts';
+import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeldBytes } from '#proxy/protocols/exchange/memory-budget.ts';
+import { decompressRequest } from '#proxy/toolkit/compression/gzip.ts';
+import { type Consumers, mayUse } from '../consumers.ts';
+import type { ConsumerSpec } from '../fields.ts';
+import { type Api, ApiError, apiOf, chatApi, invalid } from '../formats/apis.ts';
+import { ClientRequest, maxRequestBytes } from '../formats/client-request.ts';
+import { modelList } from '../formats/model-list.ts';
+import { Tokens } from '../formats/tokens.ts';
+import { inOrder, type Model, type Models, type Target } from '../providers/models.ts';
+import { chatRequest } from '../translation/request.ts';
+import type { Recorder } from '../usage/recorder.ts';
+import { Attempt, type AttemptListener, type Failure } from './attempt.ts';
+import { jsonHeaders, Reply } from './reply.ts';
+
+export interface Gateway {
+  readonly scope: FilterScope;
+  readonly models: Models;
+  readonly consumers: Consumers;
+  readonly keepAliveMs: number;
+  readonly record: Recorder;
+}
+
+export class ModelCall implements AttemptListener {
+  private readonly gateway: Gateway;
+  private readonly ctx: RequestContext;
+  private readonly request: PipelineRequest;
+  private readonly path: string;
+  private readonly api: Api;
+  private readonly reply: Reply;
+  private readonly held: HeldBytes;
+  private consumer: ConsumerSpec | null = null;
+  private model: Model | undefined;
+  /** Null for the list of models. */
+  private asked: ClientRequest | null = null;
+  private estimatedInput = 0;
+  /** Those that have not been tried yet. */
+  private targets: Target[] = [];
+  private attempt: Attempt | null = null;
+  private readonly failures: Failure[] = [];
+  private isFinished = false;
+
+  constructor(gateway: Gateway, ctx: RequestContext, request: PipelineRequest) {
+    this.gateway = gateway;
+    this.ctx = ctx;
+    this.request = request;
+    this.path = decodedPathOf(request.target).replace(/\/$/, '');
+    this.api = apiOf(this.path, request.headers);
+    this.held = new HeldBytes(ctx.peer.memory ?? null);
+    this.reply = new Reply(ctx, (cause) => {
+      this.attempt?.cancel(cause);
+      this.finish('cancelled');
+    });
+  }
+
+  start(): void {
+    const { request, api } = this;
+    this.guarded(() => {
+      this.consumer = this.gateway.consumers.identify(request);
+      const listed = api.name === 'models' ? /\/models(?:\/(.+))?$/.exec(this.path) : undefined;
+      if (listed === null)
+        throw new ApiError(
+          404,
+          'unknown_url',
+          'there is no such API; the path must end like /v1/chat/completions or /v1/messages',
+        );
+      if (request.method.replace('HEAD', 'GET') !== api.method)
+        throw new ApiError(405, 'method_not_allowed', `this API needs ${api.method}`);
+      if (listed !== undefined) return this.listModels(listed[1]);
+      if (request.headers.has('content-encoding')) decompressRequest(request);
+      wholeRequest(request, (error, data) => this.guarded(() => this.admit(error, data)), maxRequestBytes);
+    });
+  }
+
+  private listModels(only: string | undefined): void {
+    const { models } = this.gateway;
+    this.model =
+      models.listed.size === 0 && only === undefined && this.consumer?.models === undefined
+        ? models.find('')
+        : undefined;
+    this.targets = this.model?.targets.filter(({ provider }) => provider.formats.includes(this.api.format)) ?? [];
+    if (this.targets.length > 0) return this.tryNext();
+    if (only !== undefined) this.modelNamed(only);
+    this.answer(
+      modelList(this.api.format, only ?? [...models.listed.keys()].filter((name) => mayUse(this.consumer, name))),
+    );
+  }
+
+  private modelNamed(name: string): Model {
+    const model = this.gateway.models.find(name);
+    const refusal = (status: number, code: string, problem: string): ApiError =>
+      new ApiError(
+        status,
+        code,
+        `the model ${JSON.stringify(name)} ${problem}; /v1/models lists those that you can use`,
+        { param: 'model' },
+      );
+    if (model === undefined) throw refusal(404, 'model_not_found', 'does not exist');
+    if (!mayUse(this.consumer, name)) throw refusal(403, 'model_not_allowed', 'is not allowed');
+    return model;
+  }
+
+  private admit(error: ProxyError | null, data: Buffer): void {
+    const { scope, keepAliveMs } = this.gateway;
+    if (error?.code === 'PayloadTooLarge')
+      throw new ApiError(413, 'request_too_large', `the request has over ${sizeText(maxRequestBytes)}; send less`);
+    if (error !== null) throw new ApiError(error.status, 'unreadable_request', error.message);
+    // The body, and its copy for the provider.
+    this.held.add(2 * data.length);
+    const asked = new ClientRequest(this.api, data);
+    this.asked = asked;
+    this.model = this.modelNamed(asked.model);
+    this.estimatedInput = asked.estimateInput();
+    // The turns of a conversation must meet the same provider, on every proxy.
+    const session =
+      this.api.name === 'responses'
+        ? textOf(asked.field('prompt_cache_key')) || (this.consumer?.name ?? this.ctx.realIp)
+        : null;
+    this.targets = inOrder(this.model, (index) =>
+      session === null ? scope.random() : sha256(`${index} ${session}`).readUInt32BE() / 2 ** 32,
+    );
+    if (asked.isStream && keepAliveMs > 0) this.reply.keepAlive(scope, keepAliveMs);
+    this.tryNext();
+  }
+
+  private tryNext(): void {
+    for (let target = this.targets.shift(); target !== undefined; target = this.targets.shift()) {
+      try {
+        return this.call(target);
+      } catch (error) {
+        if (!(error instanceof ApiError)) throw error;
+        this.failures.push({ error });
+      }
+    }
+    // A client should repeat its request if any target may take it later, and as soon as the first one does.
+    const rankOf = ({ error: { status, retryAfterMs } }: Failure): number =>
+      status === 429 || status >= 500 ? retryAfterMs : Number.MAX_VALUE;
+    const [failure] = this.failures.toSorted((a, b) => rankOf(a) - rankOf(b));
+    if (failure !== undefined) this.fail(failure);
+  }
+
+  /** Throws ApiError if this target cannot take the request. */
+  private call(target: Target): void {
+    const { ctx, reply, asked, estimatedInput } = this;
+    const { provider, model = asked?.model ?? '' } = target;
+    const translates = !provider.formats.includes(this.api.format);
+    if (translates && this.api.name === 'count_tokens') return this.answer({ input_tokens: estimatedInput });
+    if (translates && this.api.name !== 'messages')
+      throw invalid('model', 'has a provider that only takes /v1/messages');
+    const retryAfterMs = this.gateway.models.restOf(target, model);
+    if (retryAfterMs > 0)
+      throw new ApiError(429, 'provider_rate_limited', 'the provider has asked for a pause', { retryAfterMs });
+    const hidesUsage = asked?.lacksUsage === true && provider.needsUsageRequest;
+    const body = asked && (translates ? chatRequest(asked, model, provider) : asked.forwarded(model, hidesUsage));
+    const api = translates ? chatApi : this.api;
+    if (this.failures.length > 0) this.gateway.scope.count('fallback');
+    this.attempt = new Attempt(
+      { ctx, reply, target, api, translates, isStream: asked?.isStream === true, hidesUsage, estimatedInput },
+      this,
+    );
+    this.attempt.send(provider.request(api, body, this.request.headers));
+  }
+
+  committed(): void {
+    this.targets = [];
+    this.failures.length = 0;
+  }
+
+  succeeded(error: string): void {
+    this.finish(error, true);
+  }
+
+  failed(failure: Failure): void {
+    const { attempt, asked } = this;
+    const { status } = failure.error;
+    if (status === 429 && attempt !== null && this.usesTokens) {
+      this.gateway.models.rest(attempt.plan.target, asked?.model ?? '', attempt.headers);
+      this.gateway.scope.count('rested');
+    }
+    this.guarded(() => {
+      // Other statuses are about the target: its key, its credit, its model or its health.
+      if ([400, 413, 422].includes(status) && asked?.continues() !== true) return this.fail(failure);
+      this.failures.push(failure);
+      this.tryNext();
+    });
+  }
+
+  private get usesTokens(): boolean {
+    return this.api.name !== 'models' && this.api.name !== 'count_tokens';
+  }
+
+  private answer(value: object): void {
+    this.finish('');
+    this.reply.whole(200, jsonHeaders(), Buffer.from(JSON.stringify(value)));
+  }
+
+  /** The results are those of Easegress, apart from `clientError`. */
+  private fail({ error, cause, response }: Failure): void {
+    const { status, code } = error;
+    this.finish(code);
+    if (response !== undefined && this.reply.status === 0)
+      return this.reply.whole(status, response.headers, response.body, 'providerError');
+    const isOfProvider = status >= 500 || code.startsWith('provider_');
+    const logged =
+      cause ??
+      (status >= 500
+        ? new ProxyError('UpstreamProtocol', code, { status })
+        : rejection(this.gateway.scope, status, code));
+    this.reply.fail(
+      this.api,
+      error,
+      logged,
+      cause === undefined ? (isOfProvider ? 'providerError' : 'clientError') : 'internalError',
+    );
+  }
+
+  /** Steps run in callbacks, where an exception would end the data thread. */
+  private guarded(step: () => void): void {
+    try {
+      if (!this.isFinished) step();
+    } catch (thrown) {
+      if (thrown instanceof ApiError) return this.fail({ error: thrown });
+      if (thrown instanceof RangeError)
+        return this.fail({ error: new ApiError(400, 'invalid_json', 'the body is nested too deeply') });
+      const cause = new ProxyError('FilterFailed', String(thrown), { cause: thrown });
+      this.fail({ error: new ApiError(500, 'internal_error', 'the gateway failed'), cause });
+    }
+  }
+
+  /** `error` is a code, or `` for success. `isWhole`: a provider has answered to the end. */
+  private finish(error: string, isWhole = false): void {
+    if (this.isFinished) return;
+    this.isFinished = true;
+    this.held.release();
+    const { attempt } = this;
+    // A provider charges for what it has begun, also if the client leaves before the first byte.
+    const isCharged =
+      attempt !== null &&
+      this.usesTokens &&
+      (isWhole || attempt.isCommitted || (error === 'cancelled' && attempt.status <= 200));
+    const tokens = isCharged ? attempt.tokens : new Tokens();
+    if (isCharged) tokens.complete(this.estimatedInput, isWhole);
+    const { ctx, api, model, consumer, asked } = this;
+    this.gateway.record({
+      ctx,
+      api,
+      model,
+      consumer: consumer?.name ?? '',
+      askedModel: asked?.model ?? '',
+      attempt,
+      tokens,
+      error,
+    });
+  }
+}

@@ -1,0 +1,124 @@
+// The fields of an AIGatewayController. They live here because compile copies them into each AIGatewayProxy that uses it.
+
+import { z } from 'zod';
+import { durationField } from '#proxy/common/primitives/schema/duration.ts';
+import { integer, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { headerMap } from '#proxy/toolkit/fields/header-schema.ts';
+import { mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
+import { isServerUrl, poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
+import { providerTypes } from './providers/presets.ts';
+
+const name = (description: string) =>
+  requiredText(description, 63).refine((value) => /^[\w.@~-]+$/.test(value), { error: 'letters, digits and `-_.@~`' });
+const key = (description: string) => sourced(requiredText(description, 8192).meta({ secret: true }));
+const restricts = { protects: true, restricts: true };
+
+const providerSchema = z.strictObject({
+  name: name('Name of the provider.'),
+  providerType: z.enum(providerTypes).meta({
+    description: 'Sets the default URL, the header of the key and the formats. `openai` also fits llama.cpp and vLLM.',
+  }),
+  baseURL: requiredText('URL that an SDK would be given, such as `http://llm:8000/v1`.', 2048)
+    .refine((url) => /^https?:[^?#@]+$/i.test(url) && isServerUrl(url), {
+      error: 'an http or https URL without a query or a login',
+    })
+    .optional(),
+  service: poolSchema.shape.service,
+  apiKey: key('Key of the provider.').optional(),
+  headers: headerMap('Further headers for the provider.').meta({ secret: true }).optional(),
+  formats: list(
+    z.enum(['openai', 'anthropic']).meta({ description: 'A format.' }),
+    2,
+    'Replaces the formats of the type.',
+  )
+    .min(1)
+    .optional(),
+  endpoint: requiredText('For Azure: the host of the resource, instead of `baseURL`.', 253)
+    .refine((value) => /^(?:https:\/\/)?[a-zA-Z][a-zA-Z\d.-]*[a-zA-Z]\/?$/.test(value), {
+      error: 'a host such as `shop.openai.azure.com`',
+    })
+    .optional(),
+  deploymentID: name('For Azure: the deployment. Without it, the model selects one.').optional(),
+  apiVersion: name('For Azure with `deploymentID`: the version of the API. Default: 2024-10-21.').optional(),
+  timeout: durationField('Time until a response starts.').default('10m'),
+  idleTimeout: durationField('How long the provider may be silent.').default('10m'),
+  maxConcurrentRequests: poolSchema.shape.maxConcurrentRequests,
+  retryPolicy: text('Name of a `Retry` policy in `resilience`. It applies before the next target is tried.').optional(),
+  circuitBreakerPolicy: text('Name of a `CircuitBreaker` policy in `resilience`.').optional(),
+});
+
+const dollars = (what: string) =>
+  z
+    .number()
+    .min(0)
+    .max(1_000_000)
+    .meta({ description: `US dollars for a million ${what}.` });
+
+const fallbackSchema = z.strictObject({
+  provider: name('Name of an entry in `providers`.'),
+  model: requiredText("The provider's name for the model. Default: the name that the client sent.", 256).optional(),
+  price: z
+    .strictObject({
+      input: dollars('input tokens'),
+      output: dollars('output tokens'),
+      cacheRead: dollars("tokens from the provider's cache, if not as `input`").optional(),
+      cacheWrite: dollars('tokens that are written to it, if not as `input`').optional(),
+    })
+    .meta({ description: 'For the estimated cost. Default: the list price, if it is known.' })
+    .optional(),
+});
+
+const modelSchema = z.strictObject({
+  name: requiredText('What clients send as `model`. A trailing `*` matches any rest.', 256),
+  targets: list(
+    fallbackSchema.extend({ weight: integer('Its share of the requests.', 1, 1_000_000).default(1) }),
+    16,
+    'A request goes to one of these, and to the others if that fails.',
+  ).min(1),
+  fallback: list(fallbackSchema, 16, 'Tried in this order when all `targets` have failed.').default([]),
+});
+
+const tokens = (period: string) =>
+  integer(`Input and output tokens ${period}.`, 0, Number.MAX_SAFE_INTEGER).meta(restricts).optional();
+
+const consumerSchema = z.strictObject({
+  name: name('Name in metrics and logs. Its budget stays with this name.'),
+  keys: list(key('A key.'), 16, 'Keys that it sends as a bearer token, or in `X-Api-Key` or `Api-Key`.').default([]),
+  identities: list(
+    requiredText('A user name, or a value of `identityClaim`.', 512),
+    1024,
+    "Who it is according to a Validator. Only counts in pipelines of the controller's namespace.",
+  ).default([]),
+  models: list(
+    requiredText('A name; a trailing `*` matches any rest.', 256),
+    256,
+    'The models that it may use. Default: all.',
+  )
+    .meta(restricts)
+    .optional(),
+  budget: z
+    .strictObject({
+      tokensPerMinute: tokens('in a minute'),
+      tokensPerDay: tokens('in a day of UTC'),
+      tokensPerMonth: tokens('in a month of UTC'),
+    })
+    .meta({ description: 'Limits over all proxies and pipelines.', ...restricts })
+    .optional(),
+});
+
+export const aiControllerFields = {
+  providers: list(providerSchema, 64, 'The servers of models.').min(1),
+  models: list(modelSchema, 256, 'The names that clients may ask for.').default([]),
+  consumers: list(consumerSchema, 1000, 'Who may call. Without this field, everyone may.').meta(restricts).optional(),
+  identityClaim: requiredText(
+    'Claim of a verified token that `identities` lists. It may be a list, such as `groups`.',
+    256,
+  ).default('sub'),
+  mtls: mtlsSchema.meta({ description: 'TLS to all providers, such as your own CA.', protects: true }).optional(),
+};
+
+export type ProviderSpec = z.infer<typeof providerSchema>;
+export type TargetSpec = z.infer<typeof fallbackSchema> & { readonly weight?: number };
+export type ModelSpec = z.infer<typeof modelSchema>;
+export type ConsumerSpec = z.infer<typeof consumerSchema>;

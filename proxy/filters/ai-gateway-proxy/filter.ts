@@ -1,0 +1,33 @@
+// AIGatewayProxy: serves the APIs of OpenAI and Anthropic from the providers of an AIGatewayController.
+
+import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { defineFilter } from '#proxy/pipeline/filter.ts';
+import { type Gateway, ModelCall } from './calls/model-call.ts';
+import { Consumers } from './consumers.ts';
+import { maxRequestBytes } from './formats/client-request.ts';
+import { Models } from './providers/models.ts';
+import { expandedAiGatewaySchema } from './schema.ts';
+import { createRecorder } from './usage/recorder.ts';
+
+export const aiGatewayProxy = defineFilter({
+  schema: expandedAiGatewaySchema,
+  async create(spec, scope) {
+    const gateway: Gateway = {
+      scope,
+      models: new Models(spec, scope),
+      consumers: new Consumers(spec, scope),
+      keepAliveMs: durationMs(spec.keepAliveInterval),
+      record: await createRecorder(spec, scope),
+    };
+    return {
+      // Above the filter's own limit, so that most 413s have the format of the API.
+      maxBodySize: 2 * maxRequestBytes,
+      handle(ctx) {
+        if (ctx.request === null) throw new Error(`there is no request in namespace ${ctx.namespace}`);
+        const turn = ctx.defer();
+        new ModelCall(gateway, ctx, ctx.request).start();
+        return turn;
+      },
+    };
+  },
+});

@@ -1,0 +1,110 @@
+// The body of a client's request: the few fields that the gateway reads, and the body for a provider of the same format.
+
+import { mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { type Api, ApiError, invalid } from './apis.ts';
+import { type Member, membersOf, valueAt } from './json-members.ts';
+
+export const maxRequestBytes = 20 * 1024 * 1024;
+
+/** Reserved for a request that sets no limit. */
+const usualOutputTokens = 1024;
+const tokensPerImage = 1600;
+const maxFieldBytes = 1024;
+
+export class ClientRequest {
+  readonly api: Api;
+  readonly bytes: Buffer;
+  readonly model: string;
+  readonly isStream: boolean;
+  /** The stream only has its usage if the gateway asks for it. */
+  readonly lacksUsage: boolean;
+  /** By name in upper case. Parsers in Go ignore the case of names, and all differ in which of two members counts. */
+  private readonly members = new Map<string, Member>();
+
+  /** Throws ApiError. */
+  constructor(api: Api, sent: Buffer) {
+    const bytes = sent[0] === 0xef && sent[1] === 0xbb ? sent.subarray(3) : sent;
+    this.api = api;
+    this.bytes = bytes;
+    const object = membersOf(bytes);
+    if (object?.end !== bytes.length || object.members[0]?.name === '')
+      throw new ApiError(400, 'invalid_json', 'the body is not a JSON object');
+    for (const member of object.members) {
+      const name = member.name.toUpperCase();
+      if (this.members.has(name)) throw invalid(member.name.slice(0, 80), 'is set twice; remove one');
+      this.members.set(name, member);
+    }
+    const [model, stream] = [this.field('model'), this.field('stream') ?? false];
+    if (typeof model !== 'string' || model === '') throw invalid('model', 'must be the name of a model');
+    if (typeof stream !== 'boolean') throw invalid('stream', 'must be true or false');
+    if (api.name === 'responses' && this.field('background') === true)
+      throw invalid(
+        'background',
+        'is not supported, because its tokens cannot be counted; stream the response instead',
+      );
+    this.model = model;
+    this.isStream = stream && api.name !== 'embeddings' && api.name !== 'count_tokens';
+    this.lacksUsage =
+      stream && api.path.endsWith('/completions') && mappingOf(this.field('stream_options'))['include_usage'] !== true;
+  }
+
+  /** A quarter of the bytes. A long run of base64 counts as one image, whatever its size. */
+  estimateInput(): number {
+    const { bytes } = this;
+    let tokens = bytes.length / 4;
+    for (let at = 8192; at + 256 < bytes.length; at += 8192) {
+      if (!/^[A-Za-z\d+/\\]+$/.test(bytes.toString('latin1', at, at + 256))) continue;
+      const [start, end] = [bytes.lastIndexOf(0x22, at), Math.max(at, bytes.indexOf(0x22, at))];
+      const isImage = /"(?:data|url|image_url|file_data)":\s*$/.test(
+        bytes.toString('latin1', Math.max(0, start - 16), start),
+      );
+      if (isImage) tokens -= Math.max(0, (end - start) / 4 - tokensPerImage);
+      at = end;
+    }
+    return Math.ceil(tokens);
+  }
+
+  maxOutput(): number {
+    if (this.api.name === 'embeddings') return 0;
+    const count = (name: string): number => Math.max(0, Math.ceil(Number(this.field(name)) || 0));
+    const stated = Math.max(count('max_tokens'), count('max_completion_tokens'), count('max_output_tokens'));
+    return Math.min((stated || usualOutputTokens) * (count('n') || 1), 10_000_000);
+  }
+
+  /** Whether it refers to something that only the issuing provider knows. */
+  continues(): boolean {
+    if (this.api.name === 'messages') return this.bytes.includes('"signature"');
+    const earlier = this.field('previous_response_id') ?? this.field('conversation') ?? null;
+    return this.api.name === 'responses' && (earlier !== null || this.bytes.includes('"encrypted_content"'));
+  }
+
+  /** The same bytes, apart from the model and the request for usage. */
+  forwarded(model: string, asksForUsage: boolean): Buffer {
+    const { bytes } = this;
+    if (model === this.model && !asksForUsage) return bytes;
+    const values = new Map([['MODEL', JSON.stringify(model)]]);
+    if (asksForUsage) {
+      const options = JSON.stringify({ ...mappingOf(this.field('stream_options')), include_usage: true });
+      if (this.members.has('STREAM_OPTIONS')) values.set('STREAM_OPTIONS', options);
+      else values.set('STREAM', `true,"stream_options":${options}`);
+    }
+    const parts: Buffer[] = [];
+    let from = 0;
+    for (const [name, { start, end }] of this.members) {
+      const value = values.get(name);
+      if (value === undefined) continue;
+      parts.push(bytes.subarray(from, start), Buffer.from(value));
+      from = end;
+    }
+    return Buffer.concat([...parts, bytes.subarray(from)]);
+  }
+
+  /** Only for short values. */
+  field(name: string): unknown {
+    const member = this.members.get(name.toUpperCase());
+    if (member === undefined) return undefined;
+    if (member.name !== name) throw invalid(member.name, `must be spelt \`${name}\``);
+    if (member.end - member.start > maxFieldBytes) throw invalid(name, `may have at most ${maxFieldBytes} bytes`);
+    return valueAt(this.bytes, member);
+  }
+}

@@ -1,0 +1,62 @@
+// The usage of one answer, from whichever form a provider reports it in.
+
+import { isMapping, memberOf } from '#proxy/common/primitives/mapping.ts';
+import type { Format } from '../providers/presets.ts';
+import { memberNamed, valueAt, valueEnd } from './json-members.ts';
+
+export class Tokens {
+  /** Includes `cacheRead` and `cacheWrite`, as OpenAI counts. */
+  input = 0;
+  output = 0;
+  cacheRead = 0;
+  cacheWrite = 0;
+  /** Set by `complete()` if the provider did not report all of it. */
+  isEstimated = false;
+  /** Of the output so far. */
+  estimatedOutput = 0;
+  private isReported = false;
+
+  get uncached(): number {
+    return Math.max(0, this.input - this.cacheRead - this.cacheWrite);
+  }
+
+  /** Streams report running totals, so later numbers replace earlier ones. */
+  take(usage: unknown, format: Format): void {
+    if (!isMapping(usage)) return;
+    this.isReported = true;
+    const input = count(usage['prompt_tokens'] ?? usage['input_tokens']);
+    this.output = count(usage['completion_tokens'] ?? usage['output_tokens']) || this.output;
+    if (format === 'anthropic') {
+      const uncached = input || this.uncached;
+      this.cacheRead = count(usage['cache_read_input_tokens']) || this.cacheRead;
+      this.cacheWrite = count(usage['cache_creation_input_tokens']) || this.cacheWrite;
+      this.input = uncached + this.cacheRead + this.cacheWrite;
+      return;
+    }
+    const total = count(usage['total_tokens']);
+    this.input = input || this.input || Math.max(0, total - this.output);
+    // Gemini has the tokens of reasoning only in the total.
+    this.output = Math.max(this.output, total - this.input);
+    this.cacheRead = count(memberOf(usage['prompt_tokens_details'] ?? usage['input_tokens_details'], 'cached_tokens'));
+  }
+
+  /** `bytes` is a JSON response, or only its start and its end. */
+  takeFrom(bytes: Buffer, format: Format, isWhole: boolean): void {
+    if (isWhole) return this.take(valueAt(bytes, memberNamed(bytes, 'usage')), format);
+    const name = bytes.lastIndexOf('"usage":');
+    const start = name === -1 ? -1 : bytes.indexOf('{', name);
+    if (start !== -1) this.take(valueAt(bytes, { start, end: valueEnd(bytes, start) }), format);
+  }
+
+  /** Fills in what is missing when the answer has ended or was cut. */
+  complete(estimatedInput: number, isWhole: boolean): void {
+    if (isWhole && this.isReported) return;
+    this.isEstimated = true;
+    this.input ||= estimatedInput;
+    this.output = Math.max(this.output, Math.ceil(this.estimatedOutput));
+  }
+}
+
+function count(value: unknown): number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value > 0 ? value : 0;
+}

@@ -1,0 +1,67 @@
+// One provider of a running filter. It builds each request anew, so nothing that identifies a client reaches it.
+
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { headerBytes } from '#proxy/common/primitives/paths/request-path.ts';
+import { redactedText } from '#proxy/common/primitives/schema/redact.ts';
+import type { FilterScope } from '#proxy/pipeline/filter.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import type { Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import type { ProviderSpec } from '../fields.ts';
+import type { Api } from '../formats/apis.ts';
+import { baseUrlOf, type Format, formatsOf, headersOf, targetOf } from './presets.ts';
+
+const tracing = ['x-request-id', 'traceparent'];
+const passed = { openai: ['openai-beta', ...tracing], anthropic: ['anthropic-version', 'anthropic-beta', ...tracing] };
+
+export class Provider {
+  readonly spec: ProviderSpec;
+  readonly upstream: Upstream;
+  readonly url: URL;
+  readonly formats: readonly Format[];
+  /** Mistral always sends the usage, and refuses the request for it. */
+  readonly needsUsageRequest: boolean;
+  /** OpenAI's newer models refuse the older name, which is the only one that many others know. */
+  readonly maxTokensField: string;
+  private readonly key: string;
+  private readonly heads = new Map<Api, { readonly target: string; readonly headers: HeaderList }>();
+
+  constructor(spec: ProviderSpec, index: number, scope: FilterScope) {
+    this.spec = spec;
+    this.upstream = scope.upstream(`providers[${index}]`);
+    this.url = baseUrlOf(spec);
+    this.formats = formatsOf(spec);
+    this.needsUsageRequest = spec.providerType !== 'mistral';
+    const isOpenAi =
+      spec.providerType === 'azure' || (spec.service === undefined && this.url.hostname.endsWith('.openai.com'));
+    this.maxTokensField = isOpenAi ? 'max_completion_tokens' : 'max_tokens';
+    this.key = fileText(scope.bytes(spec.apiKey ?? '')).trim();
+    if (/[^ -~]/.test(this.key)) throw new Error(`\`apiKey\` of provider ${spec.name} must be one line of ASCII`);
+  }
+
+  request(api: Api, body: Buffer | null, ofClient: HeaderList): UpstreamRequest {
+    const head = getOrInsert(this.heads, api, () => {
+      const headers = HeaderList.of(['Content-Type', 'application/json'], ['User-Agent', 'easegress']);
+      for (const [name, value] of headersOf(this.spec, api.format, this.key)) headers.set(name, headerBytes(value));
+      return { target: targetOf(this.spec, api.path), headers };
+    });
+    const headers = head.headers.clone();
+    for (const name of passed[api.format]) if (ofClient.has(name)) headers.set(name, ofClient.joined(name));
+    const sent = body === null ? null : new BufferBody(body);
+    return {
+      method: api.method,
+      target: head.target,
+      authority: this.url.host,
+      scheme: 'http',
+      headers,
+      body: sent,
+      tunnel: null,
+    };
+  }
+
+  /** Some providers quote a key that they refuse. Short keys are placeholders, which would match ordinary words. */
+  withoutKey(text: string): string {
+    return this.key.length < 8 ? text : text.replaceAll(this.key, redactedText);
+  }
+}

@@ -1,0 +1,166 @@
+// Translates a request for Anthropic's messages into one for OpenAI's chat. A field that would change the answer and has no
+// counterpart is refused by name. Equal requests give equal bytes, which the prompt caches of providers need.
+
+import { isMapping, type Mapping, mappingOf, textOf, tryJson } from '#proxy/common/primitives/mapping.ts';
+import { ApiError, invalid } from '../formats/apis.ts';
+import type { ClientRequest } from '../formats/client-request.ts';
+import { memberNamed, membersOf } from '../formats/json-members.ts';
+import type { Provider } from '../providers/provider.ts';
+import { ownSignature, providerCallOf } from './response.ts';
+
+/** Hints about billing, caching and trimming. */
+const ignored = new Set(['metadata', 'service_tier', 'cache_control', 'context_management']);
+
+/** Throws ApiError. */
+export function chatRequest({ bytes, isStream }: ClientRequest, model: string, provider: Provider): Buffer {
+  const body = tryJson(bytes.toString());
+  if (!isMapping(body)) throw new ApiError(400, 'invalid_json', 'the body is not a JSON object');
+  const {
+    model: _model,
+    stream: _stream,
+    system,
+    messages,
+    max_tokens,
+    temperature,
+    top_p,
+    stop_sequences,
+    tools,
+    tool_choice,
+    thinking,
+    output_config,
+    ...rest
+  } = body;
+  refuseOthers(rest, '');
+  const { effort, format, ...restOfOutput } = mappingOf(output_config);
+  refuseOthers(restOfOutput, 'output_config.');
+  const instructions = textsOf(system ?? '', 'system');
+  const functions = functionsOf(bytes, itemsOf(tools ?? [], 'tools'));
+  const text = JSON.stringify({
+    model,
+    messages: [
+      ...(instructions === '' ? [] : [{ role: 'system', content: instructions }]),
+      ...itemsOf(messages, 'messages').flatMap(([message, at]) => messagesOf(message, at)),
+    ],
+    [provider.maxTokensField]: max_tokens,
+    temperature,
+    top_p,
+    stop: stop_sequences,
+    reasoning_effort: effort === 'max' ? 'high' : (effort ?? effortOf(mappingOf(thinking))),
+    ...(isMapping(format) && {
+      response_format: { type: 'json_schema', json_schema: { name: 'answer', schema: format['schema'] } },
+    }),
+    ...(functions.length > 0 && isMapping(tool_choice) && choiceOf(tool_choice)),
+    ...(isStream && { stream: true, stream_options: provider.needsUsageRequest ? { include_usage: true } : undefined }),
+  });
+  return Buffer.from(functions.length === 0 ? text : `${text.slice(0, -1)},"tools":[${functions.join()}]}`);
+}
+
+function untranslatable(field: string, value?: unknown): ApiError {
+  const what = value === undefined ? '' : `is ${JSON.stringify(value).slice(0, 80)}, which `;
+  return invalid(field, `${what}cannot be translated for this model's provider; remove it, or use another model`);
+}
+
+function refuseOthers(fields: Mapping, at: string): void {
+  const other = Object.keys(fields).find((name) => !ignored.has(name) && fields[name] !== null);
+  if (other !== undefined) throw untranslatable(at + other.slice(0, 80));
+}
+
+/** Each with its path. */
+function itemsOf(list: unknown, at: string): [Mapping, string][] {
+  if (!Array.isArray(list) || !list.every(isMapping)) throw invalid(at, 'must be a list of objects');
+  return list.map((item, index) => [item, `${at}[${index}]`]);
+}
+
+function blocksOf(content: unknown, at: string): [Mapping, string][] {
+  return itemsOf(typeof content === 'string' ? [{ type: 'text', text: content }] : content, at);
+}
+
+function textsOf(content: unknown, at: string): string {
+  const texts = blocksOf(content, at).map(([{ type = null, text }, path]) => {
+    if (type !== 'text') throw untranslatable(`${path}.type`, type);
+    return textOf(text);
+  });
+  return texts.join('\n');
+}
+
+function messagesOf({ role = null, content }: Mapping, at: string): Mapping[] {
+  if (role !== 'user' && role !== 'assistant' && role !== 'system') throw untranslatable(`${at}.role`, role);
+  if (typeof content === 'string' || role === 'system') return [{ role, content: textsOf(content, `${at}.content`) }];
+  const blocks = blocksOf(content, `${at}.content`);
+  return role === 'user' ? userMessages(blocks) : [assistantMessage(blocks)];
+}
+
+/** Results must directly follow their calls, and can only hold text. So their images move to the user's message. */
+function userMessages(blocks: readonly [Mapping, string][]): Mapping[] {
+  const results: Mapping[] = [];
+  const isText = ({ type }: Mapping): boolean => type === 'text';
+  const parts = blocks.flatMap(([block, at]) => {
+    if (block['type'] !== 'tool_result') return [partOf(block, at)];
+    const inner = blocksOf(block['content'] ?? '', `${at}.content`).map((one) => partOf(...one));
+    const content =
+      (block['is_error'] === true || block['status'] === 'failed' ? 'Error: ' : '') + textsOf(inner.filter(isText), at);
+    results.push({ role: 'tool', tool_call_id: providerCallOf(textOf(block['tool_use_id'])).id, content });
+    return inner.filter((part) => !isText(part));
+  });
+  // Servers without vision often take no list.
+  return parts.length === 0
+    ? results
+    : [...results, { role: 'user', content: parts.every(isText) ? textsOf(parts, '') : parts }];
+}
+
+function partOf({ type = null, text, source }: Mapping, at: string): Mapping {
+  if (type === 'text') return { type, text };
+  if (type !== 'image') throw untranslatable(`${at}.type`, type);
+  const { type: form = null, url, media_type: mediaType, data } = mappingOf(source);
+  if (form !== 'url' && form !== 'base64') throw untranslatable(`${at}.source.type`, form);
+  return {
+    type: 'image_url',
+    image_url: { url: form === 'url' ? url : `data:${textOf(mediaType)};base64,${textOf(data)}` },
+  };
+}
+
+/** Reasoning only returns to where it came from. Anthropic's means nothing to other models. */
+function assistantMessage(blocks: readonly [Mapping, string][]): Mapping {
+  let [content, reasoning] = ['', ''];
+  const calls: Mapping[] = [];
+  for (const [{ type = null, text, thinking, signature, id, name, input = {} }, at] of blocks) {
+    if (type === 'text') content += textOf(text);
+    else if (type === 'tool_use')
+      calls.push({
+        ...providerCallOf(textOf(id)),
+        type: 'function',
+        function: { name, arguments: JSON.stringify(input) },
+      });
+    else if (type !== 'thinking' && type !== 'redacted_thinking') throw untranslatable(`${at}.type`, type);
+    else if (signature === ownSignature) reasoning += textOf(thinking);
+  }
+  return {
+    role: 'assistant',
+    content,
+    reasoning_content: reasoning || undefined,
+    tool_calls: calls.length === 0 ? undefined : calls,
+  };
+}
+
+/** As JSON, with each schema as the client wrote it. */
+function functionsOf(bytes: Buffer, tools: readonly [Mapping, string][]): string[] {
+  const places = tools.length === 0 ? [] : (membersOf(bytes, memberNamed(bytes, 'tools')?.start)?.members ?? []);
+  return tools.map(([{ type, name, description, strict }, at], index) => {
+    if ((type ?? 'custom') !== 'custom') throw untranslatable(`${at}.type`, type);
+    const schema = memberNamed(bytes, 'input_schema', places[index]?.start);
+    if (schema === undefined || typeof name !== 'string') throw invalid(at, 'needs `name` and `input_schema`');
+    const head = JSON.stringify({ name, description, strict }).slice(0, -1);
+    return `{"type":"function","function":${head},"parameters":${bytes.toString('utf8', schema.start, schema.end)}}}`;
+  });
+}
+
+function choiceOf({ type = null, name, disable_parallel_tool_use: isSerial }: Mapping): Mapping {
+  if (!['auto', 'none', 'any', 'tool'].includes(textOf(type))) throw untranslatable('tool_choice.type', type);
+  const choice = type === 'tool' ? { type: 'function', function: { name } } : type === 'any' ? 'required' : type;
+  return { tool_choice: choice, parallel_tool_calls: isSerial === true ? false : undefined };
+}
+
+function effortOf({ type, budget_tokens: budget }: Mapping): string | undefined {
+  if (type !== 'enabled') return undefined;
+  return Number(budget) < 4096 ? 'low' : Number(budget) < 16_384 ? 'medium' : 'high';
+}

@@ -1,0 +1,94 @@
+// Translates a whole answer of OpenAI's chat into a message of Anthropic. stream.ts shares its parts.
+
+import { randomUUID } from 'node:crypto';
+import { isMapping, type Mapping, mappingOf, mappingsIn, textOf, tryJson } from '#proxy/common/primitives/mapping.ts';
+import { ApiError } from '../formats/apis.ts';
+import type { Tokens } from '../formats/tokens.ts';
+
+/** Marks reasoning that was translated, since clients only send it back if it has a signature. */
+export const ownSignature = 'easegress';
+const extraMark = '__extra_';
+
+/** Throws ApiError. */
+export function messageText(completion: Mapping, tokens: Tokens): string {
+  const [{ message, finish_reason: finish } = {}] = mappingsIn(completion['choices']);
+  if (!isMapping(message))
+    throw new ApiError(502, 'invalid_response', 'the response of the provider is no chat completion');
+  const { thinking, text, calls } = partsOf(message);
+  const content = [
+    ...(thinking === '' ? [] : [JSON.stringify({ type: 'thinking', thinking, signature: ownSignature })]),
+    ...(text === '' ? [] : [JSON.stringify({ type: 'text', text })]),
+    ...calls.map((call) => {
+      const input = argumentsOf(call) || '{}';
+      const isValid = isMapping(tryJson(input));
+      if (!isValid && finish !== 'length')
+        throw new ApiError(502, 'invalid_response', 'the arguments of a tool call are no JSON object');
+      // As text, so that large numbers stay exact.
+      return `${JSON.stringify(toolUseOf(call)).slice(0, -1)},"input":${isValid ? input : '{}'}}`;
+    }),
+  ];
+  const head = { ...headOf(completion), stop_reason: stopReasonOf(finish, calls.length > 0), usage: usageOf(tokens) };
+  return `${JSON.stringify(head).slice(0, -1)},"content":[${content.join()}]}`;
+}
+
+/** Of a message or a delta. */
+export function partsOf({ content, refusal, reasoning, reasoning_content: thinking, tool_calls: calls }: Mapping) {
+  const text = Array.isArray(content)
+    ? mappingsIn(content)
+        .map((part) => textOf(part['text']))
+        .join('')
+    : textOf(content);
+  return { thinking: textOf(thinking ?? reasoning), text: text || textOf(refusal), calls: mappingsIn(calls) };
+}
+
+export function headOf({ id, model }: Mapping): Mapping {
+  return {
+    id: textOf(id) || `msg_${randomUUID()}`,
+    type: 'message',
+    role: 'assistant',
+    model,
+    stop_reason: null,
+    stop_sequence: null,
+  };
+}
+
+export function argumentsOf(call: Mapping): string {
+  const value = mappingOf(call['function'])['arguments'];
+  return isMapping(value) ? JSON.stringify(value) : textOf(value);
+}
+
+/** Gemini wants the signature in `extra_content` back in the next turn, and the ID is all that clients keep. */
+export function toolUseOf({ id, function: called, extra_content: extra }: Mapping): Mapping {
+  const suffix = isMapping(extra) ? extraMark + Buffer.from(JSON.stringify(extra)).toString('base64url') : '';
+  return {
+    type: 'tool_use',
+    caller: { type: 'direct' },
+    id: (textOf(id) || `toolu_${randomUUID().slice(-12)}`) + suffix,
+    name: mappingOf(called)['name'],
+  };
+}
+
+export function providerCallOf(id: string): { readonly id: string; readonly extra_content?: unknown } {
+  const at = id.indexOf(extraMark);
+  if (at === -1) return { id };
+  return {
+    id: id.slice(0, at),
+    extra_content: tryJson(Buffer.from(id.slice(at + extraMark.length), 'base64url').toString()),
+  };
+}
+
+/** Some providers say `stop` after a tool call. */
+export function stopReasonOf(finish: unknown, hasCalls: boolean): string {
+  if (finish === 'length') return 'max_tokens';
+  if (finish === 'content_filter') return 'refusal';
+  return hasCalls ? 'tool_use' : 'end_turn';
+}
+
+export function usageOf({ uncached, output, cacheRead }: Tokens): Mapping {
+  return {
+    input_tokens: uncached,
+    output_tokens: output,
+    cache_read_input_tokens: cacheRead,
+    cache_creation_input_tokens: 0,
+  };
+}
