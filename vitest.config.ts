@@ -44,6 +44,9 @@ function isolatedOf(include: string[], exclude: string[] = []): string[] {
 const isolated = isolatedOf([...unit, ...integration], [slow]);
 const slowIsolated = isolatedOf(slowOnes);
 
+// vitest does not apply `--exclude` to a project that has a list of its own.
+const excluded = process.argv.filter((_, index) => process.argv[index - 1] === '--exclude');
+
 const bundled = 'test/support/command.ts';
 
 // There are more workers than cores, because they mostly wait. Projects with a different number of workers run
@@ -77,7 +80,15 @@ export default defineConfig({
         },
       },
       { test: { name: 'isolated', ...shared, include: isolated, ...longTimeouts, maxWorkers: fastWorkers } },
-      { test: { name: 'slow', ...slowOptions, include: slowOnes, exclude: slowIsolated, isolate: false } },
+      {
+        test: {
+          name: 'slow',
+          ...slowOptions,
+          include: slowOnes,
+          exclude: [...slowIsolated, ...excluded],
+          isolate: false,
+        },
+      },
       { test: { name: 'slow-isolated', ...slowOptions, include: slowIsolated } },
       // These need third-party programs, so only `.ci/run --all` runs them.
       ...['observability', 'registries', 'logins', 'tools'].map((name) => ({
