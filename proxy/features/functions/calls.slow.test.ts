@@ -1,5 +1,4 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { functionUnit, startTestRunner, type TestRunner } from '#test/support/gateway/runner.ts';
@@ -180,9 +179,8 @@ describe('code from another platform', () => {
     expect(JSON.parse(await runner.text('worker'))).toEqual(['own', 'GET', env.PLAIN, 'worker', true]);
   });
 
-  it('can use CommonJS, bundled as the manual describes', async () => {
-    const manual = readFileSync(new URL('../../../docs/guides/inline-functions.md', import.meta.url), 'utf8');
-    const external = Array.from(manual.matchAll(/--external:'?([^\s']+)/g), ([, name = '']) => name);
+  it('can use CommonJS, bundled by its author', async () => {
+    const external = ['node:*', 'buffer', 'crypto'];
     const contents = `const digest = require('crypto').hash('md5', require('buffer/').Buffer.from('a'));
       module.exports = () => new Response(require('node:util').format('%s', digest));`;
     const { outputFiles } = buildSync({ stdin: { contents }, external, bundle: true, format: 'esm', write: false });

@@ -54,7 +54,7 @@ function faultOf(code: string): string {
     if (!(error instanceof SyntaxError) || !('loc' in error)) throw error;
     // The parser gives each of its errors a position.
     const position = error.loc as Position;
-    if (isJsx(code)) return at(position, 'JSX is not supported; compile it first, for example with esbuild');
+    if (isJsx(code)) return at(position, 'JSX is not supported; compile it first, or use `source.file`');
     const reason = error.message
       .replace(/\.? \(\d+:\d+\)$/, '')
       .replace(/^This experimental syntax.*/s, 'Unsupported syntax');
@@ -152,5 +152,5 @@ function importProblem({ type = '', source, importKind, exportKind }: SyntaxNode
   const name = source?.value;
   if (!type.endsWith('Declaration') || typeof name !== 'string' || isBuiltin(name)) return '';
   if (importKind === 'type' || exportKind === 'type') return '';
-  return `${JSON.stringify(name.slice(0, 80))} cannot be imported, because a function is a single file; bundle it into the code, or use \`runtime: container\``;
+  return `${JSON.stringify(name.slice(0, 80))} cannot be imported, because this code is a single file; move it into a file, and name that in \`source.file\``;
 }
