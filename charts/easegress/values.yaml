@@ -87,7 +87,8 @@ acme:
   # its own namespace. See docs/guides/acme.md.
   enabled: false
 aiGateway:
-  # Read AIGatewayControllers, for the filter AIGatewayProxy. See docs/guides/ai-gateway.md.
+  # Read AIGatewayControllers, for the filter AIGatewayProxy, and keep the totals of budgets in a ConfigMap.
+  # See docs/guides/ai-gateway.md.
   enabled: false
 registries:
   # Read ServiceRegistries, so that pools can use instances in Consul, etcd, Eureka, Nacos and ZooKeeper.

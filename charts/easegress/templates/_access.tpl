@@ -307,6 +307,13 @@
   resources: [secrets]
   verbs: [list, watch, update, delete]
 {{- end }}
+{{- if (.Values.aiGateway).enabled }}
+# Without this rule, consumers with a budget for a day or month get 503.
+- apiGroups: ['']
+  resources: [configmaps]
+  resourceNames: ['{{ include "easegress.fullname" . }}-ai-budgets']
+  verbs: [get, update]
+{{- end }}
 {{- if include "easegress.udpService" . }}
 # Without this rule, the Service of the proxies gets no UDP ports for HTTP/3.
 - apiGroups: ['']

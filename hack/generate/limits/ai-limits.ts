@@ -1,5 +1,6 @@
 // The rows of the limits page for the AI gateway.
 
+import { maxAccounts } from '#proxy/common/contract/reports/token-use.ts';
 import { maxRequestBytes } from '#proxy/filters/ai-gateway-proxy/formats/client-request.ts';
 import { maxEventBytes } from '#proxy/filters/ai-gateway-proxy/formats/event-reader.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
@@ -9,5 +10,11 @@ export function aiRows(size: (bytes: number) => string): (readonly [string, stri
     ['a request', size(maxRequestBytes), '`clientMaxBodySize` can lower it', '413'],
     ['one event of a stream; the text of a translated stream', size(maxEventBytes), 'none', 'an error event'],
     ['a translated response that is not streamed', size(maxWholeBody), 'none', 'the next target, or 502'],
+    [
+      'consumers that use a budget in one month, over all controllers',
+      maxAccounts.toLocaleString('en-US'),
+      'none',
+      '503 for further ones',
+    ],
   ];
 }

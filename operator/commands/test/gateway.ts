@@ -103,6 +103,7 @@ export class TestGateway implements AsyncDisposable {
       sink: (runtime) => this.sinkOf(runtime, runnerService(settings.release).name),
     });
     this.runtime = this.run.use(proxy).runtime;
+    this.runtime.memory.tokens.countAlone();
     await until(() => this.awaited(control).length === 0, maxStartMs);
     const { standIns } = this;
     const isFetched = (script: Script): boolean => standIns.calls.some((call) => standIns.selects(script, call));

@@ -43,7 +43,19 @@ const kind: ResourceKind = {
 
 export const aiGateway: Extension = {
   kinds: [kind],
-  rbac: [readerOf(kind), statusWriterOf(kind, 'AIGatewayControllers get no conditions')],
+  rbac: [
+    readerOf(kind),
+    statusWriterOf(kind, 'AIGatewayControllers get no conditions'),
+    {
+      scope: 'own',
+      group: '',
+      resources: ['configmaps'],
+      verbs: ['get', 'update'],
+      names: ['ai-budgets'],
+      feature: 'aiGateway',
+      why: 'consumers with a budget for a day or month get 503',
+    },
+  ],
   flags: { commands: fields },
   options: (settings) => ({ aiGateway: settings.aiGateway }),
   compile: {
@@ -52,5 +64,9 @@ export const aiGateway: Extension = {
       if (stated === kind.kind) add(controllers, { key: namespace, member: `${createdAt} ${name}`, value: name });
     },
     provides: [provide(filterExpansions, expansion)],
+  },
+  async start(context) {
+    if (context.cluster !== null && !context.settings.aiGateway) return {};
+    return (await import('./budgets/start.ts')).startBudgets(context);
   },
 };

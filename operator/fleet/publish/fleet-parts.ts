@@ -10,6 +10,7 @@ import {
   readValues,
   type FleetState,
   type FleetTopic,
+  type FleetValues,
   type TopicName,
 } from '#proxy/common/contract/reports/fleet-topics.ts';
 
@@ -45,7 +46,11 @@ export interface MergedState extends FleetState {
   readonly dropped: number;
 }
 
+export type Relay = (place: FleetPlace, values: FleetValues) => void;
+
 export class FleetParts {
+  /** Gets the reports that are not merged. */
+  onRelayed: Relay | null = null;
   /** Called for each report on a fast topic. */
   onFast: ((isUrgent: boolean) => void) | null = null;
   private readonly now: () => number;
@@ -61,6 +66,7 @@ export class FleetParts {
     const topic: FleetTopic = fleetTopics[place.topic];
     const values = readValues(topic, state.values);
     if (values === null) return;
+    if (topic.merge === 'relay') return this.onRelayed?.(place, values);
     const { name, connection } = from;
     const parts = this.senders.get(name)?.parts ?? new Map<string, Part>();
     const withdrawn = state.proxies === 0 || (isFast(place.topic) && Object.keys(values).length === 0);

@@ -15,7 +15,14 @@ import {
   type TopicName,
 } from '#proxy/common/contract/reports/fleet-topics.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
-import { FleetParts, fleetOf, keyOf, type FleetPlace, type MergedState } from '#operator/fleet/publish/fleet-parts.ts';
+import {
+  FleetParts,
+  fleetOf,
+  keyOf,
+  type FleetPlace,
+  type MergedState,
+  type Relay,
+} from '#operator/fleet/publish/fleet-parts.ts';
 import type { Sessions } from '#operator/fleet/publish/sessions/sessions.ts';
 import type { FleetMessage } from './messages.ts';
 
@@ -77,6 +84,20 @@ export class FleetSharing implements Disposable {
   /** `listener` gets each result of the topic, for each fleet. */
   listens(topic: TopicName, listener: (state: FleetPlace & FleetState) => void): void {
     this.listeners.set(topic, listener);
+  }
+
+  /** The leader's `listener` gets the reports that are not merged. Returns the function that sends a result. */
+  relayTo(listener: Relay): Relay {
+    const { replicas, sessions } = this;
+    this.others.onRelayed = listener;
+    sessions.reported.onRelayed = (place, values) => {
+      if (replicas === null || replicas.leading) listener(place, values);
+      else replicas.tellLeader(messageOf({ place, values, proxies: 1, dropped: 0 }));
+    };
+    return (place, values) => {
+      sessions.share(place, { values, proxies: 1 });
+      replicas?.tellAll(messageOf({ place, values, proxies: 1, dropped: 0 }));
+    };
   }
 
   /** Another replica reported for its proxies. */

@@ -2,6 +2,7 @@
 
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { defineFilter } from '#proxy/pipeline/filter.ts';
+import { openBudgets } from './budgets.ts';
 import { type Gateway, ModelCall } from './calls/model-call.ts';
 import { Consumers } from './consumers.ts';
 import { maxRequestBytes } from './formats/client-request.ts';
@@ -16,6 +17,7 @@ export const aiGatewayProxy = defineFilter({
       scope,
       models: new Models(spec, scope),
       consumers: new Consumers(spec, scope),
+      reserve: openBudgets(spec, scope),
       keepAliveMs: durationMs(spec.keepAliveInterval),
       record: await createRecorder(spec, scope),
     };

@@ -11,6 +11,7 @@ import { refusal } from '#operator/compile/tenancy/grants.ts';
 import { operatorNamespace } from '#operator/compile/tenancy/options.ts';
 import { takePools } from '#operator/compile/upstreams/upstreams.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { TokenLimits } from '#proxy/common/contract/reports/token-use.ts';
 import { textOf } from '#proxy/common/primitives/mapping.ts';
 import { aiGatewayProxySchema } from '#proxy/filters/schemas.ts';
 import { providerFault } from '../resources/controller.ts';
@@ -20,7 +21,12 @@ const kind = 'AIGatewayController';
 /** Names, oldest first. Key: the namespace. */
 export const controllers: InputKind<Group<string> | null> = { name: 'ai-controllers', level: 0, absent: null };
 
-/** Only findings. Key: the object key. */
+export interface BudgetFacts {
+  /** Absent while the controller has errors. */
+  readonly budgets?: readonly { readonly consumer: string; readonly limits: TokenLimits }[];
+}
+
+/** Only findings and facts. Key: the object key. */
 export const controllerCell: CellKind<Output> = {
   name: 'ai-controller',
   level: levels.pipelines,
@@ -29,7 +35,7 @@ export const controllerCell: CellKind<Output> = {
     const parsed = read.get(objects, key) as Parsed<typeof kind> | null;
     const schema = aiGatewayProxySchema.expandsTo;
     if (parsed?.object == null || parsed.object.spec.providers.length === 0 || schema === undefined)
-      return { units: [], diagnostics: parsed?.diagnostics ?? [] };
+      return { units: [], diagnostics: parsed?.diagnostics ?? [], facts: parsed?.object == null ? undefined : {} };
     const {
       source,
       object: { spec },
@@ -45,7 +51,11 @@ export const controllerCell: CellKind<Output> = {
       sources: [source],
       imported: false,
     });
-    return { units: [], diagnostics: [...parsed.diagnostics, ...missing, ...pools.diagnostics] };
+    const budgets = (spec.consumers ?? []).flatMap(({ name, budget }) =>
+      budget ? { consumer: name, limits: budget } : [],
+    );
+    const facts: BudgetFacts = { budgets };
+    return { units: [], diagnostics: [...parsed.diagnostics, ...missing, ...pools.diagnostics], facts };
   },
 };
 

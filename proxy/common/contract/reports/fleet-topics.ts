@@ -67,6 +67,8 @@ export const merges = {
   budget: { value: budgetUse, join: joinUses, rank: rankOfUse, later: same } satisfies Merge<BudgetUse>,
   demand: { value: demand, join: joinDemand, rank: rankOfDemand, later: laterDemand } satisfies Merge<Demand>,
   data: { value: dataMessage, join: joinMessages, rank: ({ turn }) => -turn, later: same } satisfies Merge<DataMessage>,
+  /** Each report goes to the leader as it is, and the owner of the topic makes the result. */
+  relay: { value: z.unknown(), join: same, rank: () => 0, later: same } satisfies Merge<unknown>,
 } as const;
 
 export interface FleetTopic {
@@ -100,6 +102,8 @@ export const fleetTopics = {
   cancels: { merge: 'max', maxKeys: 500, fast: true, forThreads: true },
   /** See shared-data.ts. */
   data: { merge: 'data', maxKeys: 1_000, fast: true },
+  /** See token-use.ts. */
+  tokens: { merge: 'relay', maxKeys: 16, fast: true },
   /** Workers by `namespace/revision`. Only runners report it. */
   runners: { merge: 'sum', maxKeys: 1_000, operatorsOnly: true },
 } as const satisfies Record<string, FleetTopic>;

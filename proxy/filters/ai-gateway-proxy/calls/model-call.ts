@@ -14,6 +14,8 @@ import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeli
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeldBytes } from '#proxy/protocols/exchange/memory-budget.ts';
 import { decompressRequest } from '#proxy/toolkit/compression/gzip.ts';
+import type { Settle } from '#proxy/upstream/limits/token-table.ts';
+import { type Reserve, unknownBudget } from '../budgets.ts';
 import { type Consumers, mayUse } from '../consumers.ts';
 import type { ConsumerSpec } from '../fields.ts';
 import { type Api, ApiError, apiOf, chatApi, invalid } from '../formats/apis.ts';
@@ -30,9 +32,13 @@ export interface Gateway {
   readonly scope: FilterScope;
   readonly models: Models;
   readonly consumers: Consumers;
+  readonly reserve: Reserve | null;
   readonly keepAliveMs: number;
   readonly record: Recorder;
 }
+
+/** A proxy that has just started has yet to get the totals. */
+const maxBudgetWaitMs = 3000;
 
 export class ModelCall implements AttemptListener {
   private readonly gateway: Gateway;
@@ -51,6 +57,7 @@ export class ModelCall implements AttemptListener {
   private targets: Target[] = [];
   private attempt: Attempt | null = null;
   private readonly failures: Failure[] = [];
+  private settle: Settle | undefined;
   private isFinished = false;
 
   constructor(gateway: Gateway, ctx: RequestContext, request: PipelineRequest) {
@@ -114,7 +121,7 @@ export class ModelCall implements AttemptListener {
   }
 
   private admit(error: ProxyError | null, data: Buffer): void {
-    const { scope, keepAliveMs } = this.gateway;
+    const { scope } = this.gateway;
     if (error?.code === 'PayloadTooLarge')
       throw new ApiError(413, 'request_too_large', `the request has over ${sizeText(maxRequestBytes)}; send less`);
     if (error !== null) throw new ApiError(error.status, 'unreadable_request', error.message);
@@ -132,6 +139,18 @@ export class ModelCall implements AttemptListener {
     this.targets = inOrder(this.model, (index) =>
       session === null ? scope.random() : sha256(`${index} ${session}`).readUInt32BE() / 2 ** 32,
     );
+    this.reserveAndCall(asked, scope.now() + maxBudgetWaitMs);
+  }
+
+  private reserveAndCall(asked: ClientRequest, deadline: number): void {
+    const { scope, keepAliveMs, reserve } = this.gateway;
+    if (this.usesTokens && this.consumer?.budget !== undefined) {
+      const outcome = reserve?.(this.consumer, this.estimatedInput + asked.maxOutput());
+      if (outcome === unknownBudget && scope.now() < deadline)
+        return void scope.timer(50, () => this.guarded(() => this.reserveAndCall(asked, deadline)));
+      if (outcome instanceof ApiError) throw outcome;
+      this.settle = outcome;
+    }
     if (asked.isStream && keepAliveMs > 0) this.reply.keepAlive(scope, keepAliveMs);
     this.tryNext();
   }
@@ -213,17 +232,22 @@ export class ModelCall implements AttemptListener {
     this.finish(code);
     if (response !== undefined && this.reply.status === 0)
       return this.reply.whole(status, response.headers, response.body, 'providerError');
-    const isOfProvider = status >= 500 || code.startsWith('provider_');
+    const isOwn = code.includes('budget');
+    const isOfProvider = (status >= 500 && !isOwn) || code.startsWith('provider_');
     const logged =
       cause ??
-      (status >= 500
+      (status >= 500 && !isOwn
         ? new ProxyError('UpstreamProtocol', code, { status })
         : rejection(this.gateway.scope, status, code));
     this.reply.fail(
       this.api,
       error,
       logged,
-      cause === undefined ? (isOfProvider ? 'providerError' : 'clientError') : 'internalError',
+      cause !== undefined || (isOwn && status >= 500)
+        ? 'internalError'
+        : isOfProvider
+          ? 'providerError'
+          : 'clientError',
     );
   }
 
@@ -253,6 +277,7 @@ export class ModelCall implements AttemptListener {
       (isWhole || attempt.isCommitted || (error === 'cancelled' && attempt.status <= 200));
     const tokens = isCharged ? attempt.tokens : new Tokens();
     if (isCharged) tokens.complete(this.estimatedInput, isWhole);
+    this.settle?.(tokens.input + tokens.output);
     const { ctx, api, model, consumer, asked } = this;
     this.gateway.record({
       ctx,

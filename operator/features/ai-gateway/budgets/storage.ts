@@ -1,0 +1,65 @@
+// Where the leader keeps the totals: a ConfigMap in its namespace, a file in the state folder, or nowhere.
+
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { StartContext } from '#operator/extension.ts';
+import { type ApiClient, ApiError, type ApiRequest } from '#operator/kubernetes/client/client.ts';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
+import { type Mapping, mappingOf, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+
+export interface Storage {
+  readonly name: string;
+  /** `` if nothing is stored. */
+  read(): Promise<string>;
+  /** False if someone else has written since our last read or write. */
+  write(text: string): Promise<boolean>;
+}
+
+const fileName = 'ai-budgets.json';
+
+export function storageOf({ cluster, settings: { podNamespace, release, stateDir } }: StartContext): Storage {
+  if (cluster !== null && podNamespace !== '') return configMap(cluster.client, podNamespace, `${release}-ai-budgets`);
+  if (stateDir === '') return { name: 'memory', read: () => Promise.resolve(''), write: () => Promise.resolve(true) };
+  const file = join(stateDir, fileName);
+  return {
+    name: file,
+    read: () =>
+      readFile(file).then(fileText, (error: Error) => (codeOf(error) === 'ENOENT' ? '' : Promise.reject(error))),
+    async write(text) {
+      await mkdir(stateDir, { recursive: true, mode: 0o700 });
+      await writeFile(`${file}.new`, text, { mode: 0o600, flush: true });
+      await rename(`${file}.new`, file);
+      return true;
+    },
+  };
+}
+
+/** It is not watched, because a write must fail if it is not based on the version that the totals came from. */
+function configMap(client: ApiClient, namespace: string, name: string): Storage {
+  const all = `/api/v1/namespaces/${encodeURIComponent(namespace)}/configmaps`;
+  const fresh = { metadata: { name, labels: { 'app.kubernetes.io/managed-by': 'easegress-operator' } } };
+  let stored: Mapping = fresh;
+  const send = async (request: Partial<ApiRequest>): Promise<number> => {
+    try {
+      stored = mappingOf(
+        await client.request({ path: `${all}/${encodeURIComponent(name)}`, silenceMs: 5000, ...request }),
+      );
+      return 200;
+    } catch (error) {
+      if (!(error instanceof ApiError) || ![404, 409].includes(error.status)) throw error;
+      stored = fresh;
+      return error.status;
+    }
+  };
+  return {
+    name: `ConfigMap ${namespace}/${name}`,
+    read: () => send({}).then(() => textOf(memberOf(stored['data'], fileName))),
+    async write(text) {
+      const data = { [fileName]: text };
+      if (stored !== fresh && (await send({ method: 'PUT', body: { ...stored, data } })) === 200) return true;
+      // Also restores one that was deleted. It fails if the ConfigMap exists.
+      return (await send({ method: 'POST', path: all, body: { ...fresh, data } })) === 200;
+    },
+  };
+}
